@@ -154,6 +154,9 @@ type PinRequest struct {
 	// Revision, if not 0, makes the request fail with a conflict unless the existing pin has this
 	// revision. Such a request may change a recursive pin to a direct one.
 	Revision uint64
+	// Reallocate marks a request with a Revision that repeats the pin's options and only asks for other
+	// holders. It changes no claim.
+	Reallocate bool `json:",omitempty" codec:",omitempty"`
 	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,

@@ -287,10 +287,11 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 		Require: cfg.Require, Avoid: cfg.Avoid, SpreadBy: cfg.SpreadBy}
 	c.duties = leading.New(
 		leading.Config{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, RepairRate: cfg.RepairRate,
-			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults},
+			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults, AuditRetention: cfg.AuditRetention},
 		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
-			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger})
-	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, log: deps.Log}
+			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
+			Claims: decider, Log: deps.Log})
+	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps}
 }
 
 // conditions returns the alerts of the leader, the prover and Deps.Conditions.

@@ -16,8 +16,9 @@ import (
 type Leader struct {
 	*deciding.Decider
 	*membership.Seats
-	duties *leading.Duties
-	log    agreement.Log
+	duties    *leading.Duties
+	agreement *agreement.Agreement
+	deps      *Deps
 }
 
 // Drain is Cluster.Drain on the leader.
@@ -44,7 +45,7 @@ func (l Leader) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyCh
 }
 
 // ReadIndex returns the log index that a consistent read must wait for.
-func (l Leader) ReadIndex(ctx context.Context) (uint64, error) { return l.log.ReadIndex(ctx) }
+func (l Leader) ReadIndex(ctx context.Context) (uint64, error) { return l.deps.Log.ReadIndex(ctx) }
 
 // leaderStatuses adapts status queries for the leader's loops. It caches the pin sizes in the
 // replies for placement, and does not report a replica as pinned if it failed a storage proof.

@@ -2,41 +2,138 @@ package cluster
 
 import (
 	"context"
+	"errors"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 )
 
-func errNoNamespaces() error { return api.Errorf(api.CodeUnsupported, "namespaces are not available") }
+// TenancyRemote is a Remote that can forward changes to namespaces and API tokens. With any other
+// Remote they work only on the leader.
+type TenancyRemote interface {
+	Manage(ctx context.Context, to peer.ID, in api.ManageRequest) (api.ManageResult, error)
+}
 
-// CreateNamespace creates a namespace.
+// manage runs a request on the leader for the caller in ctx. certain is as for agreement.Ask.
+func (c *Cluster) manage(ctx context.Context, req api.ManageRequest, certain ...api.Code) (api.Namespace, error) {
+	if err := c.agreement.AllowsVersion(ctx, api.NamespacesSince); err != nil {
+		return api.Namespace{}, err
+	}
+	req.RequestID, req.By = agreement.NewRequestID(), api.CallerOf(ctx)
+	forward := func(ctx context.Context, to peer.ID, req api.ManageRequest) (api.ManageResult, error) {
+		if remote, ok := c.deps.Remote.(TenancyRemote); ok {
+			return remote.Manage(ctx, to, req)
+		}
+		return api.ManageResult{}, api.Errorf(api.CodeUnsupported, "this peer cannot forward changes to namespaces; use the leader")
+	}
+	result, err := agreement.Ask(ctx, c.agreement, req, c.leader.Manage, forward, certain...)
+	if err == nil {
+		c.agreement.SawWrite(result.Index)
+		c.agreement.CatchUp(ctx) // authentication reads this peer's pinset without waiting
+	}
+	return result.Namespace, err
+}
+
+// CreateNamespace creates a namespace. Like the other operations on namespaces and tokens, it takes the
+// caller from ctx and fails with unsupported while the cluster has peers of an earlier version. Errors:
+// invalid; forbidden; conflict, if it exists.
 func (c *Cluster) CreateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	return api.Namespace{}, errNoNamespaces()
+	return c.manage(ctx, api.ManageRequest{Op: api.ManageCreateNamespace, Name: name, Change: change}, api.CodeConflict)
 }
 
-// UpdateNamespace changes the settings of a namespace.
+// UpdateNamespace changes the settings of a namespace. A lower quota removes no pins. Errors: invalid,
+// forbidden, not_found.
 func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	return api.Namespace{}, errNoNamespaces()
+	return c.manage(ctx, api.ManageRequest{Op: api.ManageUpdateNamespace, Name: name, Change: change})
 }
 
-// RemoveNamespace removes a namespace and its tokens.
-func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) error {
-	return errNoNamespaces()
-}
-
-// ImportNamespace restores a namespace from a backup.
+// ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored, because
+// they follow from its claims. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
-	return errNoNamespaces()
+	quota := &namespace.Quota
+	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageImportNamespace, Name: namespace.Name, Created: namespace.Created, Days: days,
+		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
+			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}})
+	return err
 }
 
-// PutAPIToken stores a token.
+// RemoveNamespace removes a namespace with its tokens and its usage history. With force it first revokes
+// the tokens and unpins everything, protected or not; if that is interrupted, repeat the call. Errors:
+// invalid; forbidden; not_found; conflict, if the namespace has pins.
+func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) error {
+	req := api.ManageRequest{Op: api.ManageRemoveNamespace, Name: name}
+	_, err := c.manage(ctx, req, api.CodeConflict)
+	// Requests that were authenticated before the tokens were revoked may still add pins.
+	for attempt := 0; force && errors.Is(err, api.ErrConflict) && attempt < maxEmptyAttempts; attempt++ {
+		if err = c.emptyNamespace(ctx, name); err != nil {
+			return err
+		}
+		_, err = c.manage(ctx, req, api.CodeConflict)
+	}
+	return err
+}
+
+// maxEmptyAttempts limits how often a forced removal unpins everything while new pins keep arriving.
+const maxEmptyAttempts = 10
+
+// emptyNamespace revokes the tokens of a namespace and unpins its pins.
+func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
+	if err := c.agreement.Barrier(ctx); err != nil {
+		return err
+	}
+	var tokens []string
+	for token, err := range c.deps.State.APITokens(name) {
+		if err != nil {
+			return err
+		}
+		tokens = append(tokens, token.ID)
+	}
+	for _, id := range tokens {
+		if err := c.RemoveAPIToken(ctx, id); err != nil && !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	by := api.CallerOf(ctx)
+	by.Namespace = name
+	for filter := (api.PinFilter{Namespace: name, Limit: api.MaxBulkChunk}); ; {
+		var lines []api.BulkLine
+		for pin, err := range c.deps.State.Select(ctx, filter) {
+			if err != nil {
+				return err
+			}
+			// With a revision the line bypasses the unpin guard.
+			lines, filter.After = append(lines, api.BulkLine{Cid: pin.Cid, Unpin: true, Force: true, Revision: pin.Revision}), pin.Cid
+		}
+		if len(lines) == 0 {
+			return nil
+		}
+		// A line that fails leaves its pin, so the removal reports a conflict.
+		if _, err := c.BulkChunk(api.WithCaller(ctx, by), lines); err != nil {
+			return err
+		}
+	}
+}
+
+// PutAPIToken stores a token. Only administrators may store others than upload tokens of their own
+// namespace. Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
 func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error {
-	return errNoNamespaces()
+	token.Secret = ""
+	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManagePutToken, Token: &token})
+	return err
 }
 
-// RemoveAPIToken revokes a token.
-func (c *Cluster) RemoveAPIToken(ctx context.Context, id string) error { return errNoNamespaces() }
+// RemoveAPIToken revokes a token, or uses up an upload token if the caller presented that one. Of
+// concurrent calls only one succeeds. Errors: not_found, also for another namespace's token unless the
+// caller is an administrator.
+func (c *Cluster) RemoveAPIToken(ctx context.Context, id string) error {
+	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageRemoveToken, Name: id}, api.CodeNotFound)
+	return err
+}
 
-// RecordAudit adds a record to the audit log.
+// RecordAudit adds a record of the caller's action to the audit log. Errors: invalid.
 func (c *Cluster) RecordAudit(ctx context.Context, action, detail string) error {
-	return errNoNamespaces()
+	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageAudit, Name: action, Detail: detail})
+	return err
 }

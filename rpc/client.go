@@ -72,6 +72,11 @@ func (c *Client) ConfirmUnpins(ctx context.Context, to peer.ID, token string) (a
 	return call[string, api.UnpinsConfirmed](ctx, c, to, serviceCluster, "ConfirmUnpins", token)
 }
 
+// Manage forwards a change to namespaces, API tokens or the audit log to the leader.
+func (c *Client) Manage(ctx context.Context, to peer.ID, in api.ManageRequest) (api.ManageResult, error) {
+	return call[api.ManageRequest, api.ManageResult](ctx, c, to, serviceCluster, "Manage", in)
+}
+
 // ReadIndex returns the leader's index that a consistent read must reach.
 func (c *Client) ReadIndex(ctx context.Context, to peer.ID) (uint64, error) {
 	return call[Nothing, uint64](ctx, c, to, serviceCluster, "ReadIndex", Nothing{})

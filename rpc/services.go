@@ -47,6 +47,11 @@ type Copies interface {
 	Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error)
 }
 
+// Tenancy is a Cluster that can change namespaces and API tokens.
+type Tenancy interface {
+	Manage(context.Context, api.ManageRequest) (api.ManageResult, error)
+}
+
 // Directory is what any member knows about itself and the others.
 type Directory interface {
 	LocalID(context.Context) (api.ID, error)
@@ -146,6 +151,13 @@ func (s *clusterService) Allocate(ctx context.Context, in api.PinOptions, out *R
 
 func (s *clusterService) ConfirmUnpins(ctx context.Context, in string, out *Reply[api.UnpinsConfirmed]) error {
 	return out.set(s.handler.ConfirmUnpins(ctx, in))
+}
+
+func (s *clusterService) Manage(ctx context.Context, in api.ManageRequest, out *Reply[api.ManageResult]) error {
+	if handler, ok := s.handler.(Tenancy); ok {
+		return out.set(handler.Manage(ctx, in))
+	}
+	return out.set(api.ManageResult{}, api.Errorf(api.CodeUnsupported, "the leader does not support namespaces"))
 }
 
 func (s *clusterService) Decline(ctx context.Context, in api.DeclineRequest, out *Reply[Nothing]) error {

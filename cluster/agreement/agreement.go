@@ -104,7 +104,7 @@ func (c *Agreement) ProposeHere(ctx context.Context, cmd Command) (*state.Result
 // deposed leader could be reading stale state. Confirmations are batched, so it may wait briefly.
 func (c *Agreement) Certain(ctx context.Context, refusal error) error {
 	switch api.CodeOf(refusal) {
-	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected:
+	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected, api.CodeOverQuota:
 		if _, err := c.leaderReads.get(ctx); err != nil {
 			return err
 		}

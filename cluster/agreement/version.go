@@ -31,7 +31,11 @@ func (c *Agreement) allows(version uint32) error {
 // AllowsOptions rejects pin options that are newer than the cluster's command version. The
 // receiving peer must check this, because an older leader would silently drop them.
 func (c *Agreement) AllowsOptions(ctx context.Context, options api.PinOptions) error {
-	version := options.Since()
+	return c.AllowsVersion(ctx, options.Since())
+}
+
+// AllowsVersion is AllowsOptions for any feature of a command version.
+func (c *Agreement) AllowsVersion(ctx context.Context, version uint32) error {
 	if c.allows(version) == nil {
 		return nil
 	}

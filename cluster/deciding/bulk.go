@@ -296,6 +296,10 @@ func markUnknown(lines []api.BulkLine, results []api.BulkResult) {
 // BulkChunk applies up to MaxBulkChunk lines, no two of which may refer to the same CID, and
 // returns their results in order. An error applies to all lines and has the same codes as Pin.
 func (c *Pins) BulkChunk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
+	restoresClaims := slices.ContainsFunc(lines, func(line api.BulkLine) bool { return line.Import != nil && line.Import.Claim != nil })
+	if err := c.allowsClaims(ctx, restoresClaims); err != nil {
+		return nil, err
+	}
 	for i := range lines {
 		// Imports are idempotent and need no request ID. See docs/internals/decisions/writes.md.
 		if lines[i].RequestID == "" && lines[i].Import == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -44,7 +45,10 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 		d.results[i] = api.BulkResult{Line: line.Line, Cid: line.Cid}
 	}
 	// The lines have distinct CIDs and can be reordered. Key order is faster for every peer's database.
-	slices.SortFunc(open, func(a, b int) int { return strings.Compare(lines[a].Cid.KeyString(), lines[b].Cid.KeyString()) })
+	// Under a quota the order matters: the lines that do not fit should be the last ones.
+	if namespace, _ := c.deps.State.Namespace(d.by.In()); namespace.Quota == (api.Quota{}) {
+		slices.SortFunc(open, func(a, b int) int { return strings.Compare(lines[a].Cid.KeyString(), lines[b].Cid.KeyString()) })
+	}
 	var err error
 	for round := 0; round < bulkRounds && len(open) > 0 && err == nil; round++ {
 		open, err = d.decideThrottled(ctx, open)
@@ -121,7 +125,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 	created, unpinned := 0, 0
 	for k, i := range open {
 		before := d.counted[i]
-		cmd, err := d.decide(ctx, i, current[k], now)
+		cmd, isNew, err := d.decide(ctx, i, current[k], now)
 		if d.counted[i] && !before {
 			unpinned++
 		}
@@ -135,7 +139,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		case err != nil:
 			d.results[i].Err = api.AsError(err)
 		default:
-			if current[k].Revision == 0 && !d.lines[i].Unpin {
+			if isNew {
 				created++
 			}
 			commands = append(commands, cmd.Encode())
@@ -149,7 +153,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		// "Unchanged" is a valid answer only if this peer still leads.
 		_, err = d.c.deps.Log.ReadIndex(ctx)
 	}
-	d.c.Unpins.release(unpinned)
+	d.c.Unpins.release(d.by, unpinned)
 	if err != nil {
 		return nil, err
 	}
@@ -168,22 +172,45 @@ func (d *bulkDecision) read(of []int) ([]api.Pin, error) {
 }
 
 // decide returns the command for a line, or agreement.ErrNothingToDo if the pin already matches.
-// That makes repeating a bulk write free, even after its request IDs have expired.
-func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now time.Time) (agreement.Command, error) {
-	line := d.lines[i]
-	if line.Unpin {
-		if line.Revision != 0 && line.Revision != current.Revision {
-			return nil, agreement.ErrNothingToDo
-		}
-		return d.c.unpin(api.UnpinRequest{Cid: line.Cid, RequestID: line.RequestID, Force: line.Force,
+// That makes repeating a bulk write free, even after its request IDs have expired. isNew means that
+// the CID is new to the caller's namespace.
+func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now time.Time) (cmd agreement.Command, isNew bool, err error) {
+	line := &d.lines[i]
+	switch {
+	case line.Unpin && line.Revision != 0 && line.Revision != current.Revision:
+		return nil, false, agreement.ErrNothingToDo
+	case line.Unpin:
+		cmd, err = d.c.planUnpin(api.UnpinRequest{Cid: line.Cid, RequestID: line.RequestID, Force: line.Force,
 			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, &d.counted[i])
+		return cmd, false, err
+	case isPlain(d.by, "", current) && (line.Import == nil || line.Import.Claim == nil):
+		cmd, err = d.decidePlain(ctx, line, current, now)
+		return cmd, current.Revision == 0, err
 	}
-	pin, err := d.plan(ctx, line, current, now)
+	set, err := claims.Load(d.c.deps.State, line.Cid, current)
+	if err != nil {
+		return nil, false, err
+	}
+	cmd, err = d.decideClaim(ctx, line, set, now)
+	return cmd, len(set.Of(d.by.In())) == 0 && (line.Import == nil || line.Import.Claim == nil), err
+}
+
+func (d *bulkDecision) request(line *api.BulkLine) api.PinRequest {
+	return api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force, By: d.by}
+}
+
+func (d *bulkDecision) decidePlain(ctx context.Context, line *api.BulkLine, current api.Pin, now time.Time) (_ agreement.Command, err error) {
+	var cmd state.PinCommand
+	if line.Import != nil {
+		cmd, err = d.c.planImport(ctx, line, d.by, current, now, d.place)
+	} else {
+		cmd, err = d.c.planPlain(ctx, d.request(line), current, now, d.place)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if current.Revision != 0 {
-		asStored := pin
+		asStored := cmd.Pin
 		if line.Import == nil {
 			asStored.Timestamp = current.Timestamp
 		}
@@ -191,16 +218,28 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 			return nil, agreement.ErrNothingToDo
 		}
 	}
-	d.c.overReplicated.track(pin) // now, because the commit may go unacknowledged
-	return state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}, nil
+	d.c.overReplicated.track(cmd.Pin) // now, because the commit may go unacknowledged
+	return cmd, nil
 }
 
-func (d *bulkDecision) plan(ctx context.Context, line api.BulkLine, current api.Pin, now time.Time) (api.Pin, error) {
+func (d *bulkDecision) decideClaim(ctx context.Context, line *api.BulkLine, set claims.Set, now time.Time) (_ agreement.Command, err error) {
+	var cmd state.ClaimCommand
 	if line.Import != nil {
-		return d.c.planImport(ctx, line, current, now, d.place)
+		cmd, err = d.c.planClaimImport(ctx, line, d.by, set, now, d.place)
+	} else {
+		cmd, err = d.c.planClaim(ctx, d.request(line), set, now, d.place)
 	}
-	return d.c.plan(ctx, api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force},
-		current, now, d.place)
+	if err != nil {
+		return nil, err
+	}
+	claim := cmd.Put[0]
+	old, exists := set.Find(claim.Namespace, claim.ID.Key)
+	if exists && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
+		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) {
+		return nil, agreement.ErrNothingToDo
+	}
+	d.c.overReplicated.track(*cmd.Pin)
+	return cmd, nil
 }
 
 // propose commits commands and returns the lines that hit a revision conflict.
@@ -220,7 +259,7 @@ func (d *bulkDecision) propose(ctx context.Context, lines []int, commands [][]by
 		case result.Err != nil:
 			d.results[i].Err = result.Err
 		default:
-			if d.results[i].Pin, err = result.Pin(); err != nil {
+			if d.results[i].Pin, err = result.View(); err != nil {
 				return nil, err
 			}
 			d.results[i].Index = result.Index
@@ -247,6 +286,9 @@ func (d *bulkDecision) confirm(unchanged []int) (changed []int, err error) {
 			continue
 		}
 		d.results[i].Index = current[k].Revision
+		if d.results[i].Pin, err = d.c.viewOf(d.by.In(), d.results[i].Pin); err != nil {
+			return nil, err
+		}
 	}
 	return changed, nil
 }

@@ -74,6 +74,8 @@ type Decider struct {
 	locks    cidLocks
 	creation creationClock
 	snapshot atomic.Pointer[peerSnapshot]
+
+	lastRestore atomic.Int64 // when a claim was last restored, in Unix nanoseconds
 }
 
 // NewDecider returns a Decider.

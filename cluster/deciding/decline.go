@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -200,6 +201,9 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 		if current.Revision != pin.Revision {
 			return nil, agreement.ErrNothingToDo
 		}
+		if current.Claimed {
+			return c.dropClaimedMaxSize(current)
+		}
 		current.MaxSize = 0
 		return state.PinCommand{Pin: current, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: c.deps.Wall()}, nil
 	})
@@ -211,6 +215,28 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 			"cid", pin.Cid, "max-size", pin.MaxSize)
 	}
 	return err
+}
+
+// dropClaimedMaxSize removes the max-size of the claims on a pin. It leaves their quota limits, which
+// end when the claims are charged.
+func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
+	set, err := claims.Load(c.deps.State, pin.Cid, pin)
+	if err != nil {
+		return nil, err
+	}
+	var put []api.Claim
+	for _, claim := range set.Claims {
+		if claim.Options.MaxSize > 0 && claim.Options.Mode == pin.Mode {
+			claim.Options.MaxSize = 0
+			put = append(put, claim)
+		}
+	}
+	if len(put) == 0 || set.Pin.Revision != pin.Revision {
+		return nil, agreement.ErrNothingToDo
+	}
+	cmd := set.Change(put, nil, c.members, c.deps.Wall())
+	cmd.NoQuota = true
+	return cmd, nil
 }
 
 // reallocate moves a pin off the unable peers. If its size is known, it accepts fewer replicas than

@@ -2,11 +2,13 @@ package deciding
 
 import (
 	"context"
+	"strings"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 )
 
 // Remote calls the leader when it is another peer.
@@ -47,7 +49,13 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	if err := req.Options.Validate(); err != nil {
 		return api.PinResult{}, err
 	}
+	if err := checkClaimKey(req.Cid, req.Claim); err != nil {
+		return api.PinResult{}, err
+	}
 	if err := c.agreement.AllowsOptions(ctx, req.Options); err != nil {
+		return api.PinResult{}, err
+	}
+	if err := c.allowsClaims(ctx, req.Claim != ""); err != nil {
 		return api.PinResult{}, err
 	}
 	if req.RequestID == "" {
@@ -61,6 +69,24 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	return result, err
 }
 
+// checkClaimKey rejects a key that could not be used in a claim's ID.
+func checkClaimKey(id api.Cid, key string) error {
+	if key == "" {
+		return nil
+	}
+	_, err := api.ParseClaimID(api.ClaimID{Cid: id, Key: key}.String())
+	return err
+}
+
+// allowsClaims rejects a request that needs claim records while the cluster has none: an older leader
+// would apply it to the default namespace. needed is set if the request names a claim.
+func (c *Pins) allowsClaims(ctx context.Context, needed bool) error {
+	if !needed && api.CallerOf(ctx).In() == api.DefaultNamespace {
+		return nil
+	}
+	return c.agreement.AllowsVersion(ctx, api.NamespacesSince)
+}
+
 // caller returns the caller's identity from ctx, with this peer as the entry point.
 func (c *Pins) caller(ctx context.Context) api.Caller {
 	by := api.CallerOf(ctx)
@@ -68,10 +94,13 @@ func (c *Pins) caller(ctx context.Context) api.Caller {
 	return by
 }
 
-// ConfirmUnpins lifts the unpin guard for the user whose unpins were rejected with token. Errors:
-// not_found, no_leader.
+// ConfirmUnpins lifts the unpin guard for the user whose unpins were rejected with token, in the
+// caller's namespace. Errors: not_found, no_leader.
 func (c *Pins) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
-	return agreement.Ask(ctx, c.agreement, token, c.decider.ConfirmUnpins, c.remote.ConfirmUnpins)
+	if strings.Contains(token, "/") { // it would name a namespace
+		return api.UnpinsConfirmed{}, unknownTokenError(token)
+	}
+	return agreement.Ask(ctx, c.agreement, qualified(api.CallerOf(ctx), token), c.decider.ConfirmUnpins, c.remote.ConfirmUnpins)
 }
 
 // Unpin removes a pin and returns its last state. Errors: not_found, protected, unconfirmed,
@@ -79,6 +108,12 @@ func (c *Pins) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfi
 func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
 	if !req.Cid.Defined() {
 		return api.PinResult{}, api.Errorf(api.CodeInvalid, "an unpin needs a CID")
+	}
+	if req.After != nil && !req.After.Defined() {
+		req.After = nil
+	}
+	if err := c.allowsClaims(ctx, req.After != nil || req.Claim != nil && *req.Claim != ""); err != nil {
+		return api.PinResult{}, err
 	}
 	if req.RequestID == "" {
 		req.RequestID = agreement.NewRequestID()
@@ -99,10 +134,35 @@ func (c *Pins) Allocate(ctx context.Context, options api.PinOptions) (api.Placem
 	if err := c.agreement.AllowsOptions(ctx, options); err != nil {
 		return api.Placement{}, err
 	}
+	if by := api.CallerOf(ctx); by.In() != api.DefaultNamespace {
+		var err error
+		if options, err = c.namespaceOptions(ctx, by, options); err != nil {
+			return api.Placement{}, err
+		}
+	}
 	here := func(ctx context.Context, options api.PinOptions) (api.Placement, error) {
 		return c.decider.decidePlacement(ctx, c.self, options)
 	}
 	return agreement.Ask(ctx, c.agreement, options, here, c.remote.Allocate)
+}
+
+// namespaceOptions applies the rules of the caller's namespace to the options of an add, so that it is
+// refused before any block is written and gets no more destinations than its claim will have holders.
+func (c *Pins) namespaceOptions(ctx context.Context, by api.Caller, options api.PinOptions) (api.PinOptions, error) {
+	if err := c.allowsClaims(ctx, true); err != nil {
+		return options, err
+	}
+	if _, known := c.decider.deps.State.Namespace(by.In()); !known { // it may just have been created
+		if err := c.agreement.Barrier(ctx); err != nil {
+			return options, err
+		}
+	}
+	namespace, err := c.decider.admitOptions(by, options, true)
+	if err == nil && namespace.Quota.MaxReplication > 0 {
+		options.ReplicationFactorMin, options.ReplicationFactorMax = c.decider.defaultFactors(options)
+		claims.CapReplication(&options, namespace.Quota)
+	}
+	return options, err
 }
 
 // Decline reports to the leader that a peer cannot store a replica.

@@ -8,10 +8,24 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// planImport builds the pin to store for a line of an export.
-func (c *Decider) planImport(ctx context.Context, line api.BulkLine, current api.Pin, now time.Time, by placer) (api.Pin, error) {
+// planImport returns the command that stores a line of an export as a plain pin.
+func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api.Caller, current api.Pin, now time.Time,
+	by placer) (state.PinCommand, error) {
+	pin, err := c.importedPin(line, current, now)
+	if err == nil && !pin.IsEverywhere() {
+		pin.Allocations, err = c.placeImport(ctx, pin, line.Import.Allocations, current, by)
+	}
+	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}
+	cmd.Action, cmd.By = c.auditable(actionImport, caller)
+	return cmd, err
+}
+
+// importedPin returns the pin, without holders, for a line of an export. current is the pin or claim that it replaces.
+func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time) (api.Pin, error) {
 	options := line.Options
 	options.UserAllocations, options.Metadata = nil, withoutReplacedBy(options.Metadata)
 	if current.Protect {
@@ -31,12 +45,68 @@ func (c *Decider) planImport(ctx context.Context, line api.BulkLine, current api
 	if pin.Timestamp.IsZero() {
 		pin.Timestamp = c.creation.created(c.deps.State.Version(), now)
 	}
-	if pin.IsEverywhere() {
-		return pin, nil
+	return pin, nil
+}
+
+// planClaimImport returns the command that stores a line of an export as a claim: the one that the line
+// carries, or else the primary claim of the caller's namespace, within its quota.
+func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
+	by placer) (state.ClaimCommand, error) {
+	saved, claim := line.Import.Claim, api.Claim{Creator: caller.Principal()}
+	if saved != nil {
+		if !caller.May(api.ScopeAdmin) {
+			return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "only administrators can restore claims")
+		}
+		if err := checkClaimKey(line.Cid, saved.ID.Key); err != nil {
+			return state.ClaimCommand{}, err
+		}
+		claim, caller.Namespace = *saved, saved.Namespace
+		c.lastRestore.Store(time.Now().UnixNano())
 	}
-	var err error
-	pin.Allocations, err = c.placeImport(ctx, pin, line.Import.Allocations, current, by)
-	return pin, err
+	namespace, err := c.admitOptions(caller, line.Options, saved == nil)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	var own api.Pin
+	old, exists := set.Find(namespace.Name, claim.ID.Key)
+	if exists {
+		own = set.AsPin(old)
+	}
+	pin, err := c.importedPin(line, own, now)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	claim.Namespace, claim.ID.Cid, claim.Options = namespace.Name, line.Cid, pin.PinOptions
+	claim.Inherited = storedInherited(api.NamespacesSince, unionInherited(claim.Inherited, pin.Inherited), &claim.Options)
+	if claim.Created = truncateForVersion(api.NamespacesSince, claim.Created); claim.Created.IsZero() {
+		claim.Created = pin.Timestamp
+		if exists && line.Import.Timestamp.IsZero() {
+			claim.Created = old.Created
+		}
+	}
+	switch {
+	case saved == nil:
+		claims.CapReplication(&claim.Options, namespace.Quota)
+		claim = charge(ctx, by, set, namespace, claim, 0)
+	case namespace.Name == api.DefaultNamespace:
+		claim = claims.Completed(claim, 0)
+	case exists && !old.Pending && old.Options.Mode == pin.Mode:
+		claim = claims.Completed(claim, old.Bytes)
+	}
+	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
+	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, saved != nil
+	if !cmd.Pin.IsEverywhere() {
+		cmd.Pin.Allocations, err = c.placeImport(ctx, *cmd.Pin, line.Import.Allocations, set.Pin, by)
+	}
+	return cmd, err
+}
+
+// restoreQuiet is how long after its last line a restore is assumed to be still running.
+const restoreQuiet = 10 * time.Minute
+
+// Restoring reports whether claims are being restored from a backup, so that a missing claim may yet arrive.
+func (c *Decider) Restoring() bool {
+	return time.Since(time.Unix(0, c.lastRestore.Load())) < restoreQuiet
 }
 
 // placeImport chooses the holders of an imported pin. An existing pin keeps its holders, because

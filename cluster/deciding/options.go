@@ -143,11 +143,12 @@ func storedInherited(version uint32, i api.Inherited, options *api.PinOptions) a
 
 // inherit resolves a pin-update. It returns the options taken from the source pin, the holders to
 // start from, and the source's Inherited flags.
-func (c *Decider) inherit(options api.PinOptions, current api.Pin, now time.Time) (api.PinOptions, []peer.ID, api.Inherited, error) {
+func (c *Decider) inherit(namespace string, options api.PinOptions, current api.Pin,
+	now time.Time) (api.PinOptions, []peer.ID, api.Inherited, error) {
 	if !options.PinUpdate.Defined() {
 		return options, current.Allocations, api.Inherited{}, nil
 	}
-	from, exists, err := c.deps.State.Get(options.PinUpdate.Cid)
+	from, exists, err := c.deps.State.View(namespace, options.PinUpdate.Cid)
 	if err != nil {
 		return options, nil, api.Inherited{}, err
 	}
@@ -177,19 +178,7 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 	if options.Mode == "" {
 		options.Mode = api.ModeRecursive
 	}
-	lo, hi := options.ReplicationFactorMin, options.ReplicationFactorMax
-	switch {
-	case lo == 0 && hi == 0:
-		lo, hi = c.cfg.DefaultMin, c.cfg.DefaultMax
-	case lo == 0 && hi == api.Everywhere:
-		lo = api.Everywhere
-	case lo == 0:
-		lo = min(max(c.cfg.DefaultMin, 1), hi)
-	case hi == 0 && lo == api.Everywhere:
-		hi = api.Everywhere
-	case hi == 0:
-		hi = max(c.cfg.DefaultMax, lo)
-	}
+	lo, hi := c.defaultFactors(*options)
 	if err := api.ValidateFactors(lo, hi); err != nil {
 		return err
 	}
@@ -210,6 +199,24 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 		}
 	}
 	return c.checkDepthSupport(options)
+}
+
+// defaultFactors returns the replication factors of options, with defaults for those that are unset.
+func (c *Decider) defaultFactors(options api.PinOptions) (lo, hi int) {
+	lo, hi = options.ReplicationFactorMin, options.ReplicationFactorMax
+	switch {
+	case lo == 0 && hi == 0:
+		lo, hi = c.cfg.DefaultMin, c.cfg.DefaultMax
+	case lo == 0 && hi == api.Everywhere:
+		lo = api.Everywhere
+	case lo == 0:
+		lo = min(max(c.cfg.DefaultMin, 1), hi)
+	case hi == 0 && lo == api.Everywhere:
+		hi = api.Everywhere
+	case hi == 0:
+		hi = max(c.cfg.DefaultMax, lo)
+	}
+	return lo, hi
 }
 
 // checkModeCovers rejects a mode that keeps fewer blocks than the current pin.

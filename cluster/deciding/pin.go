@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -28,47 +29,46 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (api.PinRes
 		if err != nil {
 			return nil, err
 		}
-		isNew = current.Revision == 0
-		if req.Revision != 0 && current.Revision != req.Revision {
-			return nil, api.Errorf(api.CodeConflict, "%s was changed by another request and was left as it is", req.Cid)
+		var cmd agreement.Command
+		if cmd, isNew, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses}); err == nil {
+			c.overReplicated.trackCommand(cmd)
 		}
-		now := c.deps.Wall()
-		pin, err := c.plan(ctx, req, current, now, placer{c.place, c.members, c.holderStatuses})
-		if err != nil {
-			return nil, err
-		}
-		c.overReplicated.track(pin) // now, because the commit may go unacknowledged
-		return state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now}, nil
+		return cmd, err
 	})
-	if err == nil {
-		c.overReplicated.track(result.Pin)
+	if err != nil {
+		return api.PinResult{}, err
 	}
-	if err == nil && isNew {
+	c.overReplicated.track(result.Pin)
+	if isNew {
 		c.Unpins.credit(req.By, 1, c.deps.Wall())
+	}
+	if req.Reallocate {
+		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
 	}
 	return result, err
 }
 
-// Unpin removes a pin.
-func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
-	defer c.bulkThrottle.beginSingle()()
-	counted := false
-	defer func() {
-		if counted {
-			c.Unpins.release(1)
-		}
-	}()
-	return c.Decide(ctx, req.Cid, func(context.Context) (agreement.Command, error) {
-		current, _, err := c.deps.State.Get(req.Cid.Cid)
-		if err != nil {
-			return nil, err
-		}
-		// If the pin is gone, this may be a retry of the request that removed it.
-		if req.Revision != 0 && current.Revision != 0 && current.Revision != req.Revision {
-			return nil, api.Errorf(api.CodeConflict, "%s was changed by another request and was left as it is", req.Cid)
-		}
-		return c.unpin(req, current, c.deps.Wall(), &counted)
-	})
+// planPin returns the command for a pin request, and whether the CID is new to the caller's namespace.
+func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time,
+	by placer) (_ agreement.Command, isNew bool, err error) {
+	if isPlain(req.By, req.Claim, current) {
+		cmd, err := c.planPlain(ctx, req, current, now, by)
+		return cmd, current.Revision == 0, err
+	}
+	set, err := claims.Load(c.deps.State, req.Cid, current)
+	if err != nil {
+		return nil, false, err
+	}
+	if req.Reallocate {
+		cmd, err := c.reallocateClaimed(ctx, req, set, now, by)
+		return cmd, false, err
+	}
+	cmd, err := c.planClaim(ctx, req, set, now, by)
+	return cmd, len(set.Of(req.By.In())) == 0, err
+}
+
+func changedError(id api.Cid) error {
+	return api.Errorf(api.CodeConflict, "%s was changed by another request and was left as it is", id)
 }
 
 // Decide proposes the command that next returns for a pin, and calls next again after a revision
@@ -106,21 +106,50 @@ func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 		if err != nil {
 			return api.PinResult{}, nil, err
 		}
-		pin, err := result.Pin()
-		return api.PinResult{Pin: pin, Index: result.Index}, nil, err
+		out := api.PinResult{Index: result.Index}
+		if out.Pin, err = result.View(); err == nil {
+			out.Claim, err = result.Claim()
+		}
+		return out, nil, err
 	}
 	return api.PinResult{}, nil, api.Errorf(api.CodeConflict, "%s conflicted with concurrent changes %d times; try again",
 		id, maxRedecisions)
 }
 
-// plan builds the pin to store for a request.
-func (c *Decider) plan(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (api.Pin, error) {
+// planPlain returns the command for a request whose pin has no claim records and needs none.
+func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (state.PinCommand, error) {
+	if req.Revision != 0 && current.Revision != req.Revision {
+		return state.PinCommand{}, changedError(req.Cid)
+	}
+	options, open, have, err := c.resolveOptions(req, current, now)
+	if err != nil {
+		return state.PinCommand{}, err
+	}
+	if err := checkMaxSize(ctx, by, current, &options); err != nil && req.Revision == 0 {
+		return state.PinCommand{}, err
+	}
+	pin := api.Pin{PinOptions: options, Cid: req.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
+		Timestamp: c.creation.created(c.deps.State.Version(), now), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
+	pin.UserAllocations = nil
+	pin.Allocations, err = c.chooseHolders(ctx, req, current, options, have, by)
+	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now}
+	if !req.Reallocate {
+		cmd.Action, cmd.By = c.auditable(actionPin, req.By)
+	}
+	return cmd, err
+}
+
+// resolveOptions returns the options to store for a request, which of them are defaults, and the
+// holders to start from. current is the caller's own pin or claim.
+func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.Time) (options api.PinOptions, open api.Inherited,
+	have []peer.ID, err error) {
 	if req.Force {
 		current.Protect = false
 	}
-	options, have, from, err := req.Options, current.Allocations, api.Inherited{}, error(nil)
+	options, have = req.Options, current.Allocations
+	var from api.Inherited
 	if req.Revision == 0 { // a request with a revision already carries the inherited options
-		options, have, from, err = c.inherit(options, current, now)
+		options, have, from, err = c.inherit(req.By.In(), options, current, now)
 	}
 	if err == nil && req.Keep && current.Revision != 0 {
 		mode := options.Mode
@@ -131,48 +160,41 @@ func (c *Decider) plan(ctx context.Context, req api.PinRequest, current api.Pin,
 		err = options.Validate() // the merged options may exceed a limit
 	}
 	if err != nil {
-		return api.Pin{}, err
+		return options, open, nil, err
 	}
 	if req.Revision == 0 {
 		options.Metadata = withoutReplacedBy(options.Metadata)
 	}
-	open := inherited(&req.Options, &options, from)
-	if err := c.applyDefaults(&options, current, now); err != nil {
-		return api.Pin{}, err
-	}
-	if req.Revision != 0 {
+	open = inherited(&req.Options, &options, from)
+	switch err = c.applyDefaults(&options, current, now); {
+	case err != nil:
+	case req.Revision != 0:
 		open = current.Inherited.Still(current.PinOptions, options)
+	case current.Protect && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
+		err = earlierExpiryError(current)
+	case !req.Force:
+		err = checkModeCovers(current, options.Mode)
 	}
-	if current.Protect && req.Revision == 0 && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)) {
-		return api.Pin{}, earlierExpiryError(current)
-	}
-	if err := checkModeCovers(current, options.Mode); err != nil && req.Revision == 0 && !req.Force {
-		return api.Pin{}, err
-	}
-	if err := checkMaxSize(ctx, by, current, &options); err != nil && req.Revision == 0 {
-		return api.Pin{}, err
-	}
-	pin := api.Pin{PinOptions: options, Cid: req.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
-		Timestamp: c.creation.created(c.deps.State.Version(), now), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
+	return options, open, have, err
+}
+
+// chooseHolders returns the allocations of a pin that changes from current to options.
+func (c *Decider) chooseHolders(ctx context.Context, req api.PinRequest, current api.Pin, options api.PinOptions,
+	have []peer.ID, by placer) ([]peer.ID, error) {
 	switch {
-	case pin.IsEverywhere():
+	case options.ReplicationFactorMin == api.Everywhere:
+		return nil, nil
 	case req.Revision != 0 && slices.Equal(req.Allocations, current.Allocations):
-		pin.Allocations = current.Allocations // including lost holders, which may have the last copy (INV-LAST)
+		return current.Allocations, nil // including lost holders, which may have the last copy (INV-LAST)
 	case len(req.Allocations) > 0:
 		added := filterMembers(req.Allocations, c.members())
 		if len(added) == 0 {
-			return api.Pin{}, api.Errorf(api.CodeConflict, "the peers that %s was added to have since been removed; add it again", req.Cid)
+			return nil, api.Errorf(api.CodeConflict, "the peers that %s was added to have since been removed; add it again", req.Cid)
 		}
-		pin.Allocations = c.fillUp(ctx, req, options, c.keepHolders(ctx, current, added, options))
-	default:
-		decision, err := by.place(ctx, c.newRepinRequest(ctx, by, current, req.Cid, options, have))
-		if err != nil {
-			return api.Pin{}, err
-		}
-		pin.Allocations = decision.Allocations
+		return c.fillUp(ctx, req, options, c.keepHolders(ctx, current, added, options)), nil
 	}
-	pin.UserAllocations = nil
-	return pin, nil
+	decision, err := by.place(ctx, c.newRepinRequest(ctx, by, current, req.Cid, options, have))
+	return decision.Allocations, err
 }
 
 // successors returns the holders that can take an updated version of their pin. It omits lost and

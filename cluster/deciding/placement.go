@@ -240,6 +240,18 @@ func (s *overReplicated) track(pin api.Pin) {
 	}
 }
 
+// trackCommand is track for the pin that a command stores. Call it before the commit, which may go unacknowledged.
+func (s *overReplicated) trackCommand(cmd agreement.Command) {
+	switch cmd := cmd.(type) {
+	case state.PinCommand:
+		s.track(cmd.Pin)
+	case state.ClaimCommand:
+		if cmd.Pin != nil {
+			s.track(*cmd.Pin)
+		}
+	}
+}
+
 // Spares returns and clears the list of over-replicated pins. more means that the list overflowed.
 func (s *overReplicated) Spares() (pins []api.Cid, more bool) {
 	s.mu.Lock()

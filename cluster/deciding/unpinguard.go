@@ -16,7 +16,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Guard configures how many pins one user may unpin before further unpins need confirmation. See
@@ -35,21 +34,63 @@ const (
 )
 
 // Unpins is the leader's guard against mass unpinning. It counts each user's unpins minus that
-// user's new pins, so replacing pins never triggers it.
+// user's new pins, so replacing pins never triggers it. Each token and each namespace is counted separately.
 type Unpins struct {
 	cfg      Guard
 	deps     Deps
-	size     func() uint64        // number of pins
 	peerName func(peer.ID) string // a peer's display name
 
-	mu      sync.Mutex
-	users   map[string]*api.UnpinAccount
-	pending int     // counted unpins that may not be applied yet
-	left    float64 // pinset size excluding pending unpins; refreshed when there are none
+	mu       sync.Mutex
+	users    map[string]*api.UnpinAccount // by accountName
+	inFlight map[string]*unapplied        // by namespace; only while it has any
+}
+
+// unapplied tracks the counted unpins of a namespace that may not be applied yet.
+type unapplied struct {
+	unpins int
+	left   float64 // the namespace's pins once they are
 }
 
 func newUnpins(cfg Guard, deps Deps) *Unpins {
-	return &Unpins{cfg: cfg, deps: deps, size: deps.State.Size, peerName: deps.Peers.Called}
+	return &Unpins{cfg: cfg, deps: deps, peerName: deps.Peers.Called, inFlight: map[string]*unapplied{}}
+}
+
+// qualified prefixes name with the caller's namespace and a slash, unless that is the default one.
+func qualified(by api.Caller, name string) string {
+	if by.In() == api.DefaultNamespace {
+		return name
+	}
+	return by.In() + "/" + name
+}
+
+// accountName identifies a caller's account. It is also the subject of its alert.
+func accountName(by api.Caller) string {
+	if by.Token != "" {
+		return qualified(by, by.Principal())
+	}
+	return qualified(by, by.User)
+}
+
+// guards reports whether unpins in the caller's namespace are counted.
+func (u *Unpins) guards(by api.Caller) bool {
+	if by.In() == api.DefaultNamespace {
+		return true
+	}
+	namespace, _ := u.deps.State.Namespace(by.In())
+	return namespace.UnpinGuard
+}
+
+// pinsLeft returns the number of pins in a namespace, excluding counted unpins. The caller holds u.mu.
+func (u *Unpins) pinsLeft(name string) float64 {
+	if pending := u.inFlight[name]; pending != nil {
+		return pending.left
+	}
+	if name == api.DefaultNamespace && !u.deps.State.HasClaims() {
+		return float64(u.deps.State.Size())
+	}
+	// This reads a counter. If that fails, 0 only makes the guard stricter.
+	pins, _ := u.deps.State.Count(context.Background(), api.PinFilter{Namespace: name})
+	return float64(pins)
 }
 
 // account returns a user's account, decayed to now. The caller holds u.mu.
@@ -57,15 +98,15 @@ func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 	if u.users == nil {
 		u.users = map[string]*api.UnpinAccount{}
 	}
-	a := u.users[by.User]
+	a := u.users[accountName(by)]
 	if a == nil {
 		if len(u.users) >= maxAccounts {
 			lowest := slices.MinFunc(slices.Collect(maps.Keys(u.users)),
 				func(x, y string) int { return cmp.Compare(u.users[x].Net, u.users[y].Net) })
 			delete(u.users, lowest)
 		}
-		a = &api.UnpinAccount{At: now}
-		u.users[by.User] = a
+		a = &api.UnpinAccount{By: by, At: now}
+		u.users[accountName(by)] = a
 	}
 	u.decay(a, now)
 	return a
@@ -93,17 +134,15 @@ func (u *Unpins) limit(a *api.UnpinAccount) float64 {
 	return max(float64(u.cfg.Free), u.baseline(a)*float64(u.cfg.Percent)/100)
 }
 
-// baseline estimates the pinset's size without the user's unpins.
-func (u *Unpins) baseline(a *api.UnpinAccount) float64 {
-	if u.pending == 0 {
-		u.left = float64(u.size())
-	}
-	return u.left + max(a.Net, 0)
-}
+// baseline estimates the size of the user's namespace without the user's unpins.
+func (u *Unpins) baseline(a *api.UnpinAccount) float64 { return u.pinsLeft(a.By.In()) + max(a.Net, 0) }
 
-// admit counts an unpin or rejects it with code unconfirmed. After a success, call release once the
+// admit counts an unpin or rejects it with code unconfirmed. If it was counted, call release once the
 // unpin has been applied or has failed.
-func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) error {
+func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) (counted bool, err error) {
+	if !u.guards(by) {
+		return false, nil
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	a := u.account(by, now)
@@ -118,11 +157,16 @@ func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) error {
 		a.By = by
 		a.Net++
 	default:
-		return u.reject(a, by, now)
+		return false, u.reject(a, by, now)
 	}
-	u.pending++
-	u.left--
-	return nil
+	pending := u.inFlight[by.In()]
+	if pending == nil {
+		pending = &unapplied{left: u.pinsLeft(by.In())}
+		u.inFlight[by.In()] = pending
+	}
+	pending.unpins++
+	pending.left--
+	return true, nil
 }
 
 // reject blocks the account and returns the error that carries its confirmation token. The caller holds
@@ -138,25 +182,33 @@ func (u *Unpins) reject(a *api.UnpinAccount, by api.Caller, now time.Time) error
 	a.Refused++
 	return &api.Error{Code: api.CodeUnconfirmed, Confirm: a.Token, Message: fmt.Sprintf(
 		"not unpinned yet: %s, which may be a mistake. If this is intended, repeat the request with confirm=%s, "+
-			"or allow all of this client's unpins with 'cluster-ctl pin confirm %s'",
-		u.describe(a), a.Token, a.Token)}
+			"or allow all of this client's unpins with '%s'",
+		u.describe(a), a.Token, confirmCommand(a))}
 }
 
 // release marks admitted unpins as no longer pending.
-func (u *Unpins) release(pins int) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.pending -= pins
-}
-
-// credit subtracts a user's new pins from the account.
-func (u *Unpins) credit(by api.Caller, pins int, now time.Time) {
+func (u *Unpins) release(by api.Caller, pins int) {
 	if pins == 0 {
 		return
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.left += float64(pins)
+	pending := u.inFlight[by.In()]
+	if pending.unpins -= pins; pending.unpins == 0 {
+		delete(u.inFlight, by.In())
+	}
+}
+
+// credit subtracts a user's new pins from the account.
+func (u *Unpins) credit(by api.Caller, pins int, now time.Time) {
+	if pins == 0 || !u.guards(by) {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if pending := u.inFlight[by.In()]; pending != nil {
+		pending.left += float64(pins)
+	}
 	u.account(by, now).Net -= float64(pins)
 }
 
@@ -166,7 +218,19 @@ func (u *Unpins) describe(a *api.UnpinAccount) string {
 	if a.By.Via != "" {
 		who += ", through " + u.peerName(a.By.Via) + ","
 	}
-	return fmt.Sprintf("%s has shrunk the pinset by %.0f of %.0f pins within %s", who, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
+	what := "the pinset"
+	if a.By.In() != api.DefaultNamespace {
+		what = "namespace " + a.By.In()
+	}
+	return fmt.Sprintf("%s has shrunk %s by %.0f of %.0f pins within %s", who, what, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
+}
+
+// confirmCommand returns the command that lifts the guard for a blocked account.
+func confirmCommand(a *api.UnpinAccount) string {
+	if a.By.In() == api.DefaultNamespace {
+		return "cluster-ctl pin confirm " + a.Token
+	}
+	return "cluster-ctl --namespace " + a.By.In() + " pin confirm " + a.Token
 }
 
 // shortDuration formats d without trailing zero units.
@@ -182,22 +246,29 @@ func shortDuration(d time.Duration) string {
 }
 
 // ConfirmUnpins lifts the guard for one Window for the user whose unpins were rejected with token.
-// Errors: not_found, no_leader.
+// Outside the default namespace the token has the form NAMESPACE/TOKEN. Errors: not_found, no_leader.
 func (u *Unpins) ConfirmUnpins(_ context.Context, token string) (api.UnpinsConfirmed, error) {
 	if !u.deps.Log.IsLeader() {
 		return api.UnpinsConfirmed{}, agreement.NotLeader()
 	}
-	now := u.deps.Wall()
+	namespace, now := api.DefaultNamespace, u.deps.Wall()
+	if prefix, rest, found := strings.Cut(token, "/"); found {
+		namespace, token = prefix, rest
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for user, a := range u.users {
-		if u.validToken(a, token, now) {
+		if a.By.In() == namespace && u.validToken(a, token, now) {
 			a.Net, a.At, a.Asked, a.Refused, a.Meant = min(a.Net, 0), now, time.Time{}, 0, now.Add(u.cfg.Window)
 			u.deps.Logger.Info("mass unpin confirmed", "user", user, "from", a.By.From, "until", a.Meant)
-			return api.UnpinsConfirmed{User: user, From: a.By.From, Until: a.Meant.UTC().Truncate(time.Second)}, nil
+			return api.UnpinsConfirmed{User: strings.TrimPrefix(user, qualified(a.By, "")), From: a.By.From, Until: a.Meant.UTC().Truncate(time.Second)}, nil
 		}
 	}
-	return api.UnpinsConfirmed{}, api.Errorf(api.CodeNotFound,
+	return api.UnpinsConfirmed{}, unknownTokenError(token)
+}
+
+func unknownTokenError(token string) error {
+	return api.Errorf(api.CodeNotFound,
 		"no unpins are waiting for the token %q; find the current token in the unpin error or with 'cluster-ctl health alerts'", token)
 }
 
@@ -210,13 +281,13 @@ func (u *Unpins) Conditions() []api.Condition {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for user, a := range u.users {
-		if u.decay(a, u.deps.Wall()); a.Asked.IsZero() {
+		if u.decay(a, u.deps.Wall()); a.Asked.IsZero() || !u.guards(a.By) {
 			continue
 		}
 		found = append(found, api.Condition{Name: api.AlertUnpins, Subject: user, Since: a.Asked, Message: fmt.Sprintf(
-			"%s. %d further requests were rejected. If this is intended, allow them with 'cluster-ctl pin confirm %s'. "+
+			"%s. %d further requests were rejected. If this is intended, allow them with '%s'. "+
 				"If not, stop that client: 'cluster-ctl changes' lists the removed pins, and their blocks remain until the next GC",
-			u.describe(a), a.Refused, a.Token)})
+			u.describe(a), a.Refused, confirmCommand(a))})
 	}
 	return found
 }
@@ -248,24 +319,8 @@ func (u *Unpins) TakeOver() {
 		u.mu.Lock()
 		u.users = map[string]*api.UnpinAccount{}
 		for _, a := range view.Report.Unpins {
-			u.users[a.By.User] = &a
+			u.users[accountName(a.By)] = &a
 		}
 		u.mu.Unlock()
 	}
-}
-
-// unpin returns the command that removes current. An unpin may be decided several times; counted
-// records whether the guard has already counted it.
-func (u *Unpins) unpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
-	if current.Protect && !req.Force {
-		return nil, api.Errorf(api.CodeProtected,
-			"%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
-	}
-	if current.Revision != 0 && req.Revision == 0 && !*counted {
-		if err := u.admit(req.By, req.Confirm, now); err != nil {
-			return nil, err
-		}
-		*counted = true
-	}
-	return state.UnpinCommand{Cid: req.Cid.Cid, Expect: current.Revision, RequestID: req.RequestID, At: now}, nil
 }

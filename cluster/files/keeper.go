@@ -219,7 +219,8 @@ func (k *Keeper) unpinOld(ctx context.Context, root cid.Cid, pins []api.Pin) (wa
 		waiting = len(gone) < len(pins)-1
 	}
 	for _, pin := range gone {
-		_, err := k.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Revision: pin.Revision, Force: true})
+		primary := "" // other claims on the root are not this peer's
+		_, err := k.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &primary, Revision: pin.Revision, Force: true})
 		switch {
 		case errors.Is(err, api.ErrConflict): // a user may have pinned it; check again later
 			waiting = true

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/drain"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/expiry"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/meter"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/policy"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/rebalance"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
@@ -76,6 +77,19 @@ type Proofs interface {
 	Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool
 }
 
+// Claims removes claims.
+type Claims interface {
+	// RemoveClaim removes a claim unless it has changed, and records action in the audit log.
+	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
+	// Restoring reports whether claims are being restored from a backup.
+	Restoring() bool
+}
+
+// Log commits batches of commands.
+type Log interface {
+	ProposeAll(ctx context.Context, commands [][]byte) (results []any, err error)
+}
+
 // Config holds the settings of repair, rebalance and policy changes.
 type Config struct {
 	// BelowMinGrace is how long a peer must be down before its pins with fewer live replicas than their
@@ -90,6 +104,8 @@ type Config struct {
 	RebalanceAbove float64
 	// Defaults are the replication factors and constraints of pins that specify none.
 	Defaults api.Policy
+	// AuditRetention is how long audit records are kept; for ever unless it is positive.
+	AuditRetention time.Duration
 }
 
 // Deps are the dependencies of Duties.
@@ -106,6 +122,9 @@ type Deps struct {
 	Wall      func() time.Time
 	Busy      func() bool // reports a high load of single-pin writes
 	Logger    *slog.Logger
+	// Claims and Log are needed to expire, measure and replace claims. Set both or neither.
+	Claims Claims
+	Log    Log
 }
 
 // Duties is the background work of a peer while it is the leader.
@@ -135,7 +154,8 @@ func New(cfg Config, deps Deps) *Duties {
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
 		policy: &policy.Enforcer{Defaults: cfg.Defaults, State: deps.State, Pins: deps.Pins,
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
-		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger},
+		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
+			Claims: deps.Claims, AuditRetention: cfg.AuditRetention},
 	}
 }
 
@@ -156,6 +176,13 @@ func (c *Duties) Lead(ctx context.Context) {
 	loops.Go(func() { backoff.Every(ctx, voterInterval, func() { c.deps.Seats.Balance(ctx, elected) }) })
 	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.deps.Agreement.RaiseVersion(ctx) }) })
 	loops.Go(func() { c.expiry.Run(ctx) })
+	if d := &c.deps; d.Claims != nil {
+		sizes := &meter.Meter{State: d.State, Log: d.Log, Claims: d.Claims, Statuses: d.Statuses, Members: d.Peers.Members,
+			Wall: d.Wall, Logger: d.Logger}
+		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Statuses: d.Statuses, Logger: d.Logger}
+		loops.Go(func() { sizes.Run(ctx) })
+		loops.Go(func() { replaced.Run(ctx) })
+	}
 	loops.Go(func() { c.repair.WatchStuck(ctx) })
 	loops.Go(func() { c.repair.WatchLastCopies(ctx) })
 	loops.Go(func() {

@@ -39,8 +39,27 @@ type Cluster interface {
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 }
 
-// List holds the replacements that this peer could not finish at once. It is stored in a file and
-// survives restarts. If the peer never returns, both pins stay.
+// namespaced is a Cluster with namespaces. A pin may get claims of other namespaces while it is being
+// replaced, and its placement record then has their options too.
+type namespaced interface {
+	AllocationIn(ctx context.Context, namespace string, c api.Cid) (api.Pin, error)
+}
+
+// ownPin returns a pin as the default namespace sees it.
+func (l *List) ownPin(ctx context.Context, c api.Cid) (api.Pin, error) {
+	if cluster, ok := l.cluster.(namespaced); ok {
+		return cluster.AllocationIn(ctx, api.DefaultNamespace, c)
+	}
+	return l.cluster.Allocation(ctx, c)
+}
+
+// replacedBy selects the pins that next replaces.
+func replacedBy(next api.Cid) api.PinFilter {
+	return api.PinFilter{Namespace: api.DefaultNamespace, Meta: map[string]string{api.MetaReplacedBy: next.String()}}
+}
+
+// List holds the replacements in the default namespace that this peer could not finish at once. It is
+// stored in a file and survives restarts. If the peer never returns, both pins stay.
 type List struct {
 	path    string // "" keeps the list in memory
 	cluster Cluster
@@ -164,7 +183,7 @@ func (l *List) Discard(ctx context.Context, next api.Cid) error {
 	var replaced []api.Pin
 	seen := map[api.Cid]bool{next: true}
 	for queue := []api.Cid{next}; len(queue) > 0; queue = queue[1:] {
-		for pin, err := range l.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaReplacedBy: queue[0].String()}}) {
+		for pin, err := range l.cluster.Allocations(ctx, replacedBy(queue[0])) {
 			if err != nil {
 				return err
 			}
@@ -274,14 +293,14 @@ func (l *List) forget(key string, done replacement) error {
 
 // tryFinish reports whether a replacement is finished and, if so, why the old pin stays ("" if it is gone).
 func (l *List) tryFinish(ctx context.Context, old api.Cid, r replacement) (done bool, why string) {
-	pin, err := l.cluster.Allocation(ctx, old)
+	pin, err := l.ownPin(ctx, old)
 	if err != nil {
 		return errors.Is(err, api.ErrNotFound), ""
 	}
 	if r.requestedAgain(pin) {
 		return true, fmt.Sprintf("%s was changed in the meantime and stays pinned; unpin it if it is not needed", old)
 	}
-	next, err := l.cluster.Allocation(ctx, r.Next)
+	next, err := l.ownPin(ctx, r.Next)
 	if err != nil {
 		gone := errors.Is(err, api.ErrNotFound)
 		if gone {
@@ -313,7 +332,7 @@ func (l *List) tryFinish(ctx context.Context, old api.Cid, r replacement) (done 
 // takeOver redirects to next the pins that old was to replace, even if another peer started those
 // updates. A new version may be superseded before it is complete.
 func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
-	for pin, err := range l.cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{api.MetaReplacedBy: old.String()}}) {
+	for pin, err := range l.cluster.Allocations(ctx, replacedBy(old)) {
 		if err == nil && pin.Cid.Equals(next.Cid) {
 			continue
 		}

@@ -119,6 +119,7 @@ type wait struct {
 	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
 	stalledSince time.Time             // since when no holder is fetching a missing copy; zero: one is
+	stoppedSince time.Time             // since when all holders report too_large; zero: they do not
 	nextRequest  time.Time             // no holders are requested before then
 }
 
@@ -162,6 +163,9 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
 	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // the first may be older than this write
 		return false, now.permanent
+	case w.stoppedByQuota():
+		return false, api.Errorf(api.CodeOverQuota, "%s was stopped after %s: it is larger than the quota of namespace %s or the peers' "+
+			"size limit allows. It stays listed and resumes if there is room; unpin it otherwise", w.Pin.Cid, api.Bytes(now.bytes), w.Pin.Namespace)
 	}
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
 	if now.fetching > 0 || now.complete == 0 {
@@ -179,6 +183,20 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return false, w.Progress(now.blocks, now.bytes)
 	}
 	return false, nil
+}
+
+// stoppedByQuota reports whether every holder of a namespace's pin has stopped at a size limit for
+// longer than the leader takes to move the pin or raise its limit. The view of a pin does not show that limit.
+func (w *wait) stoppedByQuota() bool {
+	h := w.holders
+	if w.Pin.Namespace == "" || h.tooLarge == 0 || h.complete+h.fetching+h.failing+h.refusing > h.tooLarge {
+		w.stoppedSince = time.Time{}
+		return false
+	}
+	if w.stoppedSince.IsZero() {
+		w.stoppedSince = time.Now()
+	}
+	return time.Since(w.stoppedSince) >= declineWait
 }
 
 // shortfall describes what is missing, for an error.

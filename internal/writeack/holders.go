@@ -16,6 +16,7 @@ type holders struct {
 	fetching int       // are working on it
 	failing  int       // report an error other than a refusal, and may try again
 	refusing int       // lack the space, or reject the pin
+	tooLarge int       // of the refusing, those that stopped at a size limit
 	failed   []peer.ID // are unreachable, failing or refusing
 
 	blocks, bytes uint64 // of the holder that is furthest
@@ -43,10 +44,14 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 			h.complete++
 		case status != api.StatusPinError:
 			h.fetching++
-		case holder.ErrorCode == api.CodeInvalid, holder.ErrorCode == api.CodeTooLarge && w.Pin.Exceeded(holder.Bytes):
+		case holder.ErrorCode == api.CodeInvalid, holder.ErrorCode == api.CodeOverQuota,
+			holder.ErrorCode == api.CodeTooLarge && w.Pin.Exceeded(holder.Bytes):
 			h.permanent = api.Errorf(holder.ErrorCode, "%s", holder.Error)
 			h.refusing++
-		case holder.ErrorCode == api.CodeNoSpace, holder.ErrorCode == api.CodeTooLarge:
+		case holder.ErrorCode == api.CodeTooLarge:
+			h.tooLarge++
+			h.refusing++
+		case holder.ErrorCode == api.CodeNoSpace:
 			h.refusing++
 		default:
 			h.failing++

@@ -35,6 +35,8 @@ type Allocator interface {
 // stillUp are the failed peers that the leader considers up.
 func Spares(ctx context.Context, allocator Allocator, options api.PinOptions,
 	working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
+	// The queries ask for more peers than the pin gets, which the quota of the caller's namespace may forbid.
+	ctx = api.WithCaller(ctx, api.Caller{})
 	missing := Wanted(options) - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0
@@ -146,7 +148,7 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 	if len(spares) == 0 {
 		return undecided && slices.ContainsFunc(stillUp, w.failedRecently), nil
 	}
-	request := api.PinRequest{Cid: pin.Cid, Options: pin.PinOptions, Revision: pin.Revision}
+	request := api.PinRequest{Cid: pin.Cid, Options: pin.PinOptions, Revision: pin.Revision, Reallocate: true}
 	if len(w.holders.failed) > 0 {
 		request.Allocations, request.Failed, request.Written = working, failed, max(w.Bytes, w.holders.bytes)
 	}

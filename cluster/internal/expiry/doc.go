@@ -1,3 +1,3 @@
-// Package expiry unpins the pins whose expiry time has passed. It waits while the leader's clock
-// disagrees with the majority.
+// Package expiry removes, on the leader, what has outlived its purpose: expired pins, claims and API
+// tokens, replaced claims, and old audit records.
 package expiry

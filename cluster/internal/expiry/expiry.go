@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,8 +23,22 @@ const (
 	startDelay  = 8 * time.Second // gives every peer time to report its clock to a new leader
 )
 
-// Expirer unpins expired pins on the leader.
+// actionExpire is the action of an expiry in the audit log.
+const actionExpire = "expire"
+
+// Claims removes claims.
+type Claims interface {
+	// RemoveClaim removes a claim unless it has changed, and records action in the audit log.
+	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
+	// Restoring reports whether claims are being restored from a backup.
+	Restoring() bool
+}
+
+// Expirer removes expired pins, claims, tokens and audit records on the leader.
 type Expirer struct {
+	Claims         Claims        // if nil, claims do not expire
+	AuditRetention time.Duration // audit records are kept for ever unless it is positive
+
 	State     *state.Pinset
 	Agreement *agreement.Agreement
 	Clock     *peers.Clock
@@ -33,9 +48,17 @@ type Expirer struct {
 // Run calls Expire periodically until ctx is cancelled.
 func (e *Expirer) Run(ctx context.Context) {
 	defer e.Clock.NoteExpiry("")
-	if backoff.Sleep(ctx, startDelay) {
-		backoff.Every(ctx, interval, func() { e.Expire(ctx) })
+	if !backoff.Sleep(ctx, startDelay) {
+		return
 	}
+	var loops sync.WaitGroup
+	loops.Go(func() { backoff.Every(ctx, interval, func() { e.Expire(ctx) }) })
+	backoff.Every(ctx, housekeepingInterval, func() {
+		if err := e.housekeep(ctx); err != nil {
+			e.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot remove expired records; will retry", "err", err)
+		}
+	})
+	loops.Wait()
 }
 
 // Expire unpins the expired pins. It runs maxParallel unpins at once, so that they share log
@@ -51,7 +74,7 @@ func (e *Expirer) Expire(ctx context.Context) {
 		group.Go(func() error { return e.unpin(ctx, pin, now) })
 		return ctx.Err() == nil
 	})
-	if err != nil {
+	if err = errors.Join(err, e.expireClaims(ctx, group, now)); err != nil {
 		e.Logger.Error("cannot list expired pins", "err", err)
 	}
 	if err := group.Wait(); err != nil {
@@ -61,7 +84,11 @@ func (e *Expirer) Expire(ctx context.Context) {
 
 // unpin removes a pin unless it changed meanwhile. The command is never retried, so it has no request ID.
 func (e *Expirer) unpin(ctx context.Context, pin api.Pin, now time.Time) error {
-	_, err := e.Agreement.Propose(ctx, state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, At: now})
+	cmd := state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, At: now}
+	if e.State.Version() >= api.NamespacesSince {
+		cmd.Action = actionExpire
+	}
+	_, err := e.Agreement.Propose(ctx, cmd)
 	switch {
 	case err == nil:
 		e.Logger.Info("pin expired", "cid", pin.Cid, "expire_at", pin.ExpireAt)

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,15 @@ func (s *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round
 			}
 			consider, resting := s.Pins.Consider(), s.Peers.Resting()
 			for _, pin := range page {
-				due, waits := needsChange(order, consider, resting, pin)
+				adapted, err := s.adaptPin(order, pin)
+				if err != nil {
+					yield(mover.Task{}, err)
+					return
+				}
+				due, waits := adapted.changes, false
+				if !due {
+					due, waits = needsMove(order, consider, resting, pin)
+				}
 				round.count(due, waits)
 				if due && !yield(mover.Task{Pin: pin, Live: relocate.LowPriority + len(pin.Allocations)}, nil) {
 					return
@@ -78,12 +87,9 @@ func (s *defaultsSource) tasks(ctx context.Context, order api.PolicyOrder, round
 	}
 }
 
-// needsChange reports whether a pin must change now (due) or after a holder's maintenance (waits).
-func needsChange(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error),
+// needsMove reports whether a pin must move now (due) or after a holder's maintenance (waits).
+func needsMove(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error),
 	resting map[peer.ID]bool, pin api.Pin) (due, waits bool) {
-	if _, changes := order.Adapt(pin); changes {
-		return true, false
-	}
 	decision, err := spread(order, consider, pin)
 	if err != nil || len(decision.Misplaced) == 0 {
 		return false, false // repair reports the error
@@ -135,20 +141,20 @@ func (s *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin ap
 
 // adapt applies the policy's options to a pin and adjusts its number of holders.
 func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin api.Pin, spend func(uint64)) error {
-	next, changes := order.Adapt(pin)
-	if !changes {
-		return agreement.ErrNothingToDo
+	adapted, err := s.adaptPin(order, pin)
+	if err != nil || !adapted.changes {
+		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
+	next := &adapted.next
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
-		var err error // some holders must go: keep those with a complete copy
+		// Some holders must go: keep those with a complete copy.
 		if info, err = s.poller.Status(ctx, pin, 0); err != nil {
 			return err
 		}
 	}
 	result, err := s.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, exists bool) (agreement.Command, error) {
-		next, changes := order.Adapt(current)
-		if !exists || !changes || current.Revision != pin.Revision { // the next round sees the change
+		if !exists || current.Revision != pin.Revision { // the next round sees the change
 			return nil, agreement.ErrNothingToDo
 		}
 		holders := current.Allocations
@@ -157,13 +163,13 @@ func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin a
 		}
 		if next.Allocations = nil; !next.IsEverywhere() {
 			next.Allocations = holders
-			decision, err := s.Pins.Fewer(next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+			decision, err := s.Pins.Fewer(*next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
 			if err != nil {
 				return nil, err
 			}
 			next.Allocations = decision.Allocations
 		}
-		return s.Relocator.PinCommand(next, current.Revision), nil
+		return s.command(adapted, current), nil
 	})
 	if err == nil {
 		spend(s.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))

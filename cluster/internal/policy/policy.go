@@ -157,7 +157,11 @@ func (e *Enforcer) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyC
 		}
 		consider := e.Pins.Consider()
 		for _, pin := range page {
-			d.add(pin, consider)
+			adapted, err := e.adaptPin(order, pin)
+			if err != nil {
+				return api.PolicyChange{}, err
+			}
+			d.add(pin, adapted, consider)
 		}
 		if out.Checked += uint64(len(page)); time.Since(start) > relocate.PlanTimeout && out.Checked < out.Pins {
 			out.Estimated = true // CIDs are hashes, so the pins seen so far are a random sample
@@ -180,11 +184,11 @@ type preview struct {
 	ownFactors map[[2]int]uint64 // pins that keep their own replication factors, by min and max
 }
 
-func (pv *preview) add(pin api.Pin, consider func(api.Pin) (allocator.Decision, error)) {
+func (pv *preview) add(pin api.Pin, adapted adaptation, consider func(api.Pin) (allocator.Decision, error)) {
 	if pin.IsFiles() { // --from does not apply to MFS roots
 		return
 	}
-	next, changes := pv.order.Adapt(pin)
+	next, changes := adapted.next, adapted.changes
 	lo, hi := next.ReplicationFactorMin, next.ReplicationFactorMax
 	if lo != pv.order.ReplicationFactorMin || hi != pv.order.ReplicationFactorMax {
 		pv.ownFactors[[2]int{lo, hi}]++

@@ -11,17 +11,20 @@ import (
 // unless they collide. Memory is bounded however many groups there are.
 const Lanes = 256
 
-// laneOf returns the lane of a fresh pin. A pin's group is the part of its name before the first
-// "/". Pins without a group share lane 0: their names mostly differ, so one bulk request would
-// otherwise fill every lane.
+// laneOf returns the lane of a fresh pin. A pin's group is its namespace or, in the default namespace,
+// the part of its name before the first "/". Pins without a group share lane 0: their names mostly
+// differ, so one bulk request would otherwise fill every lane.
 func laneOf(pin api.Pin) uint8 {
-	end := strings.IndexByte(pin.Name, '/')
-	if end < 1 {
+	sum, group := ^uint32(0), pin.Namespace
+	if group != "" {
+		sum = checksumStep(sum, '/') // no group of a name starts with it
+	} else if end := strings.IndexByte(pin.Name, '/'); end > 0 {
+		group = pin.Name[:end]
+	} else {
 		return 0
 	}
-	sum := ^uint32(0)
-	for i := range end {
-		sum = checksumStep(sum, pin.Name[i])
+	for i := range len(group) {
+		sum = checksumStep(sum, group[i])
 	}
 	return uint8(1 + ^sum%(Lanes-1))
 }

@@ -1,0 +1,170 @@
+package deciding
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Actions in the audit log.
+const (
+	actionPin     = "pin"
+	actionImport  = "import"
+	actionUnpin   = "unpin"
+	actionReplace = "replace"
+)
+
+// isPlain reports whether a write to the claim with the given key needs no claim record.
+func isPlain(by api.Caller, key string, current api.Pin) bool {
+	return !current.Claimed && key == "" && by.In() == api.DefaultNamespace
+}
+
+// auditable returns the action and caller to put into a plain command: none until the cluster has an audit log.
+func (c *Decider) auditable(action string, by api.Caller) (string, api.Caller) {
+	if c.deps.State.Version() < api.NamespacesSince {
+		return "", api.Caller{}
+	}
+	return action, by
+}
+
+// planClaim returns the command that writes the caller's claim. The claim is its last Put.
+func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.ClaimCommand, error) {
+	namespace, err := c.admitOptions(req.By, req.Options, req.Revision == 0)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	old, exists := set.Find(namespace.Name, req.Claim)
+	own := api.Pin{Allocations: set.Pin.Allocations}
+	if exists {
+		own = set.AsPin(old)
+	}
+	if req.Revision != 0 && req.Revision != own.Revision {
+		return state.ClaimCommand{}, changedError(req.Cid)
+	}
+	options, open, have, err := c.resolveOptions(req, own, now)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	claims.CapReplication(&options, namespace.Quota)
+	prefer := options.UserAllocations
+	options.UserAllocations = nil
+	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
+		Inherited: storedInherited(api.NamespacesSince, open, &options), Created: c.creation.next(now), Creator: req.By.Principal()}
+	if exists && req.Claim != "" {
+		claim.Created, claim.Creator = old.Created, old.Creator
+	}
+	if req.Revision == 0 {
+		if err := checkClaimSize(ctx, by, set, own, options); err != nil {
+			return state.ClaimCommand{}, err
+		}
+	}
+	claim = charge(ctx, by, set, namespace, claim, req.Size)
+	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
+	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
+	merged := *cmd.Pin
+	merged.UserAllocations = prefer
+	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, set, claim, merged, have, by)
+	return cmd, err
+}
+
+// placeClaim chooses the holders of pin, which is derived from claim and the other claims in set.
+func (c *Decider) placeClaim(ctx context.Context, req api.PinRequest, set claims.Set, claim api.Claim, pin api.Pin,
+	have []peer.ID, by placer) ([]peer.ID, error) {
+	others := set.Change(nil, []api.Claim{claim}, by.members, time.Time{}).Pin
+	if others == nil {
+		return c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by)
+	}
+	if c.checkDepthSupport(&pin.PinOptions) != nil || c.harms(set.Pin, *others, pin) {
+		return nil, api.Errorf(api.CodeNotEnoughPeers, "%s cannot be placed with these options; "+
+			"use a replica count instead of every peer, or fewer require and avoid tags", req.Cid)
+	}
+	if len(req.Allocations) > 0 && !pin.IsEverywhere() {
+		holders, err := c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by)
+		// An add need not bring all the blocks that the other claims need, so it replaces no holder.
+		return appendMissing(holders, pin.Allocations), err
+	}
+	holders, err := c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by)
+	if err == nil {
+		return holders, nil
+	}
+	// Too few peers for another claim's minimum are no reason to refuse this one, and the error must not
+	// state that minimum. Repair adds the missing replicas.
+	pin.ReplicationFactorMin = claim.Options.ReplicationFactorMin
+	if holders, err = c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by); err == nil {
+		return appendMissing(holders, pin.Allocations), nil
+	}
+	if _, alone := by.place(ctx, c.newRequest(req.Cid, claim.Options, nil)); alone != nil {
+		return nil, alone
+	}
+	return nil, api.Errorf(api.CodeOf(err), "%s needs at least %d peers, but fewer can hold it. Lower the replication factors",
+		req.Cid, claim.Options.ReplicationFactorMin)
+}
+
+// harms reports whether changing a pin from current to next would cost the other claims a replica, or
+// put one on a peer that they exclude. others is the pin that these claims need.
+func (c *Decider) harms(current, others, next api.Pin) bool {
+	unchanged := slices.Equal(current.Require, next.Require) && slices.Equal(current.Avoid, next.Avoid)
+	if unchanged || next.IsEverywhere() {
+		return false
+	}
+	consider := c.Consider()
+	before, err := consider(others)
+	if err != nil { // peers are missing: compare at the lowest minimum
+		others.ReplicationFactorMin = 1
+		before, _ = consider(others)
+	}
+	next.ReplicationFactorMin = others.ReplicationFactorMin
+	after, _ := consider(next)
+	suitable := func(d allocator.Decision) int { return len(d.Allocations) - len(d.Misplaced) - len(d.Unmet) }
+	return suitable(after) < suitable(before)
+}
+
+// appendMissing returns ids followed by those of more that it lacks.
+func appendMissing(ids, more []peer.ID) []peer.ID {
+	ids = slices.Clip(ids)
+	for _, id := range more {
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// reallocateClaimed serves a request that only replaces holders of a claimed pin.
+func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.PinCommand, error) {
+	pin := set.Pin
+	if pin.Revision != req.Revision || len(set.Of(req.By.In())) == 0 {
+		return state.PinCommand{}, changedError(req.Cid)
+	}
+	var err error
+	if pin.Allocations, err = c.chooseHolders(ctx, req, pin, pin.PinOptions, pin.Allocations, by); err != nil {
+		return state.PinCommand{}, api.Errorf(api.CodeOf(err), "no other peer can hold %s now", req.Cid)
+	}
+	return state.PinCommand{Pin: pin, Expect: pin.Revision, RequestID: req.RequestID, By: req.By, At: now}, nil
+}
+
+// viewOf returns a placement record as a namespace sees it. It is empty if the namespace has no claim.
+func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
+	if isPlain(api.Caller{Namespace: namespace}, "", pin) || pin.Revision == 0 {
+		return pin, nil
+	}
+	view, exists, err := c.deps.State.View(namespace, pin.Cid.Cid)
+	if err != nil || !exists {
+		return api.Pin{}, err
+	}
+	view.Allocations, view.Revision = pin.Allocations, pin.Revision
+	return view, nil
+}
+
+// sameClaim reports whether two versions of a claim differ at most in their creation and their Limit.
+func sameClaim(a, b api.Claim) bool {
+	return a.Options.Same(b.Options) && a.Inherited == b.Inherited && a.Pending == b.Pending && a.Bytes == b.Bytes &&
+		a.ReplacedBy == b.ReplacedBy
+}

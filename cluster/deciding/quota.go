@@ -1,0 +1,98 @@
+package deciding
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+)
+
+// namespaceOf returns the namespace that a caller writes to.
+func (c *Decider) namespaceOf(by api.Caller) (api.Namespace, error) {
+	if by.In() == api.AllNamespaces {
+		return api.Namespace{}, api.Errorf(api.CodeInvalid, "namespace %q can only be read; name one namespace to change", api.AllNamespaces)
+	}
+	namespace, exists := c.deps.State.Namespace(by.In())
+	if !exists {
+		return api.Namespace{}, api.Errorf(api.CodeNotFound, "namespace %q does not exist; 'cluster-ctl namespace ls' lists them", by.In())
+	}
+	return namespace, nil
+}
+
+// admitOptions returns the caller's namespace, and rejects the options that it may not use. explicit
+// is false if the options were copied from a stored pin, whose replication is capped instead.
+func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit bool) (api.Namespace, error) {
+	namespace, err := c.namespaceOf(by)
+	if err != nil || namespace.Name == api.DefaultNamespace {
+		return namespace, err
+	}
+	if options.Mode.MaxDepth() > 0 {
+		return namespace, api.Errorf(api.CodeInvalid, "only the default namespace can pin to a limited depth; use mode recursive or direct")
+	}
+	if len(options.UserAllocations) > 0 && !by.May(api.ScopeAdmin) {
+		return namespace, api.Errorf(api.CodeForbidden, "only administrators can choose the holders of a pin; omit user-allocations")
+	}
+	for _, factor := range []int{options.ReplicationFactorMin, options.ReplicationFactorMax} {
+		if explicit && claims.ExceedsReplication(factor, namespace.Quota) {
+			return namespace, api.Errorf(api.CodeOverQuota, "namespace %s allows at most %d replicas of a pin, but the replication factor is %d; "+
+				"lower it, or have max-replication raised", namespace.Name, namespace.Quota.MaxReplication, factor)
+		}
+	}
+	return namespace, nil
+}
+
+// charge sets the size of a claim if it is known, and otherwise makes the claim pending and limits it
+// to the bytes that the namespace has left. added is the size that an add reported, or 0. The state
+// machine checks the claim against the quota, because only it can do so exactly.
+func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namespace, claim api.Claim, added uint64) api.Claim {
+	if namespace.Name == api.DefaultNamespace {
+		return claim
+	}
+	mode := claim.Options.Mode
+	old, exists := set.Find(claim.Namespace, claim.ID.Key)
+	switch {
+	case exists && !old.Pending && old.Options.Mode == mode:
+		return claims.Completed(claim, old.Bytes)
+	case added > 0 && mode == api.ModeDirect:
+		return claims.Completed(claim, min(added, claims.MaxBlockBytes))
+	case added > 0:
+		return claims.Completed(claim, added)
+	}
+	if size := storedSize(ctx, by, set, mode, namespace.Quota.MaxBytes > 0); size > 0 && mode == api.ModeRecursive {
+		return claims.Completed(claim, size)
+	}
+	claim.Pending, claim.Bytes, claim.Limit = true, old.Bytes, claims.Limit(namespace, old.Bytes)
+	if mode == api.ModeDirect {
+		claim.Bytes = min(claim.Bytes, claims.MaxBlockBytes)
+	}
+	return claim
+}
+
+// storedSize returns the size of content that is already complete in the given mode, or 0. If no claim
+// has the size, it queries the holders only if query is set.
+func storedSize(ctx context.Context, by placer, set claims.Set, mode api.PinMode, query bool) uint64 {
+	if set.Pin.Revision == 0 || set.Pin.Mode != mode {
+		return 0
+	}
+	for _, claim := range set.Claims {
+		if !claim.Pending && claim.Bytes > 0 && claim.Options.Mode == api.ModeRecursive {
+			return claim.Bytes
+		}
+	}
+	if !query {
+		return 0
+	}
+	size, _ := claims.CompleteSize(by.holders(ctx, set.Pin))
+	return size
+}
+
+// checkClaimSize is checkMaxSize for a claim, whose previous version is own.
+func checkClaimSize(ctx context.Context, by placer, set claims.Set, own api.Pin, options api.PinOptions) error {
+	if options.MaxSize == 0 || own.MaxSize != 0 && options.MaxSize >= own.MaxSize {
+		return nil
+	}
+	if size := api.Bytes(storedSize(ctx, by, set, options.Mode, true)); size > options.MaxSize {
+		return api.Errorf(api.CodeInvalid, "%s has size %s, which exceeds max-size %s; raise or omit max-size", set.Cid, size, options.MaxSize)
+	}
+	return nil
+}

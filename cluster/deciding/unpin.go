@@ -1,0 +1,129 @@
+package deciding
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Unpin removes the caller's claims on a CID, and the pin if no other claim remains.
+func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	defer c.bulkThrottle.beginSingle()()
+	counted := false
+	defer func() {
+		if counted {
+			c.Unpins.release(req.By, 1)
+		}
+	}()
+	return c.Decide(ctx, req.Cid, func(context.Context) (agreement.Command, error) {
+		current, _, err := c.deps.State.Get(req.Cid.Cid)
+		if err != nil {
+			return nil, err
+		}
+		return c.planUnpin(req, current, c.deps.Wall(), &counted)
+	})
+}
+
+// planUnpin returns the command for an unpin. There is one even if nothing is pinned, because the
+// request may be a retry, whose result the log remembers. An unpin may be decided several times;
+// counted records whether the guard has already counted it.
+func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+	key := ""
+	if req.Claim != nil {
+		key = *req.Claim
+	}
+	if !isPlain(req.By, key, current) || req.After != nil {
+		return c.planUnclaim(req, key, current, now, counted)
+	}
+	if current.Revision != 0 {
+		if err := c.admitUnpin(req, current.Revision, current.Protect, true, now, counted); err != nil {
+			return nil, err
+		}
+	}
+	cmd := state.UnpinCommand{Cid: req.Cid.Cid, Expect: current.Revision, RequestID: req.RequestID, At: now}
+	cmd.Action, cmd.By = c.auditable(actionUnpin, req.By)
+	return cmd, nil
+}
+
+// planUnclaim is planUnpin for claim records.
+func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+	namespace, err := c.namespaceOf(req.By)
+	if err != nil {
+		return nil, err
+	}
+	set, err := claims.Load(c.deps.State, req.Cid, current)
+	if err != nil {
+		return nil, err
+	}
+	own := set.Of(namespace.Name)
+	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
+		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
+	})
+	if len(selected) > 0 {
+		protected := slices.ContainsFunc(selected, func(claim api.Claim) bool { return claim.Options.Protect })
+		if err := c.admitUnpin(req, set.Pin.Revision, protected, len(selected) == len(own), now, counted); err != nil {
+			return nil, err
+		}
+	}
+	var put []api.Claim
+	action := actionUnpin
+	switch _, exists := set.Find(namespace.Name, key); {
+	case len(selected) == 0 && exists:
+		return nil, api.Errorf(api.CodeInvalid, "%s cannot replace itself", req.After)
+	case len(selected) == 0:
+		selected = []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}
+	case req.After != nil:
+		put, selected, action = selected, nil, actionReplace
+		for i := range put {
+			put[i].ReplacedBy = *req.After
+		}
+	}
+	cmd := set.Change(put, selected, c.members, now)
+	cmd.Action, cmd.By, cmd.RequestID = action, req.By, req.RequestID
+	c.overReplicated.trackCommand(cmd)
+	return cmd, nil
+}
+
+// admitUnpin checks an unpin against the pin's revision, its protection and the guard. last means that
+// the CID leaves the namespace. An unpin that is part of replacing a pin bypasses the guard.
+func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, last bool, now time.Time, counted *bool) (err error) {
+	switch {
+	case req.Revision != 0 && req.Revision != revision:
+		return changedError(req.Cid)
+	case protected && !req.Force:
+		return api.Errorf(api.CodeProtected,
+			"%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
+	case last && req.Revision == 0 && req.After == nil && !*counted:
+		*counted, err = c.Unpins.admit(req.By, req.Confirm, now)
+	}
+	return err
+}
+
+// RemoveClaim removes a claim for one of the leader's loops and records action in the audit log. It
+// does nothing, and returns false, if the claim is gone or its owner has changed it since it was read.
+func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error) {
+	_, err = c.Decide(ctx, claim.ID.Cid, func(context.Context) (agreement.Command, error) {
+		set, err := claims.Read(c.deps.State, claim.ID.Cid)
+		if err != nil {
+			return nil, err
+		}
+		current, exists := set.Find(claim.Namespace, claim.ID.Key)
+		if !exists || !current.Created.Equal(claim.Created) || !sameClaim(current, claim) {
+			return nil, agreement.ErrNothingToDo
+		}
+		cmd := set.Change(nil, []api.Claim{current}, c.members, c.deps.Wall())
+		cmd.Action, cmd.By = action, api.Caller{Namespace: claim.Namespace}
+		c.overReplicated.trackCommand(cmd)
+		return cmd, nil
+	})
+	if errors.Is(err, agreement.ErrNothingToDo) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,3 @@
+// Package claims reads the claims on a CID and derives its pin from them. All leader code that
+// changes a claim builds its command here. See docs/internals/decisions/namespaces.md.
+package claims

@@ -1,0 +1,81 @@
+package claims
+
+import "github.com/holdfast-ipfs/holdfast/api"
+
+// MaxBlockBytes is the size of the largest block that peers exchange, and so of a direct claim.
+const MaxBlockBytes = 2 << 20
+
+// maxSize returns the max-size of a pin in the given mode: the largest size that a claim accepts, or 0
+// if one accepts any.
+func maxSize(claims []api.Claim, mode api.PinMode) (largest api.Bytes) {
+	for _, claim := range claims {
+		limit := acceptedSize(claim)
+		if claim.Options.Mode == api.ModeDirect && mode != api.ModeDirect {
+			limit = MaxBlockBytes // it must not let a deeper claim fetch without limit
+		}
+		if limit == 0 {
+			return 0
+		}
+		largest = max(largest, limit)
+	}
+	return largest
+}
+
+// acceptedSize returns the largest size that a claim's max-size and quota allow, or 0 for any.
+func acceptedSize(claim api.Claim) api.Bytes {
+	own, quota := claim.Options.MaxSize, api.Bytes(claim.Limit)
+	switch {
+	case !claim.Pending && claim.Bytes > uint64(own): // it is stored and charged, so it must stay repairable
+		return 0
+	case !claim.Pending || quota == 0:
+		return own
+	case own == 0:
+		return quota
+	}
+	return min(own, quota)
+}
+
+// Allowance returns the largest size that the quota lets a claim have now, given the bytes that it is
+// charged already. limited is false if the namespace has no such quota.
+func Allowance(namespace api.Namespace, charged uint64) (bytes uint64, limited bool) {
+	others := namespace.Usage.Bytes - min(namespace.Usage.Bytes, charged)
+	return namespace.Quota.MaxBytes - min(namespace.Quota.MaxBytes, others), namespace.Quota.MaxBytes > 0
+}
+
+// Limit returns the Limit for a pending claim now. It is at least 1 under a quota, because 0 means no limit.
+func Limit(namespace api.Namespace, charged uint64) uint64 {
+	if bytes, limited := Allowance(namespace, charged); limited {
+		return max(bytes, 1)
+	}
+	return 0
+}
+
+// Completed returns a claim whose size is known.
+func Completed(claim api.Claim, bytes uint64) api.Claim {
+	claim.Pending, claim.Bytes, claim.Limit = false, bytes, 0
+	return claim
+}
+
+// CompleteSize returns the size of a pin according to the peers that have all of it, and whether there is one.
+func CompleteSize(info api.GlobalPinInfo) (bytes uint64, complete bool) {
+	for _, short := range info.PeerMap {
+		if short.Trusted() == api.StatusPinned {
+			bytes, complete = max(bytes, short.Bytes), true
+		}
+	}
+	return bytes, complete
+}
+
+// CapReplication lowers the replication factors of options to the quota's maximum.
+func CapReplication(options *api.PinOptions, quota api.Quota) {
+	for _, factor := range []*int{&options.ReplicationFactorMin, &options.ReplicationFactorMax} {
+		if ExceedsReplication(*factor, quota) {
+			*factor = int(quota.MaxReplication)
+		}
+	}
+}
+
+// ExceedsReplication reports whether the quota forbids a replication factor.
+func ExceedsReplication(factor int, quota api.Quota) bool {
+	return quota.MaxReplication > 0 && (factor == api.Everywhere || int64(factor) > int64(quota.MaxReplication))
+}

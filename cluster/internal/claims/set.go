@@ -1,0 +1,124 @@
+package claims
+
+import (
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Set is a pin with all claims on it, at one revision.
+type Set struct {
+	Cid    api.Cid
+	Pin    api.Pin     // the placement record; its Revision is 0 if the CID is not pinned
+	Claims []api.Claim // oldest first; a plain pin appears as the default namespace's primary claim
+}
+
+// Read returns the current claims on a CID.
+func Read(pinset *state.Pinset, id api.Cid) (Set, error) {
+	pin, _, err := pinset.Get(id.Cid)
+	if err != nil {
+		return Set{}, err
+	}
+	return Load(pinset, id, pin)
+}
+
+// Load is Read for a caller that has read the pin already. The result has a newer pin if that has changed.
+func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
+	for pin.Claimed {
+		all, err := pinset.ClaimsOn(id.Cid)
+		if err != nil {
+			return Set{}, err
+		}
+		after, _, err := pinset.Get(id.Cid)
+		if err != nil || after.Revision == pin.Revision {
+			return Set{Cid: id, Pin: pin, Claims: all}, err
+		}
+		pin = after
+	}
+	if pin.Revision == 0 {
+		return Set{Cid: id}, nil
+	}
+	return Set{Cid: id, Pin: pin, Claims: []api.Claim{state.PlainClaim(pin)}}, nil
+}
+
+// Find returns a namespace's claim with the given key.
+func (s Set) Find(namespace, key string) (api.Claim, bool) {
+	for _, claim := range s.Claims {
+		if claim.Namespace == namespace && claim.ID.Key == key {
+			return claim, true
+		}
+	}
+	return api.Claim{}, false
+}
+
+// Of returns the claims of a namespace, in a new slice.
+func (s Set) Of(namespace string) []api.Claim { return inNamespace(s.Claims, namespace) }
+
+func inNamespace(all []api.Claim, namespace string) (out []api.Claim) {
+	for _, claim := range all {
+		if claim.Namespace == namespace {
+			out = append(out, claim)
+		}
+	}
+	return out
+}
+
+// AsPin returns a claim as if it were the only one: a pin with the claim's options and the set's holders.
+func (s Set) AsPin(claim api.Claim) api.Pin {
+	return api.Pin{PinOptions: claim.Options, Cid: s.Cid, Type: api.TypeData, MaxDepth: claim.Options.Mode.MaxDepth(),
+		Allocations: s.Pin.Allocations, Timestamp: claim.Created, Revision: s.Pin.Revision, Inherited: claim.Inherited}
+}
+
+// Change returns the command that stores put and deletes remove. Its pin keeps every holder, so the
+// command needs no peer to be up and drops no copy (INV-CLAIM); the leader trims excess replicas later. A
+// pin that is no longer on every peer is allocated to all members.
+func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
+	cmd := state.ClaimCommand{Cid: s.Cid.Cid, Expect: s.Pin.Revision, Put: put, At: now}
+	for _, claim := range remove {
+		cmd.Delete = append(cmd.Delete, refOf(claim))
+	}
+	next := slices.DeleteFunc(slices.Clone(s.Claims), func(claim api.Claim) bool {
+		return slices.Contains(cmd.Delete, refOf(claim)) ||
+			slices.ContainsFunc(put, func(other api.Claim) bool { return refOf(other) == refOf(claim) })
+	})
+	if next = append(next, put...); len(next) == 0 {
+		return cmd
+	}
+	slices.SortStableFunc(next, func(a, b api.Claim) int { return a.Created.Compare(b.Created) })
+	pin := s.derive(next)
+	switch {
+	case pin.IsEverywhere():
+	case s.Pin.IsEverywhere():
+		pin.Allocations = members()
+	default:
+		pin.Allocations = s.Pin.Allocations
+	}
+	cmd.Pin = &pin
+	return cmd
+}
+
+func refOf(claim api.Claim) state.ClaimRef {
+	return state.ClaimRef{Namespace: claim.Namespace, Key: claim.ID.Key}
+}
+
+// derive returns the pin, without holders, that satisfies claims, which are sorted oldest first.
+func (s Set) derive(claims []api.Claim) api.Pin {
+	pin := api.Pin{Cid: s.Cid, Type: api.TypeData, Claimed: true}
+	pin.PinOptions, pin.Inherited = api.MergeClaims(claims)
+	pin.MaxDepth, pin.MaxSize = pin.Mode.MaxDepth(), maxSize(claims, pin.Mode)
+	if own := inNamespace(claims, api.DefaultNamespace); len(own) > 0 {
+		options, _ := api.MergeClaims(own)
+		pin.Name, pin.Metadata, pin.Protect, pin.Timestamp = options.Name, options.Metadata, options.Protect, own[len(own)-1].Created
+		return pin
+	}
+	pin.Name, pin.Metadata, pin.Protect, pin.Namespace = "", nil, false, claims[0].Namespace
+	// Holders verify their blocks when the time changes, so removing the newest claim must not change it.
+	if pin.Timestamp = claims[len(claims)-1].Created; s.Pin.Timestamp.After(pin.Timestamp) {
+		pin.Timestamp = s.Pin.Timestamp
+	}
+	return pin
+}

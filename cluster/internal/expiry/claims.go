@@ -1,0 +1,96 @@
+package expiry
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// housekeepingInterval is how often expired tokens and old audit records are removed. A token stops
+// working when it expires, not when it is removed.
+const housekeepingInterval = time.Minute
+
+// expireClaims starts the removal of the expired claims in group.
+func (e *Expirer) expireClaims(ctx context.Context, group *errgroup.Group, now time.Time) error {
+	if e.Claims == nil || !e.State.HasClaims() {
+		return nil
+	}
+	for claim, err := range e.State.ExpiredClaims(now) {
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		group.Go(func() error {
+			removed, err := e.Claims.RemoveClaim(ctx, claim, actionExpire)
+			if err != nil {
+				return fmt.Errorf("unpin %s in namespace %s: %w", claim.ID, claim.Namespace, err)
+			}
+			if removed {
+				e.Logger.Info("pin expired", "cid", claim.ID.Cid, "namespace", claim.Namespace, "expire_at", claim.Options.ExpireAt)
+			}
+			return nil
+		})
+	}
+	return nil
+}
+
+// housekeep removes expired tokens and old audit records. Like expiry it pauses while the clocks disagree.
+func (e *Expirer) housekeep(ctx context.Context) error {
+	now, wait := e.Clock.TimeToExpire()
+	if wait != "" || e.State.Version() < api.NamespacesSince {
+		return nil
+	}
+	if err := e.expireTokens(ctx, now); err != nil {
+		return fmt.Errorf("remove expired tokens: %w", err)
+	}
+	if err := e.trimAudit(ctx, now); err != nil {
+		return fmt.Errorf("trim the audit log: %w", err)
+	}
+	return nil
+}
+
+func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxParallel)
+	for token, err := range e.State.APITokens("") {
+		if err != nil {
+			group.Go(func() error { return err })
+		}
+		if err != nil || ctx.Err() != nil {
+			break
+		}
+		if token.ExpiresAt.IsZero() || now.Before(token.ExpiresAt) {
+			continue
+		}
+		cmd := state.RemoveAPITokenCommand{ID: token.ID, Action: "token_expire", By: api.Caller{Namespace: token.Namespace}, At: now}
+		if token.Upload != nil {
+			cmd.Action = "upload_url_expire"
+		}
+		group.Go(func() error {
+			if _, err := e.Agreement.Propose(ctx, cmd); api.CodeOf(err) != api.CodeNotFound {
+				return err
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// trimAudit writes to the log only if the oldest record is due.
+func (e *Expirer) trimAudit(ctx context.Context, now time.Time) error {
+	if e.AuditRetention <= 0 {
+		return nil
+	}
+	before := now.Add(-e.AuditRetention)
+	for oldest, err := range e.State.Audit(ctx, api.AuditQuery{Limit: 1}) {
+		if err == nil && oldest.Time.Before(before) {
+			_, err = e.Agreement.Propose(ctx, state.TrimAuditCommand{Before: before})
+		}
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,161 @@
+package meter
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// batch collects the changes of one round.
+type batch struct {
+	sizes     []state.ClaimSize // of claims whose pin need not change
+	commands  [][]byte
+	oversized []api.Claim // to remove
+	charged   int
+	usage     map[string]api.Namespace // each namespace with the charges of this round
+}
+
+// settle acts on the observations: complete pins first, so that the limits of the others take
+// their sizes into account. A command that conflicts with another write is left to a later round.
+func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int, err error) {
+	b := &batch{usage: map[string]api.Namespace{}}
+	for _, wantComplete := range []bool{true, false} {
+		for _, o := range polled {
+			if size, complete := claims.CompleteSize(o.info); complete == wantComplete {
+				if err := m.plan(b, o, size, complete); err != nil {
+					return 0, err
+				}
+			}
+		}
+	}
+	if len(b.sizes) > 0 {
+		b.commands = append(b.commands, state.SetSizesCommand{Sizes: b.sizes, At: m.Wall()}.Encode())
+	}
+	if err := m.commit(ctx, b.commands); err != nil {
+		return 0, err
+	}
+	for _, claim := range b.oversized {
+		removed, err := m.Claims.RemoveClaim(ctx, claim, "over_quota")
+		if err != nil {
+			return 0, err
+		}
+		if removed {
+			m.Logger.Info("removed a pin that is larger than its namespace's quota allows", "namespace", claim.Namespace, "cid", claim.ID.Cid)
+		}
+	}
+	return b.charged, nil
+}
+
+// commit proposes commands and returns the first unexpected rejection.
+func (m *Meter) commit(ctx context.Context, commands [][]byte) error {
+	if len(commands) == 0 {
+		return nil
+	}
+	results, err := m.Log.ProposeAll(ctx, commands)
+	for _, value := range results {
+		if result, ok := value.(*state.Result); ok && result.Err != nil && !errors.Is(result.Err, api.ErrConflict) {
+			return result.Err
+		}
+	}
+	return err
+}
+
+// namespace returns a namespace as it will be once the batch is applied.
+func (m *Meter) namespace(b *batch, name string) api.Namespace {
+	namespace, known := b.usage[name]
+	if !known {
+		namespace, _ = m.State.Namespace(name)
+		b.usage[name] = namespace
+	}
+	return namespace
+}
+
+// plan adds the changes for one pin to b.
+func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error {
+	if !complete && !slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return m.nextLimit(b, o, claim) != claim.Limit }) {
+		return nil
+	}
+	set, err := claims.Load(m.State, o.pin.Cid, o.pin)
+	if err != nil || set.Pin.Revision != o.pin.Revision { // the statuses may be of another mode
+		return err
+	}
+	var put []api.Claim
+	staying := set
+	staying.Claims = slices.Clone(set.Claims)
+	for _, polled := range o.claims {
+		claim, exists := set.Find(polled.Namespace, polled.ID.Key)
+		switch {
+		case !exists || !claim.Pending:
+		case !complete:
+			claim.Limit = m.nextLimit(b, o, claim)
+			put = append(put, claim)
+		case m.isOversized(b, staying, claim, size):
+			b.oversized = append(b.oversized, claim)
+			// The last claim is always charged. Otherwise content that two namespaces fetched would be lost.
+			staying.Claims = slices.DeleteFunc(staying.Claims,
+				func(other api.Claim) bool { return other.Namespace == claim.Namespace && other.ID == claim.ID })
+		default:
+			put = append(put, m.charge(b, set, claim, size))
+		}
+	}
+	if len(put) == 0 {
+		return nil
+	}
+	cmd := set.Change(put, nil, m.Members, m.Wall())
+	if !complete || cmd.Pin.MaxSize != set.Pin.MaxSize { // one command, so that no limit outlives its claim's charge
+		cmd.NoQuota = true
+		b.commands = append(b.commands, cmd.Encode())
+		return nil
+	}
+	for _, claim := range put {
+		b.sizes = append(b.sizes, state.ClaimSize{Namespace: claim.Namespace, ID: claim.ID, Mode: claim.Options.Mode, Bytes: claim.Bytes})
+	}
+	return nil
+}
+
+// isOversized reports whether a claim got past its Limit only because another namespace's claim let the
+// fetch go on. Content that was fetched for the namespace alone is charged even if it no longer fits.
+func (m *Meter) isOversized(b *batch, set claims.Set, claim api.Claim, size uint64) bool {
+	allowed, limited := claims.Allowance(m.namespace(b, claim.Namespace), claim.Bytes)
+	return limited && claim.Limit > 0 && size > max(claim.Limit, allowed) && claim.Options.Mode == set.Pin.Mode &&
+		slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
+}
+
+// charge returns a claim with the size of its complete pin, and counts it in b.
+func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) api.Claim {
+	if claim.Options.Mode == api.ModeDirect {
+		size = min(size, claims.MaxBlockBytes)
+	}
+	if claim.Options.Mode != set.Pin.Mode && claim.Limit > 0 { // holders report only the total, so size is an upper bound
+		size = min(size, claim.Limit)
+	}
+	namespace := m.namespace(b, claim.Namespace)
+	namespace.Usage.Bytes += size - min(size, claim.Bytes)
+	b.usage[claim.Namespace] = namespace
+	b.charged++
+	return claims.Completed(claim, size)
+}
+
+// nextLimit returns the Limit that an incomplete claim should have. Each change costs a log write and
+// restarts the fetch, so it changes only if it is off by a factor of two or decides the outcome.
+func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
+	want, have := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes), claim.Limit
+	fetched, stopped := uint64(0), false
+	for _, short := range o.info.PeerMap {
+		fetched = max(fetched, short.Bytes)
+		stopped = stopped || short.ErrorCode == api.CodeTooLarge && short.Bytes >= have
+	}
+	switch {
+	case want == 0 || have == 0: // the quota was removed or introduced
+		return want
+	case want > have && (stopped || want/2 >= have):
+		return want
+	case want < have && !stopped && (want <= have/2 || fetched > want):
+		return want
+	}
+	return have
+}

@@ -1,0 +1,58 @@
+package policy
+
+import (
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// adaptation is the effect of a policy on one pin.
+type adaptation struct {
+	next    api.Pin // with the new options
+	changes bool
+	claims  *state.ClaimCommand // for a claimed pin that changes
+}
+
+// adaptPin applies an order to a pin. For a claimed pin it applies it to each claim, within the quota of
+// its namespace, since the next derivation would undo a change to the pin alone.
+func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, error) {
+	if !pin.Claimed {
+		next, changes := order.Adapt(pin)
+		return adaptation{next: next, changes: changes}, nil
+	}
+	set, err := claims.Load(e.State, pin.Cid, pin)
+	if err != nil {
+		return adaptation{}, err
+	}
+	var put []api.Claim
+	for _, claim := range set.Claims {
+		next, changes := order.Adapt(set.AsPin(claim))
+		if !changes {
+			continue
+		}
+		if namespace, _ := e.State.Namespace(claim.Namespace); next.Inherited.Replication {
+			claims.CapReplication(&next.PinOptions, namespace.Quota)
+		}
+		if !next.Same(claim.Options) {
+			claim.Options, claim.Inherited = next.PinOptions, next.Inherited
+			put = append(put, claim)
+		}
+	}
+	if len(put) == 0 {
+		return adaptation{next: pin}, nil
+	}
+	cmd := set.Change(put, nil, e.Peers.Members, e.Relocator.Wall())
+	cmd.NoQuota = true
+	return adaptation{next: *cmd.Pin, changes: true, claims: &cmd}, nil
+}
+
+// command returns the command that stores a.next in place of current.
+func (e *Enforcer) command(a adaptation, current api.Pin) agreement.Command {
+	if a.claims == nil {
+		return e.Relocator.PinCommand(a.next, current.Revision)
+	}
+	cmd := *a.claims
+	cmd.Pin, cmd.Expect = &a.next, current.Revision
+	return cmd
+}
