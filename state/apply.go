@@ -112,7 +112,7 @@ func (t *tx) execute(commands [][]byte, results []Result) error {
 		}
 		results[i] = result
 	}
-	if slices.Contains(pins, nil) { // some command is not a pin or unpin
+	if slices.Contains(pins, nil) { // some command does not refer to a pin
 		t.digest.cluster = clusterSum(layout.EnabledVersion(t.meta), t.members.all, t.tokens.all)
 	}
 	return t.finish()
@@ -135,24 +135,32 @@ type tx struct {
 	ops      clusterOps
 	tokens   tokenTable
 	requests requestTable
-	digest   digest
-	hasher   audit.PinHasher
+
+	records    recordTable
+	namespaces namespaceTable
+	audit      auditLog
+
+	digest digest
+	hasher audit.PinHasher
 
 	oldKeys, newKeys layout.IndexKeys // buffers reused for each pin
 	indexes          pebbledb.Runs
 	departures       []departure
+	feeds            map[string][][]byte // changed CIDs by namespace, except the default one
 }
 
 func newTx(g *generation, index uint64, limits limits, known uint32) *tx {
 	batch, meta := g.db.NewBatch(), proto.Clone(g.meta).(*statepb.Meta)
 	return &tx{g: g, index: index, limits: limits, maxVersion: known, batch: batch, meta: meta, cluster: g.cluster, digest: g.digest,
-		pins:     txPins{g: g, batch: batch},
-		peers:    peerTable{g: g, batch: batch, meta: meta, ids: *g.peers.Load(), pins: map[uint32]uint64{}},
-		members:  memberTable{g: g, batch: batch, meta: meta, all: g.members},
-		ops:      g.ops,
-		tokens:   tokenTable{batch: batch, limit: limits.tokens, all: g.tokens},
-		requests: requestTable{g: g, batch: batch, meta: meta, index: index, limit: limits.requests},
-		indexes:  pebbledb.NewRuns(g.db, batch),
+		pins:       txPins{g: g, batch: batch},
+		peers:      peerTable{g: g, batch: batch, meta: meta, ids: *g.peers.Load(), pins: map[uint32]uint64{}},
+		members:    memberTable{g: g, batch: batch, meta: meta, all: g.members},
+		ops:        g.ops,
+		tokens:     tokenTable{batch: batch, limit: limits.tokens, all: g.tokens},
+		requests:   requestTable{g: g, batch: batch, meta: meta, index: index, limit: limits.requests},
+		records:    recordTable{db: g.db, batch: batch, meta: meta},
+		namespaces: namespaceTable{stored: g.namespaces},
+		indexes:    pebbledb.NewRuns(g.db, batch),
 	}
 }
 
@@ -187,6 +195,22 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return t.setRebalance(op.SetRebalance)
 	case *statepb.Command_SetPolicy:
 		return t.setPolicy(op.SetPolicy)
+	case *statepb.Command_Claim:
+		return t.claim(op.Claim, s)
+	case *statepb.Command_SetSizes:
+		return Result{}, t.setSizes(op.SetSizes)
+	case *statepb.Command_PutNamespace:
+		return t.putNamespaceOnce(op.PutNamespace)
+	case *statepb.Command_RemoveNamespace:
+		return once(t, op.RemoveNamespace, "remove namespace "+string(op.RemoveNamespace.Name), t.removeNamespace)
+	case *statepb.Command_PutApiToken:
+		return once(t, op.PutApiToken, "put token "+string(op.PutApiToken.Id), t.putAPIToken)
+	case *statepb.Command_RemoveApiToken:
+		return once(t, op.RemoveApiToken, "remove token "+string(op.RemoveApiToken.Id), t.removeAPIToken)
+	case *statepb.Command_Audit:
+		return once(t, op.Audit, "audit", t.addAudit)
+	case *statepb.Command_TrimAudit:
+		return Result{}, t.trimAudit(op.TrimAudit)
 	}
 	return Result{}, fmt.Errorf("command has an unknown operation")
 }
@@ -202,6 +226,13 @@ func (t *tx) finish() error {
 	if err := t.requests.write(); err != nil {
 		return err
 	}
+	if err := t.writeNamespaces(); err != nil { // after writeChanges, which can move their floors
+		return err
+	}
+	if err := t.writeAudit(); err != nil {
+		return err
+	}
+	t.digest.tenancy = tenancySum(t.meta)
 	if err := t.indexes.Join(); err != nil {
 		return err
 	}
@@ -271,6 +302,7 @@ func (t *tx) publish() {
 	}
 	g.meta, g.cluster, g.members, g.ops, g.tokens = t.meta, t.cluster, t.members.all, t.ops, t.tokens.all
 	g.digest = t.digest
+	t.namespaces.publish()
 	if t.members.cloned {
 		g.membersChanged = t.meta.Applied
 	}

@@ -23,6 +23,10 @@ type txPin struct {
 	value   []byte // nil if not pinned
 	loaded  bool   // value is valid
 	changed bool   // written or removed by this entry
+
+	changedForDefault bool              // the change belongs in the default namespace's feed
+	changedFor        []string          // the other namespaces whose feeds have it
+	owners            []layout.ClaimRef // the claims on the pin, if a command has read or changed them
 }
 
 // commandCID returns the binary CID.
@@ -143,13 +147,15 @@ func (t *txPins) remove(s *txPin) error {
 	return t.batch.Delete(s.key, nil)
 }
 
-// commandCID returns the binary CID of a pin or unpin command.
+// commandCID returns the binary CID of a pin, unpin or claim command.
 func commandCID(c *statepb.Command) (data []byte, ok bool) {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
 		return op.Pin.Pin.Cid, true
 	case *statepb.Command_Unpin:
 		return op.Unpin.Cid, true
+	case *statepb.Command_Claim:
+		return op.Claim.Cid, true
 	}
 	return nil, false
 }

@@ -19,7 +19,7 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 		return reject(api.CodeInvalid, "cannot pin an invalid CID: %w", s.invalid), nil
 	}
 	c := s.c
-	if first, repeated, err := t.previousResult(op.Request, c, false); repeated || err != nil {
+	if first, repeated, err := t.previousResult(op.Request, s, false); repeated || err != nil {
 		return first, err
 	}
 	old, err := t.pins.stored(s)
@@ -29,30 +29,59 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	if old.GetRevision() != op.Expect {
 		return conflict(c, op.Expect, old.GetRevision()), nil
 	}
-	if err := t.validatePin(op.Pin); err != nil {
-		return reject(api.CodeInvalid, "pin %s: %w", c, err), nil
-	}
-	// Version 1 did not have this check, and old entries must keep their effect.
-	if id, gone := findNonMember(op.Pin, old, t.members.all, t.g.numbers); gone && layout.EnabledVersion(t.meta) >= 2 {
-		return reject(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id), nil
-	}
-	next, err := t.storedForm(op)
+	claims, err := t.claimsOn(s, old)
 	if err != nil {
 		return Result{}, err
 	}
-	if len(next.Holders) == 0 && next.ReplicationMin != api.Everywhere {
-		return reject(api.CodeInvalid, "pin %s has no allocations", c), nil
+	if refused := t.checkPin(c, op.Pin, old, claims); refused != nil {
+		return Result{Err: refused}, nil
 	}
-	if err := checkEnums(next); err != nil {
-		return Result{}, fmt.Errorf("pin %s: %w", c, err)
-	}
-	if err := t.updateDerived(s, old, next); err != nil {
+	if err := t.storePin(s, old, op.Pin, claims, &op.At); err != nil {
 		return Result{}, err
 	}
-	t.noteDepartures(c, old, next, op.At)
-	value := marshal(next)
-	t.requests.record(op.Request, s, value, false)
-	return t.success(c, next), t.pins.set(s, value)
+	s.changedForDefault = s.changedForDefault || len(claims) == 0
+	for _, claim := range claims {
+		t.markChangedFor(s, string(claim.Namespace))
+	}
+	t.requests.record(op.Request, s, s.value, nil, false)
+	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
+	return t.success(c, op.Pin), nil
+}
+
+// checkPin returns the reason why a command's pin cannot replace old and serve the claims, or nil.
+func (t *tx) checkPin(c cid.Cid, pin, old *statepb.Pin, claims []*statepb.Claim) *api.Error {
+	if err := t.validatePin(pin); err != nil {
+		return api.Errorf(api.CodeInvalid, "pin %s: %w", c, err)
+	}
+	// Version 1 did not have this check, and old entries must keep their effect.
+	if id, gone := findNonMember(pin, old, t.members.all, t.g.numbers); gone && layout.EnabledVersion(t.meta) >= 2 {
+		return api.Errorf(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id)
+	}
+	if len(pin.Allocations) == 0 && pin.ReplicationMin != api.Everywhere {
+		return api.Errorf(api.CodeInvalid, "pin %s has no allocations", c)
+	}
+	for _, claim := range claims { // INV-CLAIM
+		if option := layout.Unsatisfied(pin, claim); option != "" {
+			return api.Errorf(api.CodeInvalid, "the %s of pin %s would not satisfy all claims on it", option, c)
+		}
+	}
+	return nil
+}
+
+// storePin replaces old by a command's pin, which it converts in place to the stored form.
+func (t *tx) storePin(s *txPin, old, pin *statepb.Pin, claims []*statepb.Claim, at *int64) error {
+	if err := t.toStoredForm(pin, at); err != nil {
+		return err
+	}
+	pin.Claimed, pin.Namespace = len(claims) > 0, layout.OwnerOf(claims)
+	if err := checkEnums(pin); err != nil {
+		return fmt.Errorf("pin %s: %w", s.c, err)
+	}
+	if err := t.updateDerived(s, old, pin); err != nil {
+		return err
+	}
+	t.noteDepartures(s.c, old, pin, *at)
+	return t.pins.set(s, marshal(pin))
 }
 
 func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
@@ -60,7 +89,7 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 		return reject(api.CodeInvalid, "cannot unpin an invalid CID: %w", s.invalid), nil
 	}
 	c := s.c
-	if first, repeated, err := t.previousResult(op.Request, c, true); repeated || err != nil {
+	if first, repeated, err := t.previousResult(op.Request, s, true); repeated || err != nil {
 		return first, err
 	}
 	old, err := t.pins.stored(s)
@@ -68,16 +97,21 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 		return Result{}, err
 	}
 	if old == nil {
-		t.requests.record(op.Request, s, nil, true)
+		t.requests.record(op.Request, s, nil, nil, true)
 		return notPinned(c), nil
 	}
 	if old.Revision != op.Expect {
 		return conflict(c, op.Expect, old.Revision), nil
 	}
+	if old.Claimed { // INV-CLAIM
+		return reject(api.CodeConflict, "pin %s has claims, which must be removed instead", c), nil
+	}
 	if err := t.updateDerived(s, old, nil); err != nil {
 		return Result{}, err
 	}
-	t.requests.record(op.Request, s, s.value, true)
+	s.changedForDefault = true
+	t.requests.record(op.Request, s, s.value, nil, true)
+	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
 	return t.success(c, old), t.pins.remove(s)
 }
 
@@ -156,17 +190,16 @@ func findNonMember(pin, old *statepb.Pin, members map[peer.ID]api.Member, number
 	return "", false
 }
 
-// storedForm converts a command's pin, in place, to the stored value: the CID moves to the key and
+// toStoredForm converts a command's pin, in place, to the stored value: the CID moves to the key and
 // peer IDs become numbers.
-func (t *tx) storedForm(op *statepb.PinOp) (*statepb.Pin, error) {
-	pin := op.Pin
+func (t *tx) toStoredForm(pin *statepb.Pin, at *int64) error {
 	pin.Holders = nil
 	if pin.ReplicationMin != api.Everywhere {
 		pin.Holders = make([]uint32, 0, len(pin.Allocations))
 		for _, data := range pin.Allocations {
 			number, err := t.peers.number(data)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			if !slices.Contains(pin.Holders, number) {
 				pin.Holders = append(pin.Holders, number)
@@ -175,9 +208,9 @@ func (t *tx) storedForm(op *statepb.PinOp) (*statepb.Pin, error) {
 	}
 	pin.Cid, pin.Allocations, pin.Revision = nil, nil, t.index
 	if pin.Timestamp == nil {
-		pin.Timestamp = &op.At
+		pin.Timestamp = at
 	}
-	return pin, nil
+	return nil
 }
 
 // updateDerived updates the indexes, counters and digest for a pin that changes from old to next.
@@ -207,6 +240,8 @@ func (t *tx) updateDerived(s *txPin, old, next *statepb.Pin) error {
 		t.meta.Pins++
 		t.meta.Types[next.Type]++
 	}
+	layout.CountClaimed(t.meta, old, -1)
+	layout.CountClaimed(t.meta, next, 1)
 	t.oldKeys.Fill(s.cidBytes(), old)
 	t.newKeys.Fill(s.cidBytes(), next)
 	return t.oldKeys.WriteDiff(&t.newKeys, t.indexes.For)

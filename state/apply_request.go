@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
@@ -38,19 +37,14 @@ type requestTable struct {
 
 // previousResult returns the original result of a request that was already applied (INV-ONCE).
 // Conflicts are not recorded, because the leader retries them under the same ID.
-func (t *tx) previousResult(id []byte, c cid.Cid, unpin bool) (Result, bool, error) {
-	if len(id) == 0 {
-		return Result{}, false, nil
-	}
-	if len(id) != layout.RequestIDBytes {
-		return Result{}, false, fmt.Errorf("request ID has %d bytes, want %d", len(id), layout.RequestIDBytes)
-	}
-	first, index, err := t.requests.outcome(requestKey(id))
+func (t *tx) previousResult(id []byte, s *txPin, unpin bool) (Result, bool, error) {
+	c := s.c
+	first, index, err := t.requests.outcome(id)
 	if first == nil || err != nil {
 		return Result{}, false, err
 	}
 	if string(first.Cid) != c.KeyString() || first.Unpin != unpin {
-		return reject(api.CodeInvalid, "the request ID was already used for a different request; use a new one"), true, nil
+		return reusedRequestID(), true, nil
 	}
 	result := notPinned(c)
 	if !first.NotFound {
@@ -60,16 +54,51 @@ func (t *tx) previousResult(id []byte, c cid.Cid, unpin bool) (Result, bool, err
 		}
 		result = t.success(c, pin)
 	}
+	if len(first.Claim) > 0 {
+		if err := t.repeatClaim(&result, s, first.Claim); err != nil {
+			return Result{}, false, err
+		}
+	}
 	result.Index, result.Repeat = index, true
 	return result, true, nil
+}
+
+func reusedRequestID() Result {
+	return reject(api.CodeInvalid, "the request ID was already used for a different request; use a new one")
+}
+
+// once runs a command that is not about a pin, unless its request has already succeeded (INV-ONCE).
+// operation is stored, to detect an ID that is reused for another request.
+func once[Op interface{ GetRequest() []byte }](t *tx, op Op, operation string, run func(Op) (Result, error)) (Result, error) {
+	id := op.GetRequest()
+	first, index, err := t.requests.outcome(id)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case first != nil && string(first.Operation) != operation:
+		return reusedRequestID(), nil
+	case first != nil:
+		return Result{Index: index, Repeat: true}, nil
+	}
+	result, err := run(op)
+	if err == nil && result.Err == nil && len(id) > 0 {
+		t.requests.add(id).Operation = []byte(operation)
+	}
+	return result, err
 }
 
 // reserve preallocates an outcome for each command.
 func (m *requestTable) reserve(commands int) { m.buf = make([]statepb.Outcome, 0, commands) }
 
 // outcome returns the outcome of a request and its log index, or nil if the request is unknown.
-func (m *requestTable) outcome(id requestKey) (*statepb.Outcome, uint64, error) {
-	at, ok := m.g.requests[id]
+func (m *requestTable) outcome(id []byte) (*statepb.Outcome, uint64, error) {
+	if len(id) == 0 {
+		return nil, 0, nil
+	}
+	if len(id) != layout.RequestIDBytes {
+		return nil, 0, fmt.Errorf("request ID has %d bytes, want %d", len(id), layout.RequestIDBytes)
+	}
+	at, ok := m.g.requests[requestKey(id)]
 	if !ok {
 		return nil, 0, nil
 	}
@@ -111,20 +140,27 @@ func (m *requestTable) outcomesOf(index uint64) (*statepb.Outcomes, error) {
 }
 
 // record stores the outcome of a request, if it has an ID. pin is the stored or removed value, or
-// nil if the CID was not pinned.
-//
-// It updates the generation before the commit. That is safe because no entry is applied after one fails.
-func (m *requestTable) record(id []byte, s *txPin, pin []byte, unpin bool) {
+// nil if the CID was not pinned. claim is the subject of a ClaimOp, or nil.
+func (m *requestTable) record(id []byte, s *txPin, pin []byte, claim *statepb.Claim, unpin bool) {
 	if len(id) == 0 {
 		return
 	}
+	o := m.add(id)
+	o.Cid, o.Pin, o.Unpin, o.NotFound = s.cidBytes(), pin, unpin, pin == nil
+	if claim != nil {
+		o.Claim = marshal(claim)
+	}
+}
+
+// add returns the empty outcome of a new request. It updates the generation before the commit. That is
+// safe because no entry is applied after one fails.
+func (m *requestTable) add(id []byte) *statepb.Outcome {
 	n := len(m.buf)
 	m.g.requests[requestKey(id)] = outcomeRef{index: m.index, position: n}
 	m.ids = append(m.ids, id...)
 	m.buf = m.buf[:n+1]
-	o := &m.buf[n]
-	o.Cid, o.Pin, o.Unpin, o.NotFound = s.cidBytes(), pin, unpin, pin == nil
-	m.outcomes.Outcomes = append(m.outcomes.Outcomes, o)
+	m.outcomes.Outcomes = append(m.outcomes.Outcomes, &m.buf[n])
+	return &m.buf[n]
 }
 
 // write stores this entry's request IDs under one key and their outcomes under another, and trims

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -16,6 +17,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
+// markChangedFor records that a pin changes as a namespace sees it.
+func (t *tx) markChangedFor(s *txPin, namespace string) {
+	if namespace == api.DefaultNamespace {
+		s.changedForDefault = true
+		return
+	}
+	if slices.Contains(s.changedFor, namespace) {
+		return
+	}
+	if t.feeds == nil {
+		t.feeds = map[string][][]byte{}
+	}
+	s.changedFor = append(s.changedFor, namespace)
+	t.feeds[namespace] = append(t.feeds[namespace], s.cidBytes())
+}
+
 // writeChanges appends the CIDs that this entry changed to the change feed.
 func (t *tx) writeChanges() error {
 	changed := t.pins.changes
@@ -25,6 +42,15 @@ func (t *tx) writeChanges() error {
 	changes := &statepb.Changes{Cids: make([][]byte, len(changed))}
 	for i, s := range changed {
 		changes.Cids[i] = s.cidBytes()
+		if !s.changedForDefault {
+			changes.Foreign = append(changes.Foreign, uint32(i))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.feeds)) {
+		changes.Namespaces = append(changes.Namespaces, []byte(name))
+		if err := t.batch.Set(layout.NamespaceChangeKey(name, t.index), marshal(&statepb.Changes{Cids: t.feeds[name]}), nil); err != nil {
+			return err
+		}
 	}
 	if err := t.batch.Set(layout.LogKey(layout.PrefixChange, t.index), marshal(changes), nil); err != nil {
 		return err
@@ -55,6 +81,14 @@ func (t *tx) trimChanges() error {
 		t.meta.Changes -= uint64(len(changes.Cids))
 		t.meta.ChangeIndexes--
 		t.meta.ChangeFloor = index
+		for _, name := range changes.Namespaces {
+			if namespace := t.namespaces.edit(string(name)); namespace != nil {
+				namespace.ChangeFloor = index
+			}
+			if err := t.batch.Delete(layout.NamespaceChangeKey(string(name), index), nil); err != nil {
+				return false, err
+			}
+		}
 		return true, nil
 	})
 }
@@ -71,6 +105,15 @@ func (r *reader) Changes(since uint64) ([]api.Change, bool) {
 // enough changes. Continue from the index of the last change. It fails with code gone if the feed
 // no longer covers since, and with unavailable if the pinset has not reached it.
 func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
+	return r.NamespaceChanges(api.AllNamespaces, since, enough)
+}
+
+// NamespaceChanges is like SomeChanges for the changes that one namespace sees: those of its own
+// claims, and moves of its pins. An empty name or api.AllNamespaces selects all changes.
+//
+// The default namespace skips over the changes of the others. Any other namespace reads only its own,
+// and fails with gone only if one of those was dropped.
+func (r *reader) NamespaceChanges(namespace string, since uint64, enough int) ([]api.Change, error) {
 	g, err := r.databases.acquire()
 	if err != nil {
 		return nil, err
@@ -81,11 +124,11 @@ func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 	published := g.cached().meta.Applied
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
-	meta, err := layout.LoadMeta(snapshot)
+	prefix, floor, err := feedOf(snapshot, namespace)
 	switch {
 	case err != nil:
 		return nil, err
-	case since < meta.ChangeFloor:
+	case since < floor:
 		return nil, api.Errorf(api.CodeGone, "changes after index %d are no longer kept; "+
 			"list the pinset, then follow the changes after index %d", since, published)
 	case since > published:
@@ -93,13 +136,14 @@ func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 			"retry later or use another peer", since, published)
 	}
 	it, err := snapshot.NewIter(&pebble.IterOptions{
-		LowerBound: layout.LogKey(layout.PrefixChange, since+1), UpperBound: layout.LogKey(layout.PrefixChange, published+1)})
+		LowerBound: binary.BigEndian.AppendUint64(slices.Clip(prefix), since+1),
+		UpperBound: binary.BigEndian.AppendUint64(slices.Clip(prefix), published+1)})
 	if err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
 	}
 	var out []api.Change
 	for ok := it.First(); ok && err == nil && len(out) < enough; ok = it.Next() {
-		out, err = appendChanges(out, it)
+		out, err = appendChanges(out, it, namespace == api.DefaultNamespace)
 	}
 	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
@@ -107,7 +151,20 @@ func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 	return out, nil
 }
 
-func appendChanges(out []api.Change, it *pebble.Iterator) ([]api.Change, error) {
+// feedOf returns the key prefix of a namespace's change feed, and the index after which it is complete.
+func feedOf(r pebble.Reader, namespace string) (prefix []byte, floor uint64, err error) {
+	if namespace == "" || namespace == api.AllNamespaces || namespace == api.DefaultNamespace {
+		meta, err := layout.LoadMeta(r)
+		return []byte{layout.PrefixChange}, meta.GetChangeFloor(), err
+	}
+	stored, err := layout.LoadNamespace(r, namespace)
+	if err == nil && stored == nil {
+		err = unknownNamespace(namespace)
+	}
+	return layout.Scope(layout.PrefixNamespaceChange, namespace), stored.GetChangeFloor(), err
+}
+
+func appendChanges(out []api.Change, it *pebble.Iterator, skipForeign bool) ([]api.Change, error) {
 	value, err := it.ValueAndErr()
 	if err != nil {
 		return nil, err
@@ -116,8 +173,12 @@ func appendChanges(out []api.Change, it *pebble.Iterator) ([]api.Change, error) 
 	if err := changes.UnmarshalVTUnsafe(value); err != nil {
 		return nil, fmt.Errorf("decode changes: %w", err)
 	}
-	index := binary.BigEndian.Uint64(it.Key()[1:])
-	for _, data := range changes.Cids {
+	index := binary.BigEndian.Uint64(it.Key()[len(it.Key())-8:])
+	for i, data := range changes.Cids {
+		if skipForeign && len(changes.Foreign) > 0 && int(changes.Foreign[0]) == i {
+			changes.Foreign = changes.Foreign[1:]
+			continue
+		}
 		c, err := cid.Cast(data)
 		if err != nil {
 			return nil, fmt.Errorf("decode changes: %w", err)
@@ -166,4 +227,14 @@ func changedAt(db *pebble.DB, index uint64) ([][]byte, error) {
 	}
 	slices.SortFunc(changes.Cids, bytes.Compare)
 	return changes.Cids, nil
+}
+
+// removeFeed deletes the change feed of a namespace, so that a later one with its name starts empty.
+func (t *tx) removeFeed(namespace string) error {
+	delete(t.feeds, namespace)
+	for _, s := range t.pins.changes {
+		s.changedFor = slices.DeleteFunc(s.changedFor, func(name string) bool { return name == namespace })
+	}
+	feed := layout.Scope(layout.PrefixNamespaceChange, namespace)
+	return t.batch.DeleteRange(feed, layout.PrefixEnd(feed), nil)
 }

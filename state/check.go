@@ -8,12 +8,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
-// Check verifies the derived data (indexes, counters, and the bounds of the change feed and request
-// table) and calls report for each inconsistency. It returns the number of pins checked. An error
+// Check verifies the derived data (indexes, counters, the bounds of the change feed and request
+// table, INV-CLAIM and INV-USAGE) and calls report for each inconsistency. It returns the number of pins checked. An error
 // means that a read failed or ctx is done.
 //
-// Check scans a snapshot once, in constant memory, without blocking writes. Only an inconsistent
-// index is compared key by key.
+// Check scans a snapshot once, in memory proportional to the number of namespaces, without
+// blocking writes. It looks up the claims of each claimed pin. Only an inconsistent index is compared key by key.
 func (r *reader) Check(ctx context.Context, report func(problem string)) (checked uint64, err error) {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -35,7 +35,8 @@ func (r *reader) Check(ctx context.Context, report func(problem string)) (checke
 // It covers the cluster ID, the enabled command version, pins, members, tokens and recorded
 // requests field by field, so it does not depend on their encoding. It omits derived data: indexes,
 // counters, peer numbers and the change feed. Fields of later command versions are hashed only when
-// set, so peers on different releases agree.
+// set, so peers on different releases agree. Claims, namespaces, usage, API tokens and the audit log
+// are hashed as stored; golden files fix their encoding.
 func (r *reader) Hash() (string, uint64, error) {
 	g, err := r.databases.acquire()
 	if err != nil {

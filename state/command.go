@@ -7,7 +7,6 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
@@ -17,7 +16,7 @@ import (
 // CommandVersion is the highest command version that this release supports. Old log entries must
 // keep their effect forever, so any change to what Apply does with an existing command needs a new
 // version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
-const CommandVersion uint32 = 7
+const CommandVersion uint32 = 8
 
 // firstVersion is always enabled. A command that it can express is always encoded in it, with the
 // same bytes, so that all releases can share one log.
@@ -32,6 +31,7 @@ const (
 )
 
 // PinCommand stores a pin as given. Its allocations are final: Apply makes no placement decisions.
+// If the pin has claim records, they stay, and the command fails with invalid unless it satisfies them.
 type PinCommand struct {
 	Pin    api.Pin
 	Expect uint64 // revision that the pin must currently have; 0 if it must not exist
@@ -46,6 +46,8 @@ type PinCommand struct {
 // Version returns the lowest command version that can express the pin's options.
 func (c PinCommand) Version() uint32 {
 	switch {
+	case c.Action != "":
+		return api.NamespacesSince
 	case c.Pin.MaxSize > 0:
 		return maxSizeSince
 	case c.Pin.Mode.MaxDepth() > 0:
@@ -68,6 +70,14 @@ type UnpinCommand struct {
 	// Action, if set, records the command in the audit log as done by By. It needs api.NamespacesSince.
 	Action string
 	By     api.Caller
+}
+
+// Version returns the lowest command version that can express the command.
+func (c UnpinCommand) Version() uint32 {
+	if c.Action != "" {
+		return api.NamespacesSince
+	}
+	return firstVersion
 }
 
 // PutMemberCommand replaces the record of a member, keeping its join time and role. It fails with
@@ -167,6 +177,10 @@ type Result struct {
 	cid   cid.Cid
 	pin   *statepb.Pin
 	peers []peer.ID
+
+	claim     *statepb.Claim   // the subject of a ClaimCommand
+	visible   []*statepb.Claim // the claims that make up the view of the subject's namespace
+	namespace *api.Namespace
 }
 
 // Pin returns the stored pin or, for an unpin, the removed pin. It returns the zero pin if the
@@ -178,16 +192,43 @@ func (r *Result) Pin() (api.Pin, error) {
 	return layout.PinFromProto(r.cid, r.pin, r.peers)
 }
 
+// Claim returns the subject of a ClaimCommand as it was stored or removed, or nil for other results.
+func (r *Result) Claim() (*api.Claim, error) {
+	if r.claim == nil {
+		return nil, nil
+	}
+	claim, err := layout.ClaimFromProto(r.cid, r.claim)
+	return &claim, err
+}
+
+// View returns the pin as the namespace of a ClaimCommand's subject sees it: after the command, or
+// before it if it removed the namespace's last claim. If the claims have changed since, a retry shows
+// the subject alone. For other commands View is like Pin.
+func (r *Result) View() (api.Pin, error) {
+	if r.claim == nil {
+		return r.Pin()
+	}
+	return layout.View(r.cid, r.pin, r.visible, r.peers)
+}
+
+// Namespace returns the namespace that a PutNamespaceCommand stored.
+func (r *Result) Namespace() api.Namespace {
+	if r.namespace == nil {
+		return api.Namespace{}
+	}
+	return *r.namespace
+}
+
 // Encode returns the command as stored in the log.
 func (c PinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Pin{Pin: &statepb.PinOp{
-		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID), At: c.At.Unix()}}})
+		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(), By: auditedBy(c.Action, c.By)}}})
 }
 
 // Encode returns the command as stored in the log.
 func (c UnpinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Unpin{Unpin: &statepb.UnpinOp{
-		Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID), At: c.At.Unix()}}})
+		Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(), By: auditedBy(c.Action, c.By)}}})
 }
 
 // Encode returns the command as stored in the log.
@@ -261,6 +302,13 @@ func encode(c *statepb.Command) []byte {
 // requiredVersion returns the lowest command version that can express c.
 func requiredVersion(c *statepb.Command) uint32 {
 	switch op := c.Op.(type) {
+	case *statepb.Command_Claim, *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
+		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit, *statepb.Command_TrimAudit:
+		return api.NamespacesSince
+	case *statepb.Command_Unpin:
+		if op.Unpin.GetBy() != nil {
+			return api.NamespacesSince
+		}
 	case *statepb.Command_SetPolicy:
 		return policySince
 	case *statepb.Command_SetMaintenance, *statepb.Command_SetRebalance:
@@ -269,6 +317,8 @@ func requiredVersion(c *statepb.Command) uint32 {
 		return 2
 	case *statepb.Command_Pin:
 		switch pin := op.Pin.GetPin(); {
+		case op.Pin.GetBy() != nil || pin.GetClaimed() || len(pin.GetNamespace()) > 0:
+			return api.NamespacesSince
 		case pin.GetMaxSize() != 0:
 			return maxSizeSince
 		case pin.GetMode() > statepb.Mode_DIRECT:
@@ -313,74 +363,14 @@ func marshal(m interface{ MarshalVT() ([]byte, error) }) []byte {
 }
 
 // requestID returns the 16-byte hash that the log stores for a request ID. Hashing keeps clients
-// from controlling the size of the request table.
-func requestID(id string) []byte {
+// from controlling the size of the request table. Each namespace has its own IDs.
+func requestID(id string, by api.Caller) []byte {
 	if id == "" {
 		return nil
 	}
 	sum := sha256.Sum256([]byte(id))
+	if namespace := by.In(); namespace != api.DefaultNamespace {
+		sum = sha256.Sum256(append(sum[:], namespace...))
+	}
 	return sum[:layout.RequestIDBytes]
-}
-
-// decodeCommand decodes data into the empty command c, which then aliases data. An error is fatal:
-// the command is corrupt or was written by a newer release.
-func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
-	if err := c.UnmarshalVTUnsafe(data); err != nil {
-		return fmt.Errorf("decode command: %w", err)
-	}
-	if c.Version == 0 || c.Version > known {
-		return fmt.Errorf("command has version %d, but this release supports versions 1 to %d", c.Version, known)
-	}
-	var some [8]proto.Message // avoids an allocation for most commands
-	parts := append(some[:0], c)
-	switch op := c.Op.(type) {
-	case *statepb.Command_Pin:
-		parts = append(parts, op.Pin, op.Pin.Pin)
-		for _, kv := range op.Pin.GetPin().GetMetadata() {
-			parts = append(parts, kv)
-		}
-	case *statepb.Command_Unpin:
-		parts = append(parts, op.Unpin)
-	case *statepb.Command_PutMember:
-		parts = append(parts, op.PutMember)
-	case *statepb.Command_RemoveMember:
-		parts = append(parts, op.RemoveMember)
-	case *statepb.Command_CreateToken:
-		parts = append(parts, op.CreateToken)
-	case *statepb.Command_Join:
-		parts = append(parts, op.Join, op.Join.Member)
-	case *statepb.Command_InitCluster:
-		parts = append(parts, op.InitCluster, op.InitCluster.Member)
-	case *statepb.Command_SetRole:
-		parts = append(parts, op.SetRole)
-	case *statepb.Command_RaiseVersion:
-		parts = append(parts, op.RaiseVersion)
-	case *statepb.Command_SetDraining:
-		parts = append(parts, op.SetDraining)
-	case *statepb.Command_SetMaintenance:
-		if parts = append(parts, op.SetMaintenance); op.SetMaintenance.GetSpan() != nil {
-			parts = append(parts, op.SetMaintenance.Span)
-		}
-	case *statepb.Command_SetRebalance:
-		parts = append(parts, op.SetRebalance, op.SetRebalance.GetRebalance())
-		for _, share := range op.SetRebalance.GetRebalance().GetShares() {
-			parts = append(parts, share)
-		}
-	case *statepb.Command_SetPolicy:
-		parts = append(parts, op.SetPolicy, op.SetPolicy.GetPolicy())
-	default:
-		return fmt.Errorf("command has an unknown operation")
-	}
-	for _, part := range parts {
-		if m := part.ProtoReflect(); !m.IsValid() {
-			return fmt.Errorf("command is missing its %s", m.Descriptor().Name())
-		} else if len(m.GetUnknown()) > 0 {
-			return fmt.Errorf("command has an unknown field in %s", m.Descriptor().Name())
-		}
-	}
-	// An older release would fail on the unknown field, and all replicas must agree.
-	if v := requiredVersion(c); v > c.Version {
-		return fmt.Errorf("command has version %d but uses a feature of version %d", c.Version, v)
-	}
-	return nil
 }

@@ -1,11 +1,16 @@
 package state
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // ClaimCommand changes claims on one CID together with the pin that is derived from them.
@@ -15,7 +20,8 @@ import (
 // claim goes. Apply sets Pin.Claimed and Pin.Namespace itself.
 //
 // The command's subject is the last claim in Put or, if Put is empty, the first in Delete.
-// Result.Claim and Result.View describe it, and the audit log records the changes in its namespace.
+// Result.Claim and Result.View describe it. The audit log records every deleted claim, and the claims
+// written in the subject's namespace.
 //
 // It fails with conflict if Expect is out of date, with not_found if a namespace or a claim to delete
 // does not exist, with over_quota, and with invalid if Pin does not satisfy the remaining claims (INV-CLAIM).
@@ -68,38 +74,42 @@ const (
 // PutNamespaceCommand creates or changes a namespace other than the default one. Result.Namespace
 // returns the outcome.
 type PutNamespaceCommand struct {
-	Name    string
-	Mode    PutMode
-	Change  api.NamespaceChange
-	Created time.Time        // PutImport only; defaults to At
-	Days    []api.DailyUsage // PutImport only; each replaces a lower figure for its day
-	By      api.Caller
-	At      time.Time
+	Name      string
+	Mode      PutMode
+	Change    api.NamespaceChange
+	Created   time.Time        // PutImport only; defaults to At
+	Days      []api.DailyUsage // PutImport only; each replaces a lower figure for its day; an invalid date fails the command
+	By        api.Caller
+	At        time.Time
+	RequestID string // if set, a retry after a success succeeds too
 }
 
 // RemoveNamespaceCommand removes a namespace with its tokens and daily usage. It fails with
 // not_found, or with conflict if the namespace has claims.
 type RemoveNamespaceCommand struct {
-	Name string
-	By   api.Caller
-	At   time.Time
+	Name      string
+	By        api.Caller
+	At        time.Time
+	RequestID string // if set, a retry after a success succeeds too
 }
 
 // PutAPITokenCommand stores a new API token. It fails with not_found if the namespace does not exist,
 // and with conflict if another token has the ID. Storing the same token again changes nothing.
 type PutAPITokenCommand struct {
-	Token api.StoredToken
-	By    api.Caller
-	At    time.Time
+	Token     api.StoredToken
+	By        api.Caller
+	At        time.Time
+	RequestID string // if set, a retry after a success succeeds too
 }
 
 // RemoveAPITokenCommand removes an API token. It fails with not_found if there is none, so of
 // several attempts to redeem a single-use token only one succeeds.
 type RemoveAPITokenCommand struct {
-	ID     string
-	Action string // for the audit log; defaults to token_revoke, or upload_url_remove for an upload URL
-	By     api.Caller
-	At     time.Time
+	ID        string
+	Action    string // for the audit log; defaults to token_revoke, or upload_url_remove for an upload URL
+	By        api.Caller
+	At        time.Time
+	RequestID string // if set, a retry after a success succeeds too
 }
 
 // AuditCommand adds a record to the audit log.
@@ -110,6 +120,7 @@ type AuditCommand struct {
 	Detail    string
 	By        api.Caller
 	At        time.Time
+	RequestID string // if set, a retry after a success succeeds too
 }
 
 // TrimAuditCommand removes the audit records from before a time.
@@ -140,3 +151,115 @@ func (c AuditCommand) Version() uint32 { return api.NamespacesSince }
 
 // Version returns the command version that introduced this command.
 func (c TrimAuditCommand) Version() uint32 { return api.NamespacesSince }
+
+// Encode returns the command as stored in the log.
+func (c ClaimCommand) Encode() []byte {
+	op := &statepb.ClaimOp{Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
+		By: auditedBy(c.Action, c.By), NoQuota: c.NoQuota}
+	if c.Pin != nil {
+		op.Pin = layout.PinToProto(*c.Pin)
+		op.Pin.Cid = nil
+	}
+	for _, claim := range c.Put {
+		op.Put = append(op.Put, layout.ClaimToProto(claim))
+	}
+	for _, ref := range c.Delete {
+		op.Delete = append(op.Delete, &statepb.ClaimRef{Namespace: []byte(ref.Namespace), Key: []byte(ref.Key)})
+	}
+	return encode(&statepb.Command{Op: &statepb.Command_Claim{Claim: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c SetSizesCommand) Encode() []byte {
+	op := &statepb.SetSizesOp{At: c.At.Unix()}
+	for _, size := range c.Sizes {
+		op.Sizes = append(op.Sizes, &statepb.ClaimSize{Namespace: []byte(size.Namespace), Cid: size.ID.Cid.Bytes(),
+			Key: []byte(size.ID.Key), Mode: statepb.Mode(size.Mode.MaxDepth() + 1), Bytes: size.Bytes})
+	}
+	return encode(&statepb.Command{Op: &statepb.Command_SetSizes{SetSizes: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c PutNamespaceCommand) Encode() []byte {
+	change := c.Change
+	op := &statepb.PutNamespaceOp{
+		Name: []byte(c.Name), MayCreate: c.Mode != PutUpdate, MayUpdate: c.Mode != PutCreate,
+		MaxBytes: change.MaxBytes, MaxPins: change.MaxPins, MaxPending: change.MaxPending,
+		MaxRate: change.MaxRate, MaxReplication: change.MaxReplication, UnpinGuard: change.UnpinGuard,
+		At: c.At.Unix(), By: actor("namespace_update", c.By), Request: requestID(c.RequestID, c.By),
+		Detail: []byte(describeChange(change)),
+	}
+	switch c.Mode {
+	case PutCreate:
+		op.By = actor("namespace_create", c.By)
+	case PutImport:
+		op.By, op.Created = actor("namespace_import", c.By), layout.Seconds(c.Created)
+		for _, day := range c.Days {
+			op.Days = append(op.Days, usageDayToProto(day))
+		}
+	}
+	return encode(&statepb.Command{Op: &statepb.Command_PutNamespace{PutNamespace: op}})
+}
+
+// describeChange returns the settings in a change as text, such as "max_pins=10 unpin_guard=true".
+func describeChange(c api.NamespaceChange) string {
+	return strings.TrimSpace(setting("max_bytes", c.MaxBytes) + setting("max_pins", c.MaxPins) + setting("max_pending", c.MaxPending) +
+		setting("max_rate", c.MaxRate) + setting("max_replication", c.MaxReplication) + setting("unpin_guard", c.UnpinGuard))
+}
+
+func setting[T uint64 | uint32 | bool](name string, value *T) string {
+	if value == nil {
+		return ""
+	}
+	return fmt.Sprintf(" %s=%v", name, *value)
+}
+
+// Encode returns the command as stored in the log.
+func (c RemoveNamespaceCommand) Encode() []byte {
+	op := &statepb.RemoveNamespaceOp{Name: []byte(c.Name), At: c.At.Unix(), By: actor("namespace_remove", c.By),
+		Request: requestID(c.RequestID, c.By)}
+	return encode(&statepb.Command{Op: &statepb.Command_RemoveNamespace{RemoveNamespace: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c PutAPITokenCommand) Encode() []byte {
+	action := "token_create"
+	if c.Token.Upload != nil {
+		action = "upload_url_create"
+	}
+	op := &statepb.PutAPITokenOp{Id: []byte(c.Token.ID), Token: layout.APITokenToProto(c.Token), At: c.At.Unix(), By: actor(action, c.By),
+		Request: requestID(c.RequestID, c.By)}
+	return encode(&statepb.Command{Op: &statepb.Command_PutApiToken{PutApiToken: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c RemoveAPITokenCommand) Encode() []byte {
+	op := &statepb.RemoveAPITokenOp{Id: []byte(c.ID), At: c.At.Unix(), By: actor(c.Action, c.By),
+		Request: requestID(c.RequestID, c.By)}
+	return encode(&statepb.Command{Op: &statepb.Command_RemoveApiToken{RemoveApiToken: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c AuditCommand) Encode() []byte {
+	op := &statepb.AuditOp{Namespace: []byte(cmp.Or(c.Namespace, c.By.In())), Cid: c.Cid.Bytes(), Detail: []byte(c.Detail),
+		At: c.At.Unix(), By: actor(c.Action, c.By),
+		Request: requestID(c.RequestID, c.By)}
+	return encode(&statepb.Command{Op: &statepb.Command_Audit{Audit: op}})
+}
+
+// Encode returns the command as stored in the log.
+func (c TrimAuditCommand) Encode() []byte {
+	return encode(&statepb.Command{Op: &statepb.Command_TrimAudit{TrimAudit: &statepb.TrimAuditOp{Before: c.Before.Unix()}}})
+}
+
+func actor(action string, by api.Caller) *statepb.Actor {
+	return &statepb.Actor{Action: []byte(action), User: []byte(by.User), Token: []byte(by.Token), From: []byte(by.From)}
+}
+
+// auditedBy is like actor, but returns nil if there is no action to record.
+func auditedBy(action string, by api.Caller) *statepb.Actor {
+	if action == "" {
+		return nil
+	}
+	return actor(action, by)
+}

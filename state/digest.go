@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/audit"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // DigestFormat identifies what a digest covers. A release that changes the digest of any existing
@@ -31,13 +32,17 @@ type digest struct {
 	known   bool
 	pins    uint64
 	cluster uint64 // hash of the command version, members and tokens
+	tenancy uint64 // see tenancySum
 	samples [len(sampleSteps)]sample
 }
 
 // sample is the digest at a log index. Index 0 means that there is none.
 type sample struct{ index, sum uint64 }
 
-func (d *digest) sum() uint64 { return d.pins + d.cluster }
+func (d *digest) sum() uint64 { return d.pins + d.cluster + d.tenancy }
+
+// tenancySum covers claims, namespaces, usage, API tokens and the audit log. It is 0 if there never were any.
+func tenancySum(meta *statepb.Meta) uint64 { return meta.RecordSum + meta.AuditSum + meta.AuditFloor }
 
 // sample records the digest before an Apply, which held from the index applied to next-1.
 func (d *digest) sample(applied, next uint64) {
@@ -75,7 +80,8 @@ func (g *generation) loadDigest() error {
 	if err != nil {
 		return err
 	}
-	g.digest = digest{known: g.meta.Pins == 0, cluster: clusterSum(layout.EnabledVersion(g.meta), g.members, g.tokens)}
+	g.digest = digest{known: g.meta.Pins == 0, cluster: clusterSum(layout.EnabledVersion(g.meta), g.members, g.tokens),
+		tenancy: tenancySum(g.meta)}
 	var stored storedDigest
 	_, err = binary.Decode(value, binary.BigEndian, &stored)
 	if err == nil && stored.Format == DigestFormat && stored.Applied == g.meta.Applied {

@@ -47,6 +47,8 @@ type generation struct {
 	mu sync.RWMutex // guards the fields below; Apply writes them after its commit
 	cachedState
 	recent recentCache
+	// namespaces holds all but the default one. Apply replaces the values and never modifies them.
+	namespaces map[string]*statepb.Namespace
 }
 
 // cachedState is the small part of the database that is mirrored in memory, so that Apply need not
@@ -182,7 +184,7 @@ func (g *generation) load() error {
 	if g.requests, err = loadRequests(g.db); err != nil {
 		return err
 	}
-	for _, step := range []func() error{g.loadPeers, g.loadMembers, g.loadClusterOps, g.loadTokens, g.loadDigest} {
+	for _, step := range []func() error{g.loadPeers, g.loadMembers, g.loadClusterOps, g.loadTokens, g.loadNamespaces, g.loadDigest} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -271,6 +273,18 @@ func (g *generation) loadTokens() error {
 			return fmt.Errorf("decode token: %w", err)
 		}
 		g.tokens[[32]byte(key)] = token{expiresAt: stored.ExpiresAt, usedBy: peer.ID(stored.UsedBy), reusable: stored.Reusable}
+		return nil
+	})
+}
+
+func (g *generation) loadNamespaces() error {
+	g.namespaces = map[string]*statepb.Namespace{}
+	return layout.Scan(g.db, []byte{layout.PrefixNamespace}, func(key, value []byte) error {
+		stored := &statepb.Namespace{}
+		if err := stored.UnmarshalVTUnsafe(value); err != nil { // it has no field that could alias value
+			return fmt.Errorf("decode namespace %q: %w", key[1:], err)
+		}
+		g.namespaces[string(key[1:])] = stored
 		return nil
 	})
 }

@@ -2,7 +2,10 @@ package state
 
 import (
 	"context"
+	"errors"
 	"iter"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
@@ -23,29 +26,33 @@ const maxSortKeys = 1 << 16
 //   - NamePrefix, CreatedAfter and CreatedBefore: up to 65,536 matches are read from an index and
 //     sorted, so each page costs as much as the full result.
 //   - Larger ranges, and Types: a scan that also reads the pins between the matches.
+//
+// If filter.Namespace is set, the result is that namespace's views, and the conditions apply to them. A
+// namespace reads only its own claims, except that the default one skips over the pins of the others.
 func (r *reader) Pins(filter api.PinFilter) iter.Seq2[api.Pin, error] {
 	return r.Select(context.Background(), filter)
 }
 
 // Select is like Pins but stops when ctx is done, even during a long scan without matches.
 func (r *reader) Select(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
-	return r.list(ctx, filter, (*listing.Selection).Pins)
+	return list(ctx, r, filter, (*listing.Selection).Pins)
 }
 
 // list turns read into an iterator and applies filter.Limit.
-func (r *reader) list(ctx context.Context, filter api.PinFilter,
-	read func(*listing.Selection, func(api.Pin) (bool, error)) error) iter.Seq2[api.Pin, error] {
-	return func(yield func(api.Pin, error) bool) {
+func list[T api.Pin | api.Claim](ctx context.Context, r *reader, filter api.PinFilter,
+	read func(*listing.Selection, func(T) (bool, error)) error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		left, more := filter.Limit, true
 		err := r.withSelection(ctx, filter, func(s *listing.Selection) error {
-			return read(s, func(pin api.Pin) (bool, error) {
+			return read(s, func(item T) (bool, error) {
 				left--
-				more = yield(pin, nil)
+				more = yield(item, nil)
 				return more && left != 0, nil
 			})
 		})
 		if err != nil && more {
-			yield(api.Pin{}, err)
+			var none T
+			yield(none, err)
 		}
 	}
 }
@@ -65,6 +72,19 @@ func (r *reader) Count(ctx context.Context, filter api.PinFilter) (uint64, error
 
 // withSelection calls fn with the filter's selection on a snapshot of the database.
 func (r *reader) withSelection(ctx context.Context, filter api.PinFilter, fn func(*listing.Selection) error) error {
+	return r.withSnapshot(func(g *generation, snapshot pebble.Reader) error {
+		meta, err := layout.LoadMeta(snapshot)
+		if err != nil {
+			return err
+		}
+		// The peer table is append-only and published before its numbers are used, so it covers the snapshot.
+		return fn(listing.Select(listing.Source{Reader: snapshot, Meta: meta, Peers: *g.peers.Load(),
+			SortLimit: r.sortLimit, Stop: r.databases.stopCheck(ctx)}, filter))
+	})
+}
+
+// withSnapshot calls fn with the current generation and a snapshot of its database.
+func (r *reader) withSnapshot(fn func(*generation, pebble.Reader) error) error {
 	g, err := r.databases.acquire()
 	if err != nil {
 		return err
@@ -72,20 +92,34 @@ func (r *reader) withSelection(ctx context.Context, filter api.PinFilter, fn fun
 	defer r.databases.release(g)
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
-	meta, err := layout.LoadMeta(snapshot)
-	if err != nil {
-		return err
+	return fn(g, snapshot)
+}
+
+// snapshotSeq turns a read of a snapshot into an iterator. read must return once yield returns an error.
+func snapshotSeq[T any](r *reader, read func(snapshot pebble.Reader, yield func(T) error) error) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		enough := errors.New("enough")
+		err := r.withSnapshot(func(_ *generation, snapshot pebble.Reader) error {
+			return read(snapshot, func(item T) error {
+				if !yield(item, nil) {
+					return enough
+				}
+				return nil
+			})
+		})
+		if err != nil && !errors.Is(err, enough) {
+			var none T
+			yield(none, err)
+		}
 	}
-	// The peer table is append-only and published before its numbers are used, so it covers the snapshot.
-	return fn(listing.Select(listing.Source{Reader: snapshot, Meta: meta, Peers: *g.peers.Load(),
-		SortLimit: r.sortLimit, Stop: r.databases.stopCheck(ctx)}, filter))
 }
 
 // Newest lists the pins that match filter, newest first. Pins created in the same second are in no
 // particular order, and After is ignored. It reads every pin between the matches, so it suits time
 // ranges and conditions that most pins meet.
 func (r *reader) Newest(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
-	return r.list(ctx, filter, (*listing.Selection).Newest)
+	filter.After = api.Cid{}
+	return list(ctx, r, filter, (*listing.Selection).Newest)
 }
 
 // WantingReplicas lists the pins that have fewer holders than both their maximum replication factor
@@ -95,7 +129,7 @@ func (r *reader) WantingReplicas(peers int) iter.Seq2[api.Pin, error] {
 	if peers < 1 {
 		return func(func(api.Pin, error) bool) {}
 	}
-	return r.list(context.Background(), api.PinFilter{}, func(s *listing.Selection, fn func(api.Pin) (bool, error)) error {
+	return list(context.Background(), r, api.PinFilter{}, func(s *listing.Selection, fn func(api.Pin) (bool, error)) error {
 		return s.BelowMax(peers, fn)
 	})
 }

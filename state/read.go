@@ -71,7 +71,7 @@ func (g *generation) decodePin(c cid.Cid, value []byte) (api.Pin, error) {
 }
 
 // Expired calls each with the pins that have expired at now, earliest first, until it returns
-// false. It reads a snapshot in constant memory.
+// false. It reads a snapshot in constant memory. It skips pins with claim records; see ExpiredClaims.
 func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 	g, err := r.databases.acquire()
 	if err != nil {

@@ -247,6 +247,14 @@ type Command struct {
 	//	*Command_SetMaintenance
 	//	*Command_SetRebalance
 	//	*Command_SetPolicy
+	//	*Command_Claim
+	//	*Command_SetSizes
+	//	*Command_PutNamespace
+	//	*Command_RemoveNamespace
+	//	*Command_PutApiToken
+	//	*Command_RemoveApiToken
+	//	*Command_Audit
+	//	*Command_TrimAudit
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -413,6 +421,78 @@ func (x *Command) GetSetPolicy() *SetPolicyOp {
 	return nil
 }
 
+func (x *Command) GetClaim() *ClaimOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Claim); ok {
+			return x.Claim
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSetSizes() *SetSizesOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SetSizes); ok {
+			return x.SetSizes
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutNamespace() *PutNamespaceOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutNamespace); ok {
+			return x.PutNamespace
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveNamespace() *RemoveNamespaceOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RemoveNamespace); ok {
+			return x.RemoveNamespace
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutApiToken() *PutAPITokenOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutApiToken); ok {
+			return x.PutApiToken
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveApiToken() *RemoveAPITokenOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RemoveApiToken); ok {
+			return x.RemoveApiToken
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAudit() *AuditOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Audit); ok {
+			return x.Audit
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetTrimAudit() *TrimAuditOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_TrimAudit); ok {
+			return x.TrimAudit
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -469,6 +549,38 @@ type Command_SetPolicy struct {
 	SetPolicy *SetPolicyOp `protobuf:"bytes,14,opt,name=set_policy,json=setPolicy,proto3,oneof"` // since version 4
 }
 
+type Command_Claim struct {
+	Claim *ClaimOp `protobuf:"bytes,15,opt,name=claim,proto3,oneof"` // since version 8
+}
+
+type Command_SetSizes struct {
+	SetSizes *SetSizesOp `protobuf:"bytes,16,opt,name=set_sizes,json=setSizes,proto3,oneof"` // since version 8
+}
+
+type Command_PutNamespace struct {
+	PutNamespace *PutNamespaceOp `protobuf:"bytes,17,opt,name=put_namespace,json=putNamespace,proto3,oneof"` // since version 8
+}
+
+type Command_RemoveNamespace struct {
+	RemoveNamespace *RemoveNamespaceOp `protobuf:"bytes,18,opt,name=remove_namespace,json=removeNamespace,proto3,oneof"` // since version 8
+}
+
+type Command_PutApiToken struct {
+	PutApiToken *PutAPITokenOp `protobuf:"bytes,19,opt,name=put_api_token,json=putApiToken,proto3,oneof"` // since version 8
+}
+
+type Command_RemoveApiToken struct {
+	RemoveApiToken *RemoveAPITokenOp `protobuf:"bytes,20,opt,name=remove_api_token,json=removeApiToken,proto3,oneof"` // since version 8
+}
+
+type Command_Audit struct {
+	Audit *AuditOp `protobuf:"bytes,21,opt,name=audit,proto3,oneof"` // since version 8
+}
+
+type Command_TrimAudit struct {
+	TrimAudit *TrimAuditOp `protobuf:"bytes,22,opt,name=trim_audit,json=trimAudit,proto3,oneof"` // since version 8
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -495,12 +607,29 @@ func (*Command_SetRebalance) isCommand_Op() {}
 
 func (*Command_SetPolicy) isCommand_Op() {}
 
+func (*Command_Claim) isCommand_Op() {}
+
+func (*Command_SetSizes) isCommand_Op() {}
+
+func (*Command_PutNamespace) isCommand_Op() {}
+
+func (*Command_RemoveNamespace) isCommand_Op() {}
+
+func (*Command_PutApiToken) isCommand_Op() {}
+
+func (*Command_RemoveApiToken) isCommand_Op() {}
+
+func (*Command_Audit) isCommand_Op() {}
+
+func (*Command_TrimAudit) isCommand_Op() {}
+
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pin           *Pin                   `protobuf:"bytes,1,opt,name=pin,proto3" json:"pin,omitempty"`
 	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"`  // revision that the pin must have; 0 if it must not exist
 	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"` // hashed request ID, 16 bytes; may be empty
 	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`        // unix seconds
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`           // since version 8; absent if the command is not audited
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -563,12 +692,20 @@ func (x *PinOp) GetAt() int64 {
 	return 0
 }
 
+func (x *PinOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
 type UnpinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
 	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"`
 	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
 	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"` // since version 8
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,6 +766,13 @@ func (x *UnpinOp) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *UnpinOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
 }
 
 type RemoveMemberOp struct {
@@ -1156,6 +1300,865 @@ func (x *RaiseVersionOp) GetVersion() uint32 {
 	return 0
 }
 
+// ClaimOp changes claims on one CID together with its pin.
+type ClaimOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
+	Pin           *Pin                   `protobuf:"bytes,2,opt,name=pin,proto3" json:"pin,omitempty"` // without cid; absent if no claim remains
+	Expect        uint64                 `protobuf:"varint,3,opt,name=expect,proto3" json:"expect,omitempty"`
+	Put           []*Claim               `protobuf:"bytes,4,rep,name=put,proto3" json:"put,omitempty"`
+	Delete        []*ClaimRef            `protobuf:"bytes,5,rep,name=delete,proto3" json:"delete,omitempty"`
+	Request       []byte                 `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
+	At            int64                  `protobuf:"zigzag64,7,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"` // absent if the command is not audited
+	NoQuota       bool                   `protobuf:"varint,9,opt,name=no_quota,json=noQuota,proto3" json:"no_quota,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimOp) Reset() {
+	*x = ClaimOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimOp) ProtoMessage() {}
+
+func (x *ClaimOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimOp.ProtoReflect.Descriptor instead.
+func (*ClaimOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ClaimOp) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetPin() *Pin {
+	if x != nil {
+		return x.Pin
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetExpect() uint64 {
+	if x != nil {
+		return x.Expect
+	}
+	return 0
+}
+
+func (x *ClaimOp) GetPut() []*Claim {
+	if x != nil {
+		return x.Put
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetDelete() []*ClaimRef {
+	if x != nil {
+		return x.Delete
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *ClaimOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetNoQuota() bool {
+	if x != nil {
+		return x.NoQuota
+	}
+	return false
+}
+
+// ClaimRef identifies one of the claims on a CID.
+type ClaimRef struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimRef) Reset() {
+	*x = ClaimRef{}
+	mi := &file_state_statepb_state_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimRef) ProtoMessage() {}
+
+func (x *ClaimRef) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimRef.ProtoReflect.Descriptor instead.
+func (*ClaimRef) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ClaimRef) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *ClaimRef) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+// SetSizesOp completes pending claims.
+type SetSizesOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sizes         []*ClaimSize           `protobuf:"bytes,1,rep,name=sizes,proto3" json:"sizes,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetSizesOp) Reset() {
+	*x = SetSizesOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetSizesOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetSizesOp) ProtoMessage() {}
+
+func (x *SetSizesOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetSizesOp.ProtoReflect.Descriptor instead.
+func (*SetSizesOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *SetSizesOp) GetSizes() []*ClaimSize {
+	if x != nil {
+		return x.Sizes
+	}
+	return nil
+}
+
+func (x *SetSizesOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+type ClaimSize struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Cid           []byte                 `protobuf:"bytes,2,opt,name=cid,proto3" json:"cid,omitempty"`
+	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Mode          Mode                   `protobuf:"varint,4,opt,name=mode,proto3,enum=holdfast.state.Mode" json:"mode,omitempty"` // mode of the claim when it was measured
+	Bytes         uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimSize) Reset() {
+	*x = ClaimSize{}
+	mi := &file_state_statepb_state_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimSize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimSize) ProtoMessage() {}
+
+func (x *ClaimSize) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimSize.ProtoReflect.Descriptor instead.
+func (*ClaimSize) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ClaimSize) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *ClaimSize) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *ClaimSize) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ClaimSize) GetMode() Mode {
+	if x != nil {
+		return x.Mode
+	}
+	return Mode_RECURSIVE
+}
+
+func (x *ClaimSize) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+// PutNamespaceOp creates or changes a namespace. Absent settings stay as they are.
+type PutNamespaceOp struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Name           []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	MayCreate      bool                   `protobuf:"varint,2,opt,name=may_create,json=mayCreate,proto3" json:"may_create,omitempty"`
+	MayUpdate      bool                   `protobuf:"varint,3,opt,name=may_update,json=mayUpdate,proto3" json:"may_update,omitempty"`
+	MaxBytes       *uint64                `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`
+	MaxPins        *uint64                `protobuf:"varint,5,opt,name=max_pins,json=maxPins,proto3,oneof" json:"max_pins,omitempty"`
+	MaxPending     *uint64                `protobuf:"varint,6,opt,name=max_pending,json=maxPending,proto3,oneof" json:"max_pending,omitempty"`
+	MaxRate        *uint32                `protobuf:"varint,7,opt,name=max_rate,json=maxRate,proto3,oneof" json:"max_rate,omitempty"`
+	MaxReplication *uint32                `protobuf:"varint,8,opt,name=max_replication,json=maxReplication,proto3,oneof" json:"max_replication,omitempty"`
+	UnpinGuard     *bool                  `protobuf:"varint,9,opt,name=unpin_guard,json=unpinGuard,proto3,oneof" json:"unpin_guard,omitempty"`
+	Created        *int64                 `protobuf:"zigzag64,10,opt,name=created,proto3,oneof" json:"created,omitempty"` // unix seconds; defaults to at in a new namespace
+	Days           []*UsageDay            `protobuf:"bytes,11,rep,name=days,proto3" json:"days,omitempty"`                // each replaces a lower figure for its day
+	At             int64                  `protobuf:"zigzag64,12,opt,name=at,proto3" json:"at,omitempty"`
+	By             *Actor                 `protobuf:"bytes,13,opt,name=by,proto3" json:"by,omitempty"`
+	Detail         []byte                 `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"` // for the audit log
+	Request        []byte                 `protobuf:"bytes,15,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *PutNamespaceOp) Reset() {
+	*x = PutNamespaceOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutNamespaceOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutNamespaceOp) ProtoMessage() {}
+
+func (x *PutNamespaceOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutNamespaceOp.ProtoReflect.Descriptor instead.
+func (*PutNamespaceOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *PutNamespaceOp) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *PutNamespaceOp) GetMayCreate() bool {
+	if x != nil {
+		return x.MayCreate
+	}
+	return false
+}
+
+func (x *PutNamespaceOp) GetMayUpdate() bool {
+	if x != nil {
+		return x.MayUpdate
+	}
+	return false
+}
+
+func (x *PutNamespaceOp) GetMaxBytes() uint64 {
+	if x != nil && x.MaxBytes != nil {
+		return *x.MaxBytes
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetMaxPins() uint64 {
+	if x != nil && x.MaxPins != nil {
+		return *x.MaxPins
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetMaxPending() uint64 {
+	if x != nil && x.MaxPending != nil {
+		return *x.MaxPending
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetMaxRate() uint32 {
+	if x != nil && x.MaxRate != nil {
+		return *x.MaxRate
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetMaxReplication() uint32 {
+	if x != nil && x.MaxReplication != nil {
+		return *x.MaxReplication
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetUnpinGuard() bool {
+	if x != nil && x.UnpinGuard != nil {
+		return *x.UnpinGuard
+	}
+	return false
+}
+
+func (x *PutNamespaceOp) GetCreated() int64 {
+	if x != nil && x.Created != nil {
+		return *x.Created
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetDays() []*UsageDay {
+	if x != nil {
+		return x.Days
+	}
+	return nil
+}
+
+func (x *PutNamespaceOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *PutNamespaceOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *PutNamespaceOp) GetDetail() []byte {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
+func (x *PutNamespaceOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type RemoveNamespaceOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,4,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveNamespaceOp) Reset() {
+	*x = RemoveNamespaceOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveNamespaceOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveNamespaceOp) ProtoMessage() {}
+
+func (x *RemoveNamespaceOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveNamespaceOp.ProtoReflect.Descriptor instead.
+func (*RemoveNamespaceOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RemoveNamespaceOp) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *RemoveNamespaceOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *RemoveNamespaceOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *RemoveNamespaceOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type PutAPITokenOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Token         *APIToken              `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	At            int64                  `protobuf:"zigzag64,3,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutAPITokenOp) Reset() {
+	*x = PutAPITokenOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutAPITokenOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutAPITokenOp) ProtoMessage() {}
+
+func (x *PutAPITokenOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutAPITokenOp.ProtoReflect.Descriptor instead.
+func (*PutAPITokenOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *PutAPITokenOp) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *PutAPITokenOp) GetToken() *APIToken {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *PutAPITokenOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *PutAPITokenOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *PutAPITokenOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type RemoveAPITokenOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // without an action, Apply chooses one by the kind of token
+	Request       []byte                 `protobuf:"bytes,4,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveAPITokenOp) Reset() {
+	*x = RemoveAPITokenOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveAPITokenOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveAPITokenOp) ProtoMessage() {}
+
+func (x *RemoveAPITokenOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveAPITokenOp.ProtoReflect.Descriptor instead.
+func (*RemoveAPITokenOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *RemoveAPITokenOp) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *RemoveAPITokenOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *RemoveAPITokenOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *RemoveAPITokenOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// AuditOp adds a record to the audit log.
+type AuditOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Cid           []byte                 `protobuf:"bytes,2,opt,name=cid,proto3" json:"cid,omitempty"`
+	Detail        []byte                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditOp) Reset() {
+	*x = AuditOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditOp) ProtoMessage() {}
+
+func (x *AuditOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditOp.ProtoReflect.Descriptor instead.
+func (*AuditOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *AuditOp) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *AuditOp) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *AuditOp) GetDetail() []byte {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
+func (x *AuditOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *AuditOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *AuditOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// TrimAuditOp removes the oldest entries of the audit log.
+type TrimAuditOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Before        int64                  `protobuf:"zigzag64,1,opt,name=before,proto3" json:"before,omitempty"` // unix seconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimAuditOp) Reset() {
+	*x = TrimAuditOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimAuditOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimAuditOp) ProtoMessage() {}
+
+func (x *TrimAuditOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimAuditOp.ProtoReflect.Descriptor instead.
+func (*TrimAuditOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *TrimAuditOp) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+// Actor tells the audit log who caused a command, and what to call it.
+type Actor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Action        []byte                 `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	User          []byte                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	Token         []byte                 `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"` // ID of an API token
+	From          []byte                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`   // network address
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Actor) Reset() {
+	*x = Actor{}
+	mi := &file_state_statepb_state_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Actor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Actor) ProtoMessage() {}
+
+func (x *Actor) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Actor.ProtoReflect.Descriptor instead.
+func (*Actor) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Actor) GetAction() []byte {
+	if x != nil {
+		return x.Action
+	}
+	return nil
+}
+
+func (x *Actor) GetUser() []byte {
+	if x != nil {
+		return x.User
+	}
+	return nil
+}
+
+func (x *Actor) GetToken() []byte {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *Actor) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
 type KeyValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1166,7 +2169,7 @@ type KeyValue struct {
 
 func (x *KeyValue) Reset() {
 	*x = KeyValue{}
-	mi := &file_state_statepb_state_proto_msgTypes[13]
+	mi := &file_state_statepb_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1178,7 +2181,7 @@ func (x *KeyValue) String() string {
 func (*KeyValue) ProtoMessage() {}
 
 func (x *KeyValue) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[13]
+	mi := &file_state_statepb_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1191,7 +2194,7 @@ func (x *KeyValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyValue.ProtoReflect.Descriptor instead.
 func (*KeyValue) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{13}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *KeyValue) GetKey() []byte {
@@ -1235,13 +2238,15 @@ type Pin struct {
 	Inherited      uint32                 `protobuf:"varint,21,opt,name=inherited,proto3" json:"inherited,omitempty"`                            // since version 4; bits: 1 replication, 2 require, 4 avoid
 	Micros         uint32                 `protobuf:"varint,22,opt,name=micros,proto3" json:"micros,omitempty"`                                  // since version 5; fraction of timestamp, below 1,000,000; 0 if unknown
 	MaxSize        uint64                 `protobuf:"varint,23,opt,name=max_size,json=maxSize,proto3" json:"max_size,omitempty"`                 // since version 7; in bytes; 0 means no limit
+	Claimed        bool                   `protobuf:"varint,24,opt,name=claimed,proto3" json:"claimed,omitempty"`                                // since version 8; values only; the pin has claim records
+	Namespace      []byte                 `protobuf:"bytes,25,opt,name=namespace,proto3" json:"namespace,omitempty"`                             // since version 8; values only; of the oldest claim, or empty if the default namespace has one
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_state_statepb_state_proto_msgTypes[14]
+	mi := &file_state_statepb_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +2258,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[14]
+	mi := &file_state_statepb_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +2271,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{14}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Pin) GetCid() []byte {
@@ -1430,6 +2435,734 @@ func (x *Pin) GetMaxSize() uint64 {
 	return 0
 }
 
+func (x *Pin) GetClaimed() bool {
+	if x != nil {
+		return x.Claimed
+	}
+	return false
+}
+
+func (x *Pin) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+// Claim is one namespace's request to keep a CID.
+type Claim struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"` // commands and outcomes only
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`             // commands and outcomes only
+	Options       *Pin                   `protobuf:"bytes,3,opt,name=options,proto3" json:"options,omitempty"`     // without cid, allocations and type; its timestamp is the creation time
+	Creator       []byte                 `protobuf:"bytes,4,opt,name=creator,proto3" json:"creator,omitempty"`
+	Pending       bool                   `protobuf:"varint,5,opt,name=pending,proto3" json:"pending,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
+	ReplacedBy    []byte                 `protobuf:"bytes,8,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // CID, followed by the key
+	Measured      bool                   `protobuf:"varint,9,opt,name=measured,proto3" json:"measured,omitempty"`                      // values only; a SetSizesOp set bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Claim) Reset() {
+	*x = Claim{}
+	mi := &file_state_statepb_state_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Claim) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Claim) ProtoMessage() {}
+
+func (x *Claim) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Claim.ProtoReflect.Descriptor instead.
+func (*Claim) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Claim) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *Claim) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Claim) GetOptions() *Pin {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *Claim) GetCreator() []byte {
+	if x != nil {
+		return x.Creator
+	}
+	return nil
+}
+
+func (x *Claim) GetPending() bool {
+	if x != nil {
+		return x.Pending
+	}
+	return false
+}
+
+func (x *Claim) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Claim) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Claim) GetReplacedBy() []byte {
+	if x != nil {
+		return x.ReplacedBy
+	}
+	return nil
+}
+
+func (x *Claim) GetMeasured() bool {
+	if x != nil {
+		return x.Measured
+	}
+	return false
+}
+
+// Namespace holds the settings and counters of a namespace other than the default one.
+type Namespace struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Created        int64                  `protobuf:"zigzag64,1,opt,name=created,proto3" json:"created,omitempty"` // unix seconds
+	MaxBytes       uint64                 `protobuf:"varint,2,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	MaxPins        uint64                 `protobuf:"varint,3,opt,name=max_pins,json=maxPins,proto3" json:"max_pins,omitempty"`
+	MaxPending     uint64                 `protobuf:"varint,4,opt,name=max_pending,json=maxPending,proto3" json:"max_pending,omitempty"`
+	MaxRate        uint32                 `protobuf:"varint,5,opt,name=max_rate,json=maxRate,proto3" json:"max_rate,omitempty"`
+	MaxReplication uint32                 `protobuf:"varint,6,opt,name=max_replication,json=maxReplication,proto3" json:"max_replication,omitempty"`
+	UnpinGuard     bool                   `protobuf:"varint,7,opt,name=unpin_guard,json=unpinGuard,proto3" json:"unpin_guard,omitempty"`
+	Claims         uint64                 `protobuf:"varint,8,opt,name=claims,proto3" json:"claims,omitempty"`
+	Pending        uint64                 `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
+	Bytes          uint64                 `protobuf:"varint,10,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Cids           uint64                 `protobuf:"varint,11,opt,name=cids,proto3" json:"cids,omitempty"`                                  // distinct CIDs among the claims
+	AccruedAt      int64                  `protobuf:"zigzag64,12,opt,name=accrued_at,json=accruedAt,proto3" json:"accrued_at,omitempty"`     // unix seconds; usage is accounted for up to this time
+	AccruedHigh    uint64                 `protobuf:"varint,13,opt,name=accrued_high,json=accruedHigh,proto3" json:"accrued_high,omitempty"` // byte-seconds of that day that are not in UsageDays yet: upper 64 bits
+	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`    // lower 64 bits
+	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"` // the namespace's feed holds every change after this index
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Namespace) Reset() {
+	*x = Namespace{}
+	mi := &file_state_statepb_state_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Namespace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Namespace) ProtoMessage() {}
+
+func (x *Namespace) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
+func (*Namespace) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Namespace) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *Namespace) GetMaxBytes() uint64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *Namespace) GetMaxPins() uint64 {
+	if x != nil {
+		return x.MaxPins
+	}
+	return 0
+}
+
+func (x *Namespace) GetMaxPending() uint64 {
+	if x != nil {
+		return x.MaxPending
+	}
+	return 0
+}
+
+func (x *Namespace) GetMaxRate() uint32 {
+	if x != nil {
+		return x.MaxRate
+	}
+	return 0
+}
+
+func (x *Namespace) GetMaxReplication() uint32 {
+	if x != nil {
+		return x.MaxReplication
+	}
+	return 0
+}
+
+func (x *Namespace) GetUnpinGuard() bool {
+	if x != nil {
+		return x.UnpinGuard
+	}
+	return false
+}
+
+func (x *Namespace) GetClaims() uint64 {
+	if x != nil {
+		return x.Claims
+	}
+	return 0
+}
+
+func (x *Namespace) GetPending() uint64 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Namespace) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Namespace) GetCids() uint64 {
+	if x != nil {
+		return x.Cids
+	}
+	return 0
+}
+
+func (x *Namespace) GetAccruedAt() int64 {
+	if x != nil {
+		return x.AccruedAt
+	}
+	return 0
+}
+
+func (x *Namespace) GetAccruedHigh() uint64 {
+	if x != nil {
+		return x.AccruedHigh
+	}
+	return 0
+}
+
+func (x *Namespace) GetAccruedLow() uint64 {
+	if x != nil {
+		return x.AccruedLow
+	}
+	return 0
+}
+
+func (x *Namespace) GetChangeFloor() uint64 {
+	if x != nil {
+		return x.ChangeFloor
+	}
+	return 0
+}
+
+// UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
+type UsageDays struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Days          []*UsageDay            `protobuf:"bytes,1,rep,name=days,proto3" json:"days,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsageDays) Reset() {
+	*x = UsageDays{}
+	mi := &file_state_statepb_state_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageDays) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageDays) ProtoMessage() {}
+
+func (x *UsageDays) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageDays.ProtoReflect.Descriptor instead.
+func (*UsageDays) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *UsageDays) GetDays() []*UsageDay {
+	if x != nil {
+		return x.Days
+	}
+	return nil
+}
+
+type UsageDay struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Day           int64                  `protobuf:"zigzag64,1,opt,name=day,proto3" json:"day,omitempty"` // days since 1970-01-01, UTC
+	High          uint64                 `protobuf:"varint,2,opt,name=high,proto3" json:"high,omitempty"` // byte-seconds: upper 64 bits
+	Low           uint64                 `protobuf:"varint,3,opt,name=low,proto3" json:"low,omitempty"`   // lower 64 bits
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsageDay) Reset() {
+	*x = UsageDay{}
+	mi := &file_state_statepb_state_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsageDay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsageDay) ProtoMessage() {}
+
+func (x *UsageDay) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsageDay.ProtoReflect.Descriptor instead.
+func (*UsageDay) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *UsageDay) GetDay() int64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *UsageDay) GetHigh() uint64 {
+	if x != nil {
+		return x.High
+	}
+	return 0
+}
+
+func (x *UsageDay) GetLow() uint64 {
+	if x != nil {
+		return x.Low
+	}
+	return 0
+}
+
+// APIToken is a credential for one namespace, stored under its ID.
+type APIToken struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`      // SHA-256 of the secret
+	Scopes        uint32                 `protobuf:"varint,3,opt,name=scopes,proto3" json:"scopes,omitempty"` // bits: 1 read, 2 pin, 4 unpin, 8 add, 16 metrics, 32 node, 64 admin
+	Name          []byte                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	Creator       []byte                 `protobuf:"bytes,5,opt,name=creator,proto3" json:"creator,omitempty"`
+	Created       *int64                 `protobuf:"zigzag64,6,opt,name=created,proto3,oneof" json:"created,omitempty"`                      // unix seconds
+	ExpiresAt     *int64                 `protobuf:"zigzag64,7,opt,name=expires_at,json=expiresAt,proto3,oneof" json:"expires_at,omitempty"` // unix seconds; absent if it never expires
+	Upload        *UploadGrant           `protobuf:"bytes,8,opt,name=upload,proto3" json:"upload,omitempty"`                                 // set in the token of an upload URL
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *APIToken) Reset() {
+	*x = APIToken{}
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *APIToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*APIToken) ProtoMessage() {}
+
+func (x *APIToken) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
+func (*APIToken) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *APIToken) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *APIToken) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *APIToken) GetScopes() uint32 {
+	if x != nil {
+		return x.Scopes
+	}
+	return 0
+}
+
+func (x *APIToken) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *APIToken) GetCreator() []byte {
+	if x != nil {
+		return x.Creator
+	}
+	return nil
+}
+
+func (x *APIToken) GetCreated() int64 {
+	if x != nil && x.Created != nil {
+		return *x.Created
+	}
+	return 0
+}
+
+func (x *APIToken) GetExpiresAt() int64 {
+	if x != nil && x.ExpiresAt != nil {
+		return *x.ExpiresAt
+	}
+	return 0
+}
+
+func (x *APIToken) GetUpload() *UploadGrant {
+	if x != nil {
+		return x.Upload
+	}
+	return nil
+}
+
+type UploadGrant struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	MaxBytes      uint64                 `protobuf:"varint,1,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	Query         []byte                 `protobuf:"bytes,2,opt,name=query,proto3" json:"query,omitempty"`
+	Parent        []byte                 `protobuf:"bytes,3,opt,name=parent,proto3" json:"parent,omitempty"` // ID of the token that created it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UploadGrant) Reset() {
+	*x = UploadGrant{}
+	mi := &file_state_statepb_state_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UploadGrant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UploadGrant) ProtoMessage() {}
+
+func (x *UploadGrant) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UploadGrant.ProtoReflect.Descriptor instead.
+func (*UploadGrant) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *UploadGrant) GetMaxBytes() uint64 {
+	if x != nil {
+		return x.MaxBytes
+	}
+	return 0
+}
+
+func (x *UploadGrant) GetQuery() []byte {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
+func (x *UploadGrant) GetParent() []byte {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
+}
+
+// AuditEntry holds the audit records of one log entry, in order.
+type AuditEntry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Latest        int64                  `protobuf:"zigzag64,1,opt,name=latest,proto3" json:"latest,omitempty"` // unix seconds; the latest time in this or any earlier entry
+	Groups        []*AuditGroup          `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
+	Items         []*AuditItem           `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditEntry) Reset() {
+	*x = AuditEntry{}
+	mi := &file_state_statepb_state_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditEntry) ProtoMessage() {}
+
+func (x *AuditEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
+func (*AuditEntry) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *AuditEntry) GetLatest() int64 {
+	if x != nil {
+		return x.Latest
+	}
+	return 0
+}
+
+func (x *AuditEntry) GetGroups() []*AuditGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *AuditEntry) GetItems() []*AuditItem {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+// AuditGroup is what several audit records have in common.
+type AuditGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            *Actor                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	Namespace     []byte                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	At            int64                  `protobuf:"zigzag64,3,opt,name=at,proto3" json:"at,omitempty"` // unix seconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditGroup) Reset() {
+	*x = AuditGroup{}
+	mi := &file_state_statepb_state_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditGroup) ProtoMessage() {}
+
+func (x *AuditGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditGroup.ProtoReflect.Descriptor instead.
+func (*AuditGroup) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *AuditGroup) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *AuditGroup) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *AuditGroup) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+type AuditItem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         uint32                 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"` // position in AuditEntry.groups
+	Cid           []byte                 `protobuf:"bytes,2,opt,name=cid,proto3" json:"cid,omitempty"`
+	Detail        []byte                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuditItem) Reset() {
+	*x = AuditItem{}
+	mi := &file_state_statepb_state_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuditItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuditItem) ProtoMessage() {}
+
+func (x *AuditItem) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuditItem.ProtoReflect.Descriptor instead.
+func (*AuditItem) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *AuditItem) GetGroup() uint32 {
+	if x != nil {
+		return x.Group
+	}
+	return 0
+}
+
+func (x *AuditItem) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *AuditItem) GetDetail() []byte {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
 // Member is a peer that has joined the cluster.
 type Member struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -1447,7 +3180,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[15]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +3192,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[15]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +3205,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{15}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Member) GetId() []byte {
@@ -1542,7 +3275,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[16]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +3287,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[16]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +3300,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{16}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Span) GetSince() int64 {
@@ -1596,7 +3329,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[17]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1608,7 +3341,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[17]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1621,7 +3354,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{17}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -1656,7 +3389,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[18]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +3401,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[18]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +3414,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{18}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Share) GetId() []byte {
@@ -1716,7 +3449,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[19]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1728,7 +3461,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[19]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1741,7 +3474,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{19}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -1819,7 +3552,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[20]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1831,7 +3564,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[20]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1844,7 +3577,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{20}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -1880,7 +3613,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[21]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +3625,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[21]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +3638,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{21}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -1933,13 +3666,15 @@ func (x *Token) GetReusable() bool {
 type Changes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cids          [][]byte               `protobuf:"bytes,1,rep,name=cids,proto3" json:"cids,omitempty"`
+	Foreign       []uint32               `protobuf:"varint,2,rep,packed,name=foreign,proto3" json:"foreign,omitempty"` // since version 8; ascending positions of the CIDs that did not change for the default namespace
+	Namespaces    [][]byte               `protobuf:"bytes,3,rep,name=namespaces,proto3" json:"namespaces,omitempty"`   // since version 8; the other namespaces whose feeds have this entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[22]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +3686,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[22]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,12 +3699,26 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{22}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Changes) GetCids() [][]byte {
 	if x != nil {
 		return x.Cids
+	}
+	return nil
+}
+
+func (x *Changes) GetForeign() []uint32 {
+	if x != nil {
+		return x.Foreign
+	}
+	return nil
+}
+
+func (x *Changes) GetNamespaces() [][]byte {
+	if x != nil {
+		return x.Namespaces
 	}
 	return nil
 }
@@ -1984,7 +3733,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +3745,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +3758,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -2025,14 +3774,16 @@ type Outcome struct {
 	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
 	Unpin         bool                   `protobuf:"varint,2,opt,name=unpin,proto3" json:"unpin,omitempty"`
 	NotFound      bool                   `protobuf:"varint,3,opt,name=not_found,json=notFound,proto3" json:"not_found,omitempty"`
-	Pin           []byte                 `protobuf:"bytes,4,opt,name=pin,proto3" json:"pin,omitempty"` // an encoded Pin: the stored or removed pin
+	Pin           []byte                 `protobuf:"bytes,4,opt,name=pin,proto3" json:"pin,omitempty"`             // an encoded Pin: the stored or removed pin
+	Claim         []byte                 `protobuf:"bytes,5,opt,name=claim,proto3" json:"claim,omitempty"`         // since version 8; an encoded Claim: the subject of a ClaimOp
+	Operation     []byte                 `protobuf:"bytes,6,opt,name=operation,proto3" json:"operation,omitempty"` // since version 8; for a request that is not about a pin, what it did; no other field is set
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +3795,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +3808,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -2088,6 +3839,20 @@ func (x *Outcome) GetPin() []byte {
 	return nil
 }
 
+func (x *Outcome) GetClaim() []byte {
+	if x != nil {
+		return x.Claim
+	}
+	return nil
+}
+
+func (x *Outcome) GetOperation() []byte {
+	if x != nil {
+		return x.Operation
+	}
+	return nil
+}
+
 // Meta holds the applied index and the counters. Every Apply rewrites it.
 type Meta struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -2102,13 +3867,23 @@ type Meta struct {
 	ChangeIndexes  uint64                 `protobuf:"varint,9,opt,name=change_indexes,json=changeIndexes,proto3" json:"change_indexes,omitempty"`     // log indexes in the change feed
 	ChangeFloor    uint64                 `protobuf:"varint,10,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"`          // the feed holds every change after this index
 	CommandVersion uint32                 `protobuf:"varint,11,opt,name=command_version,json=commandVersion,proto3" json:"command_version,omitempty"` // highest enabled version; 0 means 1
+	// Since version 8. A foreign pin is one on which the default namespace has no claim.
+	Claims         uint64   `protobuf:"varint,12,opt,name=claims,proto3" json:"claims,omitempty"`                                              // claim records
+	DefaultClaims  uint64   `protobuf:"varint,13,opt,name=default_claims,json=defaultClaims,proto3" json:"default_claims,omitempty"`           // those of the default namespace
+	ClaimedPins    uint64   `protobuf:"varint,14,opt,name=claimed_pins,json=claimedPins,proto3" json:"claimed_pins,omitempty"`                 // pins with claim records
+	ForeignTypes   []uint64 `protobuf:"varint,15,rep,packed,name=foreign_types,json=foreignTypes,proto3" json:"foreign_types,omitempty"`       // foreign pins by Type
+	ForeignHolders []uint64 `protobuf:"varint,16,rep,packed,name=foreign_holders,json=foreignHolders,proto3" json:"foreign_holders,omitempty"` // foreign pins by peer number; 0 means everywhere
+	RecordSum      uint64   `protobuf:"fixed64,17,opt,name=record_sum,json=recordSum,proto3" json:"record_sum,omitempty"`                      // sum of the hashes of all claims, namespaces, usage and API tokens
+	AuditSum       uint64   `protobuf:"fixed64,18,opt,name=audit_sum,json=auditSum,proto3" json:"audit_sum,omitempty"`                         // sum of the hashes of all audit entries ever written
+	AuditLatest    int64    `protobuf:"zigzag64,19,opt,name=audit_latest,json=auditLatest,proto3" json:"audit_latest,omitempty"`               // AuditEntry.latest of the last entry
+	AuditFloor     uint64   `protobuf:"varint,20,opt,name=audit_floor,json=auditFloor,proto3" json:"audit_floor,omitempty"`                    // audit entries up to this index have been trimmed
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +3895,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +3908,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -2213,11 +3988,75 @@ func (x *Meta) GetCommandVersion() uint32 {
 	return 0
 }
 
+func (x *Meta) GetClaims() uint64 {
+	if x != nil {
+		return x.Claims
+	}
+	return 0
+}
+
+func (x *Meta) GetDefaultClaims() uint64 {
+	if x != nil {
+		return x.DefaultClaims
+	}
+	return 0
+}
+
+func (x *Meta) GetClaimedPins() uint64 {
+	if x != nil {
+		return x.ClaimedPins
+	}
+	return 0
+}
+
+func (x *Meta) GetForeignTypes() []uint64 {
+	if x != nil {
+		return x.ForeignTypes
+	}
+	return nil
+}
+
+func (x *Meta) GetForeignHolders() []uint64 {
+	if x != nil {
+		return x.ForeignHolders
+	}
+	return nil
+}
+
+func (x *Meta) GetRecordSum() uint64 {
+	if x != nil {
+		return x.RecordSum
+	}
+	return 0
+}
+
+func (x *Meta) GetAuditSum() uint64 {
+	if x != nil {
+		return x.AuditSum
+	}
+	return 0
+}
+
+func (x *Meta) GetAuditLatest() int64 {
+	if x != nil {
+		return x.AuditLatest
+	}
+	return 0
+}
+
+func (x *Meta) GetAuditFloor() uint64 {
+	if x != nil {
+		return x.AuditFloor
+	}
+	return 0
+}
+
 var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xd0\x06\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xd5\n" +
+	"\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -2235,18 +4074,29 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x0fset_maintenance\x18\f \x01(\v2 .holdfast.state.SetMaintenanceOpH\x00R\x0esetMaintenance\x12E\n" +
 	"\rset_rebalance\x18\r \x01(\v2\x1e.holdfast.state.SetRebalanceOpH\x00R\fsetRebalance\x12<\n" +
 	"\n" +
-	"set_policy\x18\x0e \x01(\v2\x1b.holdfast.state.SetPolicyOpH\x00R\tsetPolicyB\x04\n" +
-	"\x02op\"p\n" +
+	"set_policy\x18\x0e \x01(\v2\x1b.holdfast.state.SetPolicyOpH\x00R\tsetPolicy\x12/\n" +
+	"\x05claim\x18\x0f \x01(\v2\x17.holdfast.state.ClaimOpH\x00R\x05claim\x129\n" +
+	"\tset_sizes\x18\x10 \x01(\v2\x1a.holdfast.state.SetSizesOpH\x00R\bsetSizes\x12E\n" +
+	"\rput_namespace\x18\x11 \x01(\v2\x1e.holdfast.state.PutNamespaceOpH\x00R\fputNamespace\x12N\n" +
+	"\x10remove_namespace\x18\x12 \x01(\v2!.holdfast.state.RemoveNamespaceOpH\x00R\x0fremoveNamespace\x12C\n" +
+	"\rput_api_token\x18\x13 \x01(\v2\x1d.holdfast.state.PutAPITokenOpH\x00R\vputApiToken\x12L\n" +
+	"\x10remove_api_token\x18\x14 \x01(\v2 .holdfast.state.RemoveAPITokenOpH\x00R\x0eremoveApiToken\x12/\n" +
+	"\x05audit\x18\x15 \x01(\v2\x17.holdfast.state.AuditOpH\x00R\x05audit\x12<\n" +
+	"\n" +
+	"trim_audit\x18\x16 \x01(\v2\x1b.holdfast.state.TrimAuditOpH\x00R\ttrimAuditB\x04\n" +
+	"\x02op\"\x97\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x12R\x02at\"]\n" +
+	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\"\x84\x01\n" +
 	"\aUnpinOp\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x12R\x02at\" \n" +
+	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\" \n" +
 	"\x0eRemoveMemberOp\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\"^\n" +
 	"\rCreateTokenOp\x12\x12\n" +
@@ -2278,10 +4128,93 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06policy\x18\x01 \x01(\v2\x16.holdfast.state.PolicyR\x06policy\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x12R\x06expect\"*\n" +
 	"\x0eRaiseVersionOp\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\rR\aversion\"2\n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\"\xa1\x02\n" +
+	"\aClaimOp\x12\x10\n" +
+	"\x03cid\x18\x01 \x01(\fR\x03cid\x12%\n" +
+	"\x03pin\x18\x02 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
+	"\x06expect\x18\x03 \x01(\x04R\x06expect\x12'\n" +
+	"\x03put\x18\x04 \x03(\v2\x15.holdfast.state.ClaimR\x03put\x120\n" +
+	"\x06delete\x18\x05 \x03(\v2\x18.holdfast.state.ClaimRefR\x06delete\x12\x18\n" +
+	"\arequest\x18\x06 \x01(\fR\arequest\x12\x0e\n" +
+	"\x02at\x18\a \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\b \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x19\n" +
+	"\bno_quota\x18\t \x01(\bR\anoQuota\":\n" +
+	"\bClaimRef\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\"M\n" +
+	"\n" +
+	"SetSizesOp\x12/\n" +
+	"\x05sizes\x18\x01 \x03(\v2\x19.holdfast.state.ClaimSizeR\x05sizes\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\"\x8d\x01\n" +
+	"\tClaimSize\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
+	"\x04mode\x18\x04 \x01(\x0e2\x14.holdfast.state.ModeR\x04mode\x12\x14\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\xdc\x04\n" +
+	"\x0ePutNamespaceOp\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x1d\n" +
+	"\n" +
+	"may_create\x18\x02 \x01(\bR\tmayCreate\x12\x1d\n" +
+	"\n" +
+	"may_update\x18\x03 \x01(\bR\tmayUpdate\x12 \n" +
+	"\tmax_bytes\x18\x04 \x01(\x04H\x00R\bmaxBytes\x88\x01\x01\x12\x1e\n" +
+	"\bmax_pins\x18\x05 \x01(\x04H\x01R\amaxPins\x88\x01\x01\x12$\n" +
+	"\vmax_pending\x18\x06 \x01(\x04H\x02R\n" +
+	"maxPending\x88\x01\x01\x12\x1e\n" +
+	"\bmax_rate\x18\a \x01(\rH\x03R\amaxRate\x88\x01\x01\x12,\n" +
+	"\x0fmax_replication\x18\b \x01(\rH\x04R\x0emaxReplication\x88\x01\x01\x12$\n" +
+	"\vunpin_guard\x18\t \x01(\bH\x05R\n" +
+	"unpinGuard\x88\x01\x01\x12\x1d\n" +
+	"\acreated\x18\n" +
+	" \x01(\x12H\x06R\acreated\x88\x01\x01\x12,\n" +
+	"\x04days\x18\v \x03(\v2\x18.holdfast.state.UsageDayR\x04days\x12\x0e\n" +
+	"\x02at\x18\f \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\r \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x16\n" +
+	"\x06detail\x18\x0e \x01(\fR\x06detail\x12\x18\n" +
+	"\arequest\x18\x0f \x01(\fR\arequestB\f\n" +
+	"\n" +
+	"_max_bytesB\v\n" +
+	"\t_max_pinsB\x0e\n" +
+	"\f_max_pendingB\v\n" +
+	"\t_max_rateB\x12\n" +
+	"\x10_max_replicationB\x0e\n" +
+	"\f_unpin_guardB\n" +
+	"\n" +
+	"\b_created\"x\n" +
+	"\x11RemoveNamespaceOp\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x03 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x04 \x01(\fR\arequest\"\xa0\x01\n" +
+	"\rPutAPITokenOp\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12.\n" +
+	"\x05token\x18\x02 \x01(\v2\x18.holdfast.state.APITokenR\x05token\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x04 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x05 \x01(\fR\arequest\"s\n" +
+	"\x10RemoveAPITokenOp\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x03 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x04 \x01(\fR\arequest\"\xa2\x01\n" +
+	"\aAuditOp\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\fR\x06detail\x12\x0e\n" +
+	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x06 \x01(\fR\arequest\"%\n" +
+	"\vTrimAuditOp\x12\x16\n" +
+	"\x06before\x18\x01 \x01(\x12R\x06before\"]\n" +
+	"\x05Actor\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\fR\x06action\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\fR\x04user\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\fR\x05token\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\fR\x04from\"2\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\x86\x06\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xbe\x06\n" +
 	"\x03Pin\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12 \n" +
 	"\vallocations\x18\x02 \x03(\fR\vallocations\x12\x18\n" +
@@ -2308,11 +4241,82 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tspread_by\x18\x14 \x03(\fR\bspreadBy\x12\x1c\n" +
 	"\tinherited\x18\x15 \x01(\rR\tinherited\x12\x16\n" +
 	"\x06micros\x18\x16 \x01(\rR\x06micros\x12\x19\n" +
-	"\bmax_size\x18\x17 \x01(\x04R\amaxSizeB\f\n" +
+	"\bmax_size\x18\x17 \x01(\x04R\amaxSize\x12\x18\n" +
+	"\aclaimed\x18\x18 \x01(\bR\aclaimed\x12\x1c\n" +
+	"\tnamespace\x18\x19 \x01(\fR\tnamespaceB\f\n" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\xa1\x02\n" +
+	"_timestamp\"\x83\x02\n" +
+	"\x05Claim\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12-\n" +
+	"\aoptions\x18\x03 \x01(\v2\x13.holdfast.state.PinR\aoptions\x12\x18\n" +
+	"\acreator\x18\x04 \x01(\fR\acreator\x12\x18\n" +
+	"\apending\x18\x05 \x01(\bR\apending\x12\x14\n" +
+	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\x12\x14\n" +
+	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x1f\n" +
+	"\vreplaced_by\x18\b \x01(\fR\n" +
+	"replacedBy\x12\x1a\n" +
+	"\bmeasured\x18\t \x01(\bR\bmeasured\"\xc5\x03\n" +
+	"\tNamespace\x12\x18\n" +
+	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
+	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
+	"\bmax_pins\x18\x03 \x01(\x04R\amaxPins\x12\x1f\n" +
+	"\vmax_pending\x18\x04 \x01(\x04R\n" +
+	"maxPending\x12\x19\n" +
+	"\bmax_rate\x18\x05 \x01(\rR\amaxRate\x12'\n" +
+	"\x0fmax_replication\x18\x06 \x01(\rR\x0emaxReplication\x12\x1f\n" +
+	"\vunpin_guard\x18\a \x01(\bR\n" +
+	"unpinGuard\x12\x16\n" +
+	"\x06claims\x18\b \x01(\x04R\x06claims\x12\x18\n" +
+	"\apending\x18\t \x01(\x04R\apending\x12\x14\n" +
+	"\x05bytes\x18\n" +
+	" \x01(\x04R\x05bytes\x12\x12\n" +
+	"\x04cids\x18\v \x01(\x04R\x04cids\x12\x1d\n" +
+	"\n" +
+	"accrued_at\x18\f \x01(\x12R\taccruedAt\x12!\n" +
+	"\faccrued_high\x18\r \x01(\x04R\vaccruedHigh\x12\x1f\n" +
+	"\vaccrued_low\x18\x0e \x01(\x04R\n" +
+	"accruedLow\x12!\n" +
+	"\fchange_floor\x18\x0f \x01(\x04R\vchangeFloor\"9\n" +
+	"\tUsageDays\x12,\n" +
+	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
+	"\bUsageDay\x12\x10\n" +
+	"\x03day\x18\x01 \x01(\x12R\x03day\x12\x12\n" +
+	"\x04high\x18\x02 \x01(\x04R\x04high\x12\x10\n" +
+	"\x03low\x18\x03 \x01(\x04R\x03low\"\x95\x02\n" +
+	"\bAPIToken\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x12\n" +
+	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x16\n" +
+	"\x06scopes\x18\x03 \x01(\rR\x06scopes\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\fR\x04name\x12\x18\n" +
+	"\acreator\x18\x05 \x01(\fR\acreator\x12\x1d\n" +
+	"\acreated\x18\x06 \x01(\x12H\x00R\acreated\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"expires_at\x18\a \x01(\x12H\x01R\texpiresAt\x88\x01\x01\x123\n" +
+	"\x06upload\x18\b \x01(\v2\x1b.holdfast.state.UploadGrantR\x06uploadB\n" +
+	"\n" +
+	"\b_createdB\r\n" +
+	"\v_expires_at\"X\n" +
+	"\vUploadGrant\x12\x1b\n" +
+	"\tmax_bytes\x18\x01 \x01(\x04R\bmaxBytes\x12\x14\n" +
+	"\x05query\x18\x02 \x01(\fR\x05query\x12\x16\n" +
+	"\x06parent\x18\x03 \x01(\fR\x06parent\"\x89\x01\n" +
+	"\n" +
+	"AuditEntry\x12\x16\n" +
+	"\x06latest\x18\x01 \x01(\x12R\x06latest\x122\n" +
+	"\x06groups\x18\x02 \x03(\v2\x1a.holdfast.state.AuditGroupR\x06groups\x12/\n" +
+	"\x05items\x18\x03 \x03(\v2\x19.holdfast.state.AuditItemR\x05items\"a\n" +
+	"\n" +
+	"AuditGroup\x12%\n" +
+	"\x02by\x18\x01 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\fR\tnamespace\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x12R\x02at\"K\n" +
+	"\tAuditItem\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\rR\x05group\x12\x10\n" +
+	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\fR\x06detail\"\xa1\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x1c\n" +
@@ -2352,16 +4356,22 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x01 \x01(\x12R\texpiresAt\x12\x17\n" +
 	"\aused_by\x18\x02 \x01(\fR\x06usedBy\x12\x1a\n" +
-	"\breusable\x18\x03 \x01(\bR\breusable\"\x1d\n" +
+	"\breusable\x18\x03 \x01(\bR\breusable\"W\n" +
 	"\aChanges\x12\x12\n" +
-	"\x04cids\x18\x01 \x03(\fR\x04cids\"?\n" +
+	"\x04cids\x18\x01 \x03(\fR\x04cids\x12\x18\n" +
+	"\aforeign\x18\x02 \x03(\rR\aforeign\x12\x1e\n" +
+	"\n" +
+	"namespaces\x18\x03 \x03(\fR\n" +
+	"namespaces\"?\n" +
 	"\bOutcomes\x123\n" +
-	"\boutcomes\x18\x01 \x03(\v2\x17.holdfast.state.OutcomeR\boutcomes\"`\n" +
+	"\boutcomes\x18\x01 \x03(\v2\x17.holdfast.state.OutcomeR\boutcomes\"\x94\x01\n" +
 	"\aOutcome\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12\x14\n" +
 	"\x05unpin\x18\x02 \x01(\bR\x05unpin\x12\x1b\n" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
-	"\x03pin\x18\x04 \x01(\fR\x03pin\"\xce\x02\n" +
+	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
+	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\xfe\x04\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -2376,7 +4386,18 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x0echange_indexes\x18\t \x01(\x04R\rchangeIndexes\x12!\n" +
 	"\fchange_floor\x18\n" +
 	" \x01(\x04R\vchangeFloor\x12'\n" +
-	"\x0fcommand_version\x18\v \x01(\rR\x0ecommandVersion*6\n" +
+	"\x0fcommand_version\x18\v \x01(\rR\x0ecommandVersion\x12\x16\n" +
+	"\x06claims\x18\f \x01(\x04R\x06claims\x12%\n" +
+	"\x0edefault_claims\x18\r \x01(\x04R\rdefaultClaims\x12!\n" +
+	"\fclaimed_pins\x18\x0e \x01(\x04R\vclaimedPins\x12#\n" +
+	"\rforeign_types\x18\x0f \x03(\x04R\fforeignTypes\x12'\n" +
+	"\x0fforeign_holders\x18\x10 \x03(\x04R\x0eforeignHolders\x12\x1d\n" +
+	"\n" +
+	"record_sum\x18\x11 \x01(\x06R\trecordSum\x12\x1b\n" +
+	"\taudit_sum\x18\x12 \x01(\x06R\bauditSum\x12!\n" +
+	"\faudit_latest\x18\x13 \x01(\x12R\vauditLatest\x12\x1f\n" +
+	"\vaudit_floor\x18\x14 \x01(\x04R\n" +
+	"auditFloor*6\n" +
 	"\x04Type\x12\b\n" +
 	"\x04DATA\x10\x00\x12\b\n" +
 	"\x04META\x10\x01\x12\x0f\n" +
@@ -2409,43 +4430,63 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_state_statepb_state_proto_goTypes = []any{
-	(Type)(0),                // 0: holdfast.state.Type
-	(Mode)(0),                // 1: holdfast.state.Mode
-	(Priority)(0),            // 2: holdfast.state.Priority
-	(Role)(0),                // 3: holdfast.state.Role
-	(*Command)(nil),          // 4: holdfast.state.Command
-	(*PinOp)(nil),            // 5: holdfast.state.PinOp
-	(*UnpinOp)(nil),          // 6: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),   // 7: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),    // 8: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),           // 9: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),    // 10: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),        // 11: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),    // 12: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil), // 13: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),   // 14: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),      // 15: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),   // 16: holdfast.state.RaiseVersionOp
-	(*KeyValue)(nil),         // 17: holdfast.state.KeyValue
-	(*Pin)(nil),              // 18: holdfast.state.Pin
-	(*Member)(nil),           // 19: holdfast.state.Member
-	(*Span)(nil),             // 20: holdfast.state.Span
-	(*Rebalance)(nil),        // 21: holdfast.state.Rebalance
-	(*Share)(nil),            // 22: holdfast.state.Share
-	(*Policy)(nil),           // 23: holdfast.state.Policy
-	(*Orders)(nil),           // 24: holdfast.state.Orders
-	(*Token)(nil),            // 25: holdfast.state.Token
-	(*Changes)(nil),          // 26: holdfast.state.Changes
-	(*Outcomes)(nil),         // 27: holdfast.state.Outcomes
-	(*Outcome)(nil),          // 28: holdfast.state.Outcome
-	(*Meta)(nil),             // 29: holdfast.state.Meta
+	(Type)(0),                 // 0: holdfast.state.Type
+	(Mode)(0),                 // 1: holdfast.state.Mode
+	(Priority)(0),             // 2: holdfast.state.Priority
+	(Role)(0),                 // 3: holdfast.state.Role
+	(*Command)(nil),           // 4: holdfast.state.Command
+	(*PinOp)(nil),             // 5: holdfast.state.PinOp
+	(*UnpinOp)(nil),           // 6: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),    // 7: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),     // 8: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),            // 9: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),     // 10: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),         // 11: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),     // 12: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),  // 13: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),    // 14: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),       // 15: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),    // 16: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),           // 17: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),          // 18: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),        // 19: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),         // 20: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),    // 21: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil), // 22: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),     // 23: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),  // 24: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),           // 25: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),       // 26: holdfast.state.TrimAuditOp
+	(*Actor)(nil),             // 27: holdfast.state.Actor
+	(*KeyValue)(nil),          // 28: holdfast.state.KeyValue
+	(*Pin)(nil),               // 29: holdfast.state.Pin
+	(*Claim)(nil),             // 30: holdfast.state.Claim
+	(*Namespace)(nil),         // 31: holdfast.state.Namespace
+	(*UsageDays)(nil),         // 32: holdfast.state.UsageDays
+	(*UsageDay)(nil),          // 33: holdfast.state.UsageDay
+	(*APIToken)(nil),          // 34: holdfast.state.APIToken
+	(*UploadGrant)(nil),       // 35: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),        // 36: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),        // 37: holdfast.state.AuditGroup
+	(*AuditItem)(nil),         // 38: holdfast.state.AuditItem
+	(*Member)(nil),            // 39: holdfast.state.Member
+	(*Span)(nil),              // 40: holdfast.state.Span
+	(*Rebalance)(nil),         // 41: holdfast.state.Rebalance
+	(*Share)(nil),             // 42: holdfast.state.Share
+	(*Policy)(nil),            // 43: holdfast.state.Policy
+	(*Orders)(nil),            // 44: holdfast.state.Orders
+	(*Token)(nil),             // 45: holdfast.state.Token
+	(*Changes)(nil),           // 46: holdfast.state.Changes
+	(*Outcomes)(nil),          // 47: holdfast.state.Outcomes
+	(*Outcome)(nil),           // 48: holdfast.state.Outcome
+	(*Meta)(nil),              // 49: holdfast.state.Meta
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	5,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
 	6,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	19, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	39, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
 	7,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
 	8,  // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
 	9,  // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
@@ -2456,29 +4497,58 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	13, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
 	14, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
 	15, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
-	18, // 13: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	19, // 14: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	19, // 15: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	3,  // 16: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	20, // 17: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	21, // 18: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	23, // 19: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	0,  // 20: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 21: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	17, // 22: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 23: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	3,  // 24: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	20, // 25: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	22, // 26: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	20, // 27: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	21, // 28: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	23, // 29: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	28, // 30: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	17, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
+	19, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
+	21, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
+	22, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
+	23, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
+	24, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
+	25, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
+	26, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
+	29, // 21: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	27, // 22: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	27, // 23: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	39, // 24: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	39, // 25: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	3,  // 26: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	40, // 27: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	41, // 28: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	43, // 29: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	29, // 30: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	30, // 31: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	18, // 32: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	27, // 33: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	20, // 34: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 35: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	33, // 36: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	27, // 37: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	27, // 38: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	34, // 39: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	27, // 40: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	27, // 41: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	27, // 42: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	0,  // 43: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 44: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	28, // 45: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 46: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	29, // 47: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	33, // 48: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	35, // 49: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	37, // 50: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	38, // 51: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	27, // 52: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	3,  // 53: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	40, // 54: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	42, // 55: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	40, // 56: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	41, // 57: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	43, // 58: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	48, // 59: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -2500,16 +4570,26 @@ func file_state_statepb_state_proto_init() {
 		(*Command_SetMaintenance)(nil),
 		(*Command_SetRebalance)(nil),
 		(*Command_SetPolicy)(nil),
+		(*Command_Claim)(nil),
+		(*Command_SetSizes)(nil),
+		(*Command_PutNamespace)(nil),
+		(*Command_RemoveNamespace)(nil),
+		(*Command_PutApiToken)(nil),
+		(*Command_RemoveApiToken)(nil),
+		(*Command_Audit)(nil),
+		(*Command_TrimAudit)(nil),
 	}
-	file_state_statepb_state_proto_msgTypes[14].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[15].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[25].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[30].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   26,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -22,7 +22,8 @@ import (
 // returns the number of pins checked, and ends early if stop returns an error.
 func Check(r pebble.Reader, stop func() error, report func(problem string)) (checked uint64, err error) {
 	k := &checker{r: r, stop: stop, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		types: make([]uint64, len(layout.TypeNames)), holders: map[uint32]uint64{}, want: map[byte]keySetSum{}}
+		types: make([]uint64, len(layout.TypeNames)), holders: map[uint32]uint64{}, want: map[byte]keySetSum{},
+		counted: &statepb.Meta{}, namespaces: map[string]*statepb.Namespace{}}
 	k.report = func(format string, args ...any) { report(fmt.Sprintf(format, args...)) }
 	err = k.run()
 	return k.pins, err
@@ -48,6 +49,11 @@ type checker struct {
 	holders          map[uint32]uint64
 	want             map[byte]keySetSum
 	keys             layout.IndexKeys
+
+	// Expected counters of version 8. Only the fields that Check verifies are set.
+	counted    *statepb.Meta
+	namespaces map[string]*statepb.Namespace
+	satisfied  uint64 // claims that were compared with their pins
 }
 
 func (k *checker) run() error {
@@ -55,7 +61,10 @@ func (k *checker) run() error {
 	if k.meta, err = layout.LoadMeta(k.r); err != nil {
 		return err
 	}
-	for _, step := range []func() error{k.checkPeers, k.readPins, k.checkCounts, k.checkIndexes, k.checkChanges, k.checkRequests} {
+	for _, step := range []func() error{
+		k.checkPeers, k.readPins, k.checkCounts, k.checkIndexes, k.checkChanges, k.checkRequests,
+		k.readClaims, k.checkClaimIndexes, k.checkNamespaces, k.checkAPITokens, k.checkClaimCounts, k.checkNamespaceFeeds, k.checkAudit,
+	} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -115,11 +124,29 @@ func (k *checker) readPins() error {
 			}
 		}
 		k.keys.Fill(key[1:], pin)
-		for _, indexKey := range k.keys.Keys {
-			k.want[indexKey[0]] = k.add(k.want[indexKey[0]], indexKey)
+		k.expect(k.keys.Keys...)
+		return k.checkClaimed(key[1:], pin)
+	})
+}
+
+// expect adds index keys to the expected checksums.
+func (k *checker) expect(keys ...[]byte) {
+	for _, key := range keys {
+		k.want[key[0]] = k.add(k.want[key[0]], key)
+	}
+}
+
+// asExpected reports whether an index has exactly the expected keys.
+func (k *checker) asExpected(index layout.Index) (bool, error) {
+	var got keySetSum
+	err := k.scan(index.Prefix, func(key, value []byte) error {
+		got = k.add(got, key)
+		if len(value) > 0 {
+			k.report("the %s has a value of %d bytes under key %x, and should have none", index.Name, len(value), key)
 		}
 		return nil
 	})
+	return got == k.want[index.Prefix], err
 }
 
 func (k *checker) add(d keySetSum, key []byte) keySetSum {
@@ -203,15 +230,8 @@ func (k *checker) checkHolders() error {
 
 func (k *checker) checkIndexes() error {
 	for _, index := range layout.Indexes {
-		var got keySetSum
-		err := k.scan(index.Prefix, func(key, value []byte) error {
-			got = k.add(got, key)
-			if len(value) > 0 {
-				k.report("the %s has a value of %d bytes under key %x, and should have none", index.Name, len(value), key)
-			}
-			return nil
-		})
-		if err == nil && got != k.want[index.Prefix] {
+		ok, err := k.asExpected(index)
+		if err == nil && !ok {
 			err = errors.Join(k.reportMissing(index.Prefix, index.Name), k.reportExtra(index.Prefix, index.Name))
 		}
 		if err != nil {

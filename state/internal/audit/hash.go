@@ -44,13 +44,18 @@ func (h *hasher) all(r pebble.Reader, stop func() error) error {
 		prefix byte
 		write  func(value []byte) error
 	}{
-		{layout.PrefixCluster, func(value []byte) error { h.bytes(value); return nil }},
+		{layout.PrefixCluster, h.verbatim},
 		{layout.PrefixMember, h.member},
 		{layout.PrefixOrders, h.orders},
 		{layout.PrefixPin, h.pinValue},
-		{layout.PrefixRequests, h.requestIDs},
+		{layout.PrefixRequests, h.verbatim},
 		{layout.PrefixOutcomes, h.outcomes},
 		{layout.PrefixToken, h.token},
+		{layout.PrefixAudit, h.verbatim},
+		{layout.PrefixAPIToken, h.verbatim},
+		{layout.PrefixClaim, h.verbatim},
+		{layout.PrefixNamespace, h.verbatim},
+		{layout.PrefixUsage, h.verbatim},
 	} {
 		h.buf = append(h.buf[:0], part.prefix)
 		err := layout.Scan(r, []byte{part.prefix}, func(key, value []byte) error {
@@ -155,10 +160,15 @@ func (h *hasher) pin(pin *statepb.Pin) error {
 		h.bytes([]byte("max_size"))
 		h.number(pin.MaxSize)
 	}
+	if pin.Claimed {
+		h.bytes([]byte("claimed"))
+		h.bytes(pin.Namespace)
+	}
 	return nil
 }
 
-func (h *hasher) requestIDs(value []byte) error {
+// verbatim hashes a value as it is stored.
+func (h *hasher) verbatim(value []byte) error {
 	h.bytes(value)
 	return nil
 }
@@ -181,6 +191,14 @@ func (h *hasher) outcomes(value []byte) error {
 			if err := h.pinValue(outcome.Pin); err != nil {
 				return err
 			}
+		}
+		if len(outcome.Claim) > 0 {
+			h.bytes([]byte("claim"))
+			h.bytes(outcome.Claim)
+		}
+		if len(outcome.Operation) > 0 {
+			h.bytes([]byte("operation"))
+			h.bytes(outcome.Operation)
 		}
 	}
 	return nil

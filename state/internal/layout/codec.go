@@ -124,6 +124,8 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		Type:      name,
 		Timestamp: CreatedAt(in),
 		Revision:  in.Revision,
+		Claimed:   in.Claimed,
+		Namespace: string(in.Namespace),
 		Inherited: api.Inherited{Replication: in.Inherited&1 != 0, Require: in.Inherited&2 != 0, Avoid: in.Inherited&4 != 0},
 	}
 	if in.Mode != statepb.Mode_RECURSIVE { // uncommon

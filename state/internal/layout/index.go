@@ -41,7 +41,10 @@ func appendName(key []byte, name []byte) []byte {
 
 // AppendNameKey appends the name index key for name, without the trailing CID.
 func AppendNameKey(key []byte, name []byte) []byte {
-	key = append(key, PrefixByName)
+	return appendFullName(append(key, PrefixByName), name)
+}
+
+func appendFullName(key []byte, name []byte) []byte {
 	if len(name) <= NameBytes {
 		return append(appendName(key, name), nameEnd)
 	}
@@ -62,7 +65,10 @@ func NamePrefixKey(name []byte) []byte {
 // AppendMetaKey appends the metadata index key for a pair, without the trailing CID. The pair is
 // hashed because it may be long and contain any bytes.
 func AppendMetaKey(key []byte, k, v []byte) []byte {
-	key = append(key, PrefixByMeta)
+	return appendPairHash(append(key, PrefixByMeta), k, v)
+}
+
+func appendPairHash(key []byte, k, v []byte) []byte {
 	size := len(key)
 	key = binary.AppendUvarint(key, uint64(len(k)))
 	key = append(append(key, k...), v...)
@@ -70,7 +76,8 @@ func AppendMetaKey(key []byte, k, v []byte) []byte {
 	return append(key[:size], sum[:hashBytes]...)
 }
 
-// CidOf returns the CID in an index key, or false if the key is corrupt.
+// CidOf returns the CID in a key of a pin index, or the claim ID in a key of the claim indexes by time,
+// name and metadata. It returns false if the key is corrupt.
 func CidOf(key []byte) ([]byte, bool) {
 	size := 0
 	switch key[0] {
@@ -81,7 +88,9 @@ func CidOf(key []byte) ([]byte, bool) {
 	case PrefixByMeta:
 		size = 1 + hashBytes
 	case PrefixByName:
-		size = nameSize(key)
+		size = nameSize(key, 1)
+	case PrefixClaimByTime, PrefixClaimByName, PrefixClaimByMeta:
+		size = claimIDOffset(key)
 	}
 	if size == 0 || len(key) <= size {
 		return nil, false
@@ -89,9 +98,9 @@ func CidOf(key []byte) ([]byte, bool) {
 	return key[size:], true
 }
 
-// nameSize returns the offset of the CID in a name index key, or 0 if the key is corrupt.
-func nameSize(key []byte) int {
-	for i := 1; i < len(key); i++ {
+// nameSize returns the offset of the CID in a key whose name begins at start, or 0 if the key is corrupt.
+func nameSize(key []byte, start int) int {
+	for i := start; i < len(key); i++ {
 		switch {
 		case key[i] == nameEnd:
 			return i + 1
@@ -105,11 +114,14 @@ func nameSize(key []byte) int {
 	return 0
 }
 
-// Indexes lists the pin indexes, with their names for messages.
-var Indexes = []struct {
+// Index is the key prefix of an index, and its name for messages.
+type Index struct {
 	Prefix byte
 	Name   string
-}{
+}
+
+// Indexes lists the pin indexes.
+var Indexes = []Index{
 	{PrefixByMeta, "index by metadata"},
 	{PrefixByName, "index by name"},
 	{PrefixByTime, "index by creation time"},
@@ -118,7 +130,7 @@ var Indexes = []struct {
 	{PrefixBelowMax, "index of pins below their maximum replication"},
 }
 
-// IndexKeys holds the distinct index keys of one pin. It can be reused for the next pin.
+// IndexKeys holds the distinct index keys of one pin or claim. It can be reused for the next.
 type IndexKeys struct {
 	Keys [][]byte
 	buf  []byte
@@ -142,7 +154,7 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 		k.buf = AppendNameKey(k.buf, pin.Name)
 		k.end(c)
 	}
-	if pin.ExpireAt != nil {
+	if pin.ExpireAt != nil && !pin.Claimed { // claims expire one by one
 		k.buf = AppendSeconds(append(k.buf, PrefixExpiry), *pin.ExpireAt)
 		k.end(c)
 	}
@@ -158,6 +170,11 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 		k.buf = AppendMetaKey(k.buf, kv.Key, kv.Value)
 		k.end(c)
 	}
+	k.split()
+}
+
+// split sets Keys from the buffer.
+func (k *IndexKeys) split() {
 	start := 0
 	for _, end := range k.ends {
 		k.Keys = append(k.Keys, k.buf[start:end])

@@ -34,6 +34,25 @@ const (
 	PrefixBelowMax = 'w' // number of holders, CID → nothing: pins with fewer than their maximum
 )
 
+// The kinds of keys since command version 8. A scope is a namespace's name and a zero byte. A claim ID
+// is a CID followed by the claim's key.
+const (
+	PrefixAudit           = 'A' // log index → statepb.AuditEntry
+	PrefixAPIToken        = 'B' // token ID → statepb.APIToken
+	PrefixClaim           = 'C' // scope, claim ID → statepb.Claim
+	PrefixClaimByTime     = 'D' // scope, unix seconds, microseconds (4), claim ID → nothing
+	PrefixClaimExpiry     = 'E' // unix seconds, scope, claim ID → nothing
+	PrefixNamespaceChange = 'F' // scope, log index → statepb.Changes
+	PrefixTokenByScope    = 'G' // scope, token ID → nothing
+	PrefixClaimByName     = 'L' // scope, name, claim ID → nothing
+	PrefixClaimByMeta     = 'M' // scope, hash of a metadata key and value (16), claim ID → nothing
+	PrefixClaimByCid      = 'O' // CID, scope, the claim's key → nothing
+	PrefixClaimPending    = 'P' // scope, claim ID → nothing
+	PrefixClaimReplaced   = 'R' // scope, claim ID → nothing
+	PrefixNamespace       = 'S' // name → statepb.Namespace
+	PrefixUsage           = 'U' // name → statepb.UsageDays
+)
+
 // RequestIDBytes is the length of a hashed request ID.
 const RequestIDBytes = 16
 

@@ -30,9 +30,14 @@ func NewPrefixIter(r pebble.Reader, prefix []byte) (*pebble.Iterator, error) {
 
 // Scan calls fn for every key with the prefix, in order. The slices are valid only during the call.
 func Scan(r pebble.Reader, prefix []byte, fn func(key, value []byte) error) error {
-	it, err := NewPrefixIter(r, prefix)
+	return ScanRange(r, prefix, PrefixEnd(prefix), fn)
+}
+
+// ScanRange is like Scan for the keys from from up to, but excluding, to.
+func ScanRange(r pebble.Reader, from, to []byte, fn func(key, value []byte) error) error {
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
-		return fmt.Errorf("read %q: %w", prefix[:1], err)
+		return fmt.Errorf("read %q: %w", from[:1], err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := it.ValueAndErr()

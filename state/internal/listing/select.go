@@ -26,10 +26,14 @@ type Source struct {
 	Stop      func() error // an error aborts the query
 }
 
-// Selection is the query plan for a filter.
-type Selection struct {
+// table is the query plan for a filter on the pins, or on the claim records of one namespace. The keys
+// of claims have a claim ID where those of pins have a CID, and sort the same way.
+type table struct {
 	Source
 	filter api.PinFilter
+
+	claimsOf  string // the namespace whose claims are read; empty for pins
+	plainOnly bool   // skip pins that have claim records
 
 	number      uint32 // number of filter.Peer, or layout.EveryPeer if it has none
 	filterTypes bool   // the filter excludes the type of some existing pins
@@ -39,15 +43,30 @@ type Selection struct {
 	inexact bool       // a range also covers pins that do not match, because the name prefix is long
 }
 
-// Select plans the query for a filter.
-func Select(from Source, filter api.PinFilter) *Selection {
-	s := &Selection{Source: from, filter: filter}
+// row is a stored pin, or a claim and its options. It aliases the iterator that read it.
+type row struct {
+	cid   cid.Cid
+	pin   *statepb.Pin
+	claim *statepb.Claim // nil for a pin
+}
+
+// newTable plans a query. For claims, the filter must have no conditions on placement: Peer and Types.
+func newTable(from Source, filter api.PinFilter, claimsOf string) *table {
+	s := &table{Source: from, filter: filter, claimsOf: claimsOf}
 	s.plan()
 	return s
 }
 
+// key converts a key prefix of pins to that of this table.
+func (s *table) key(prefix []byte) []byte {
+	if s.claimsOf == "" {
+		return prefix
+	}
+	return layout.ForClaims(s.claimsOf, prefix)
+}
+
 // plan chooses the indexes for the filter's conditions.
-func (s *Selection) plan() {
+func (s *table) plan() {
 	f := s.filter
 	for number, count := range s.Meta.Types {
 		s.filterTypes = s.filterTypes || count > 0 && !f.SelectsType(layout.TypeNames[statepb.Type(number)])
@@ -60,31 +79,39 @@ func (s *Selection) plan() {
 		s.lists = append(s.lists, prefixes)
 	}
 	if f.Name != "" {
-		s.lists = append(s.lists, [][]byte{layout.AppendNameKey(nil, []byte(f.Name))})
+		s.lists = append(s.lists, [][]byte{s.key(layout.AppendNameKey(nil, []byte(f.Name)))})
 	}
 	for k, v := range f.Meta {
-		s.lists = append(s.lists, [][]byte{layout.AppendMetaKey(nil, []byte(k), []byte(v))})
+		s.lists = append(s.lists, [][]byte{s.key(layout.AppendMetaKey(nil, []byte(k), []byte(v)))})
 	}
 	if f.NamePrefix != "" {
-		from := layout.NamePrefixKey([]byte(f.NamePrefix))
+		from := s.key(layout.NamePrefixKey([]byte(f.NamePrefix)))
 		s.ranges = append(s.ranges, keyRange{from, layout.PrefixEnd(from)})
 		s.inexact = len(f.NamePrefix) > layout.NameBytes
 	}
 	if !f.CreatedAfter.IsZero() || !f.CreatedBefore.IsZero() {
-		s.ranges = append(s.ranges, timeRange(f.CreatedAfter, f.CreatedBefore))
+		s.ranges = append(s.ranges, s.timeRange())
 	}
 }
 
-// timeRange returns the index range for creation times strictly between after and before. The index
-// has whole seconds, so matches must filter the first and last second.
-func timeRange(after, before time.Time) keyRange {
-	prefix := []byte{layout.PrefixByTime}
+// timeRange returns the index range for creation times strictly between the filter's bounds. The index
+// of pins has whole seconds, so matches must filter the first and last second. That of claims is exact.
+func (s *table) timeRange() keyRange {
+	after, before := s.filter.CreatedAfter, s.filter.CreatedBefore
+	prefix, unit := []byte{layout.PrefixByTime}, time.Second
+	keyAt := func(at time.Time) []byte { return secondKey(at.Unix()) }
+	if s.claimsOf != "" {
+		prefix, unit = layout.Scope(layout.PrefixClaimByTime, s.claimsOf), time.Microsecond
+		keyAt = func(at time.Time) []byte {
+			return layout.AppendMicros(slices.Clip(prefix), at.Unix(), uint32(at.Nanosecond()/int(time.Microsecond)))
+		}
+	}
 	out := keyRange{prefix, layout.PrefixEnd(prefix)}
 	if !after.IsZero() {
-		out.from = secondKey(after.Add(time.Nanosecond).Unix())
+		out.from = keyAt(after.Truncate(time.Microsecond).Add(time.Microsecond))
 	}
 	if !before.IsZero() {
-		out.to = secondKey(before.Add(time.Second - time.Nanosecond).Unix())
+		out.to = keyAt(before.Add(unit - time.Nanosecond))
 	}
 	if bytes.Compare(out.from, out.to) > 0 {
 		out.to = out.from // empty range
@@ -96,7 +123,7 @@ func timeRange(after, before time.Time) keyRange {
 func secondKey(unix int64) []byte { return layout.AppendSeconds([]byte{layout.PrefixByTime}, unix) }
 
 // each calls fn with the matching pins in CID order until it returns false.
-func (s *Selection) each(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
+func (s *table) each(fn func(row) (bool, error)) error {
 	if len(s.ranges) > 0 {
 		found, err := s.candidates()
 		if err != nil {
@@ -117,8 +144,8 @@ func (s *Selection) each(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 }
 
 // scan tests every pin.
-func (s *Selection) scan(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
-	pins, err := newCursor(s.Reader, []byte{layout.PrefixPin}, s.filter.After.Cid)
+func (s *table) scan(fn func(row) (bool, error)) error {
+	pins, err := newCursor(s.Reader, s.key([]byte{layout.PrefixPin}), s.filter.After.Cid)
 	if err != nil {
 		return err
 	}
@@ -132,7 +159,7 @@ func (s *Selection) scan(fn func(cid.Cid, *statepb.Pin) (bool, error)) error {
 
 // candidates returns the sorted CIDs of the most selective index, or nil if every index has too
 // many to sort.
-func (s *Selection) candidates() (*sliceIterator, error) {
+func (s *table) candidates() (*sliceIterator, error) {
 	var sources []cidIterator
 	if len(s.lists) > 0 {
 		lists, err := s.openLists()
@@ -154,7 +181,7 @@ func (s *Selection) candidates() (*sliceIterator, error) {
 	return shortest(sources, s.SortLimit/len(sources))
 }
 
-func (s *Selection) openLists() (*intersection, error) {
+func (s *table) openLists() (*intersection, error) {
 	out := &intersection{unions: make([]union, len(s.lists)), stop: s.Stop}
 	for i, prefixes := range s.lists {
 		for _, prefix := range prefixes {
@@ -169,8 +196,11 @@ func (s *Selection) openLists() (*intersection, error) {
 }
 
 // matches checks every condition, because an index may yield false positives.
-func (s *Selection) matches(pin *statepb.Pin) bool {
+func (s *table) matches(pin *statepb.Pin) bool {
 	f := &s.filter
+	if s.plainOnly && pin.Claimed {
+		return false
+	}
 	if s.filterTypes && !f.SelectsType(layout.TypeNames[pin.Type]) {
 		return false
 	}
@@ -193,7 +223,7 @@ func (s *Selection) matches(pin *statepb.Pin) bool {
 	return (f.CreatedAfter.IsZero() || at.After(f.CreatedAfter)) && (f.CreatedBefore.IsZero() || at.Before(f.CreatedBefore))
 }
 
-func (s *Selection) allocated(pin *statepb.Pin) bool {
+func (s *table) allocated(pin *statepb.Pin) bool {
 	holders := layout.Holders(pin)
 	return slices.Contains(holders, layout.EveryPeer) || slices.Contains(holders, s.number)
 }
@@ -208,14 +238,16 @@ func hasMeta(pin *statepb.Pin, want map[string]string) bool {
 	return met == len(want)
 }
 
-// Count returns the number of matching pins. It uses counters or indexes alone where they are
-// exact, and reads the pins otherwise.
-func (s *Selection) Count() (uint64, error) {
+// count returns the number of matching rows. It uses counters or indexes alone where they are
+// exact, and reads the rows otherwise. It must not be used with plainOnly.
+func (s *table) count() (uint64, error) {
 	switch {
+	case s.claimsOf != "" && !s.indexed():
+		return s.claimCount()
 	case !s.filterTypes && len(s.lists) == 0 && len(s.ranges) == 0:
 		return s.Meta.Pins, nil
 	case len(s.lists) == 0 && len(s.ranges) == 0:
-		return s.countTypes(), nil
+		return s.countTypes(s.Meta.Types), nil
 	case !s.filterTypes && len(s.ranges) == 0 && len(s.lists) == 1 && s.filter.Peer != "":
 		return s.countPeer()
 	case !s.filterTypes && len(s.ranges) == 0:
@@ -224,7 +256,7 @@ func (s *Selection) Count() (uint64, error) {
 			return 0, err
 		}
 		return s.countAll(from)
-	case !s.filterTypes && len(s.ranges) == 1 && len(s.lists) == 0 && s.filter.NamePrefix == "":
+	case !s.filterTypes && len(s.ranges) == 1 && len(s.lists) == 0 && s.filter.NamePrefix == "" && s.claimsOf == "":
 		return s.countTimes()
 	case !s.filterTypes && len(s.ranges) == 1 && len(s.lists) == 0 && !s.inexact:
 		from, err := s.openRange(s.ranges[0], cid.Undef)
@@ -233,8 +265,25 @@ func (s *Selection) Count() (uint64, error) {
 		}
 		return s.countAll(from)
 	}
+	return s.countRows()
+}
+
+// indexed reports whether the filter has a condition that an index serves.
+func (s *table) indexed() bool { return len(s.lists) > 0 || len(s.ranges) > 0 }
+
+// claimCount returns the number of claim records in the table's namespace.
+func (s *table) claimCount() (uint64, error) {
+	if s.claimsOf == api.DefaultNamespace {
+		return s.Meta.DefaultClaims, nil
+	}
+	namespace, err := layout.LoadNamespace(s.Reader, s.claimsOf)
+	return namespace.GetClaims(), err
+}
+
+// countRows reads and counts the matching rows.
+func (s *table) countRows() (uint64, error) {
 	count := uint64(0)
-	err := s.each(func(cid.Cid, *statepb.Pin) (bool, error) {
+	err := s.each(func(row) (bool, error) {
 		count++
 		return true, nil
 	})
@@ -243,7 +292,7 @@ func (s *Selection) Count() (uint64, error) {
 
 // countTimes counts the pins created between two times. Complete seconds are counted in the index;
 // only the pins in partial seconds are read.
-func (s *Selection) countTimes() (uint64, error) {
+func (s *table) countTimes() (uint64, error) {
 	all := s.ranges[0]
 	inner := all
 	if !s.filter.CreatedAfter.IsZero() {
@@ -272,21 +321,21 @@ func (s *Selection) countTimes() (uint64, error) {
 }
 
 // countMatches reads the pins in an index range and counts those that match.
-func (s *Selection) countMatches(keys keyRange) (count uint64, err error) {
+func (s *table) countMatches(keys keyRange) (count uint64, err error) {
 	from, err := s.openRange(keys, cid.Undef)
 	if err != nil {
 		return 0, err
 	}
-	err = s.visit(from, func(cid.Cid, *statepb.Pin) (bool, error) {
+	err = s.visit(from, func(row) (bool, error) {
 		count++
 		return true, nil
 	})
 	return count, errors.Join(err, from.close())
 }
 
-func (s *Selection) countTypes() uint64 {
+func (s *table) countTypes(counters []uint64) uint64 {
 	out := uint64(0)
-	for number, count := range s.Meta.Types {
+	for number, count := range counters {
 		if s.filter.SelectsType(layout.TypeNames[statepb.Type(number)]) {
 			out += count
 		}
@@ -294,7 +343,7 @@ func (s *Selection) countTypes() uint64 {
 	return out
 }
 
-func (s *Selection) countPeer() (uint64, error) {
+func (s *table) countPeer() (uint64, error) {
 	if s.number == layout.EveryPeer {
 		return s.Meta.Everywhere, nil
 	}
@@ -302,7 +351,7 @@ func (s *Selection) countPeer() (uint64, error) {
 	return named + s.Meta.Everywhere, err
 }
 
-func (s *Selection) countAll(w cidIterator) (uint64, error) {
+func (s *table) countAll(w cidIterator) (uint64, error) {
 	count := uint64(0)
 	for _, ok := w.next(); ok; _, ok = w.next() {
 		if err := s.Stop(); err != nil {
@@ -314,7 +363,7 @@ func (s *Selection) countAll(w cidIterator) (uint64, error) {
 }
 
 // numberOf returns a peer's number, or layout.EveryPeer if no pin was ever explicitly allocated to it.
-func (s *Selection) numberOf(id peer.ID) uint32 {
+func (s *table) numberOf(id peer.ID) uint32 {
 	return uint32(slices.Index(s.Peers, id) + 1)
 }
 

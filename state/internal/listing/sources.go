@@ -153,7 +153,7 @@ type rangeIterator struct {
 	err     error
 }
 
-func (s *Selection) openRange(r keyRange, last cid.Cid) (*rangeIterator, error) {
+func (s *table) openRange(r keyRange, last cid.Cid) (*rangeIterator, error) {
 	it, err := s.Reader.NewIter(&pebble.IterOptions{LowerBound: r.from, UpperBound: r.to})
 	if err != nil {
 		return nil, fmt.Errorf("list pins: %w", err)
@@ -225,3 +225,26 @@ func shortest(sources []cidIterator, steps int) (found *sliceIterator, err error
 	}
 	return nil, nil
 }
+
+// claimedPins yields each CID that has claim records once, in order.
+type claimedPins struct {
+	index *cursor
+	last  []byte
+	err   error
+}
+
+func (c *claimedPins) next() ([]byte, bool) {
+	for ; c.index.valid(); c.index.it.Next() {
+		size, _, err := cid.CidFromBytes(c.index.cid())
+		if c.err = err; err != nil {
+			break
+		}
+		if data := c.index.cid()[:size]; string(data) != string(c.last) {
+			c.last = append(c.last[:0], data...)
+			return c.last, true
+		}
+	}
+	return nil, false
+}
+
+func (c *claimedPins) close() error { return errors.Join(c.err, c.index.close()) }

@@ -1,0 +1,312 @@
+package state
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// claimChange is a claim before and after a command. nil means that it does not exist.
+type claimChange struct{ old, next *statepb.Claim }
+
+// claim returns next or, for a deletion, old.
+func (c claimChange) claim() *statepb.Claim {
+	if c.next != nil {
+		return c.next
+	}
+	return c.old
+}
+
+// claim applies a ClaimCommand. It writes nothing until every check has passed.
+func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
+	if s.invalid != nil {
+		return reject(api.CodeInvalid, "cannot claim an invalid CID: %w", s.invalid), nil
+	}
+	// Marking a claim as replaced is an unpin, whose retry may find the claim gone.
+	unpin := len(op.Put) == 0 || len(op.Put[len(op.Put)-1].ReplacedBy) > 0
+	if first, repeated, err := t.previousResult(op.Request, s, unpin); repeated || err != nil {
+		return first, err
+	}
+	old, err := t.pins.stored(s)
+	if err != nil {
+		return Result{}, err
+	}
+	before, err := t.claimsOn(s, old)
+	if err != nil {
+		return Result{}, err
+	}
+	if old != nil && !old.Claimed {
+		before = []*statepb.Claim{layout.PlainClaim(old)}
+	}
+	exists := func(ref *statepb.ClaimRef) bool { return findClaim(before, ref.Namespace, ref.Key) >= 0 }
+	if len(op.Put) == 0 && !slices.ContainsFunc(op.Delete, exists) {
+		t.requests.record(op.Request, s, nil, nil, true)
+		return notPinned(s.c), nil
+	}
+	if old.GetRevision() != op.Expect {
+		return conflict(s.c, op.Expect, old.GetRevision()), nil
+	}
+	changes, after, refused := planClaims(s.c, op, before)
+	if refused == nil {
+		refused = t.checkClaims(s.c, op, old, changes, after)
+	}
+	if refused != nil {
+		return Result{Err: refused}, nil
+	}
+	return t.writeClaims(op, s, old, claimPlan{before: before, after: after, changes: changes, unpin: unpin})
+}
+
+// claimPlan is the effect of a ClaimOp on the claims on its CID.
+type claimPlan struct {
+	before, after []*statepb.Claim
+	changes       []claimChange // the deletions, then the puts
+	unpin         bool
+}
+
+func findClaim(claims []*statepb.Claim, namespace, key []byte) int {
+	return slices.IndexFunc(claims, func(c *statepb.Claim) bool { return bytes.Equal(c.Namespace, namespace) && bytes.Equal(c.Key, key) })
+}
+
+// claimsIn returns the claims of one namespace.
+func claimsIn(claims []*statepb.Claim, namespace []byte) (out []*statepb.Claim) {
+	for _, claim := range claims {
+		if bytes.Equal(claim.Namespace, namespace) {
+			out = append(out, claim)
+		}
+	}
+	return out
+}
+
+// planClaims returns the changes that op makes and the claims that remain. It converts op.Put in place
+// to the stored form.
+func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim) (changes []claimChange, after []*statepb.Claim, _ *api.Error) {
+	after = slices.Clone(before)
+	for _, ref := range op.Delete {
+		i := findClaim(after, ref.Namespace, ref.Key)
+		if i < 0 {
+			return nil, nil, notPinned(c).Err
+		}
+		changes = append(changes, claimChange{old: after[i]})
+		after = slices.Delete(after, i, i+1)
+	}
+	for n, claim := range op.Put {
+		i := findClaim(after, claim.Namespace, claim.Key)
+		if findClaim(op.Put[:n], claim.Namespace, claim.Key) >= 0 || i < 0 && findClaim(before, claim.Namespace, claim.Key) >= 0 {
+			return nil, nil, api.Errorf(api.CodeInvalid, "a command changes the same claim on %s twice", c)
+		}
+		claim.Options, claim.Measured = layout.OptionsOf(claim.Options), false
+		if claim.Options.Timestamp == nil {
+			claim.Options.Timestamp = &op.At
+		}
+		if i < 0 {
+			changes, after = append(changes, claimChange{next: claim}), append(after, claim)
+			continue
+		}
+		// The leader may have read the claim before its size was set, which does not change the revision.
+		if old := after[i]; old.Measured && old.Options.Mode == claim.Options.Mode && (claim.Pending || claim.Bytes == old.Bytes) {
+			claim.Pending, claim.Bytes, claim.Measured = false, old.Bytes, true
+		}
+		changes, after[i] = append(changes, claimChange{old: after[i], next: claim}), claim
+	}
+	return changes, after, nil
+}
+
+// checkClaims returns the reason why op is rejected, or nil.
+func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, changes []claimChange, after []*statepb.Claim) *api.Error {
+	for _, claim := range op.Put {
+		if !t.namespaces.exists(string(claim.Namespace)) {
+			return unknownNamespace(string(claim.Namespace))
+		}
+		if err := t.validateClaim(claim); err != nil {
+			return api.Errorf(api.CodeInvalid, "claim on %s: %w", c, err)
+		}
+	}
+	switch {
+	case op.Pin == nil && len(after) > 0: // INV-CLAIM
+		return api.Errorf(api.CodeInvalid, "cannot remove pin %s, because claims on it remain", c)
+	case op.Pin != nil && len(after) == 0:
+		return api.Errorf(api.CodeInvalid, "cannot keep pin %s, because no claim on it remains", c)
+	case op.Pin != nil:
+		if refused := t.checkPin(c, op.Pin, old, after); refused != nil {
+			return refused
+		}
+	}
+	for n, claim := range op.Put {
+		if len(claimsIn(op.Put[:n], claim.Namespace)) > 0 {
+			continue // already checked
+		}
+		if refused := t.checkQuota(string(claim.Namespace), changes, op.NoQuota); refused != nil {
+			return refused
+		}
+	}
+	return nil
+}
+
+// validateClaim is like validatePin for a claim.
+func (t *tx) validateClaim(claim *statepb.Claim) error {
+	if len(claim.ReplacedBy) > 0 {
+		if _, _, err := cid.CidFromBytes(claim.ReplacedBy); err != nil {
+			return fmt.Errorf("replacement: %w", err)
+		}
+	}
+	return t.validatePin(claim.Options)
+}
+
+// writeClaims carries out a ClaimOp that has passed its checks.
+func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan claimPlan) (Result, error) {
+	subject := plan.changes[0].old
+	if len(op.Put) > 0 {
+		subject = op.Put[len(op.Put)-1]
+	}
+	if old != nil && !old.Claimed {
+		if _, err := t.writeClaim(s.cidBytes(), claimChange{next: plan.before[0]}, op.At); err != nil {
+			return Result{}, err
+		}
+	}
+	for _, change := range plan.changes {
+		differs, err := t.writeClaim(s.cidBytes(), change, op.At)
+		if err != nil {
+			return Result{}, err
+		}
+		if claim := change.claim(); differs || claim == subject {
+			t.markChangedFor(s, string(claim.Namespace))
+			if change.next == nil || bytes.Equal(claim.Namespace, subject.Namespace) {
+				t.audit.add(op.By, string(claim.Namespace), op.At, s.cidBytes(), claim.Key)
+			}
+		}
+	}
+	t.countCIDs(plan)
+	s.owners = make([]layout.ClaimRef, len(plan.after))
+	for i, claim := range plan.after {
+		s.owners[i] = layout.RefOf(claim)
+	}
+	result := Result{cid: s.c, pin: op.Pin, claim: subject, visible: claimsIn(plan.after, subject.Namespace)}
+	if len(result.visible) == 0 {
+		result.visible = claimsIn(plan.before, subject.Namespace)
+	}
+	if op.Pin == nil {
+		if err := t.updateDerived(s, old, nil); err != nil {
+			return Result{}, err
+		}
+		t.requests.record(op.Request, s, s.value, subject, plan.unpin)
+		result.pin, result.peers = old, t.peers.ids
+		return result, t.pins.remove(s)
+	}
+	if err := t.storePin(s, old, op.Pin, plan.after, &op.At); err != nil {
+		return Result{}, err
+	}
+	t.requests.record(op.Request, s, s.value, subject, plan.unpin)
+	result.peers = t.peers.ids
+	return result, nil
+}
+
+// writeClaim changes a claim on the binary CID c with its indexes and counters (INV-USAGE). It reports
+// whether the claim differs from what it was.
+func (t *tx) writeClaim(c []byte, change claimChange, at int64) (differs bool, err error) {
+	if change.next != nil {
+		if err := checkEnums(change.next.Options); err != nil {
+			return false, fmt.Errorf("claim on %x: %w", c, err)
+		}
+	}
+	old, next := layout.ClaimValue(change.old), layout.ClaimValue(change.next)
+	if bytes.Equal(old, next) {
+		return false, nil
+	}
+	ref := layout.RefOf(change.claim())
+	if err := t.records.replace(layout.ClaimKey(c, ref), old, next); err != nil {
+		return false, err
+	}
+	if err := t.countClaim(ref.Namespace, change, at); err != nil {
+		return false, err
+	}
+	t.oldKeys.FillClaim(c, change.old)
+	t.newKeys.FillClaim(c, change.next)
+	return true, t.oldKeys.WriteDiff(&t.newKeys, t.indexes.For)
+}
+
+// claimsOn returns the claim records on a pin, which may be nil. Only a claimed pin costs lookups.
+func (t *tx) claimsOn(s *txPin, pin *statepb.Pin) (claims []*statepb.Claim, err error) {
+	if !pin.GetClaimed() {
+		return nil, nil
+	}
+	if s.owners == nil {
+		if s.owners, err = layout.LoadRefs(t.g.db, s.cidBytes()); err != nil {
+			return nil, err
+		}
+	}
+	if len(s.owners) == 0 {
+		return nil, fmt.Errorf("the claims on pin %s are missing", s.c)
+	}
+	for _, ref := range s.owners {
+		claim, err := t.storedClaim(s.cidBytes(), ref)
+		if err != nil {
+			return nil, err
+		}
+		if claim == nil {
+			return nil, fmt.Errorf("a claim of namespace %s on pin %s is missing", ref.Namespace, s.c)
+		}
+		claims = append(claims, claim)
+	}
+	return claims, nil
+}
+
+// storedClaim returns a new copy of a claim on the binary CID c, or nil if there is none.
+func (t *tx) storedClaim(c []byte, ref layout.ClaimRef) (*statepb.Claim, error) {
+	value, err := t.records.get(layout.ClaimKey(c, ref))
+	if value == nil || err != nil {
+		return nil, err
+	}
+	return layout.DecodeClaim(ref, value)
+}
+
+// repeatClaim completes the result of a repeated ClaimOp, given its recorded subject.
+func (t *tx) repeatClaim(result *Result, s *txPin, subject []byte) error {
+	result.claim = &statepb.Claim{}
+	if err := result.claim.UnmarshalVTUnsafe(subject); err != nil {
+		return fmt.Errorf("decode the recorded claim on %s: %w", s.c, err)
+	}
+	result.visible = []*statepb.Claim{result.claim}
+	pin, err := t.pins.stored(s)
+	if err != nil || pin.GetRevision() != result.pin.GetRevision() {
+		return err
+	}
+	claims, err := t.claimsOn(s, pin)
+	if own := claimsIn(claims, result.claim.Namespace); len(own) > 0 {
+		result.visible = own
+	}
+	return err
+}
+
+// setSizes applies a SetSizesCommand.
+func (t *tx) setSizes(op *statepb.SetSizesOp) error {
+	for _, size := range op.Sizes {
+		ref := layout.ClaimRef{Namespace: string(size.Namespace), Key: string(size.Key)}
+		// Only a valid CID and namespace make the claim's key unambiguous.
+		if _, err := cid.Cast(size.Cid); err != nil || !t.namespaces.exists(ref.Namespace) {
+			continue
+		}
+		old, err := t.storedClaim(size.Cid, ref)
+		if err != nil {
+			return err
+		}
+		if !old.GetPending() || old.Options.Mode != size.Mode {
+			continue
+		}
+		next := &statepb.Claim{Namespace: old.Namespace, Key: old.Key, Options: old.Options, Creator: old.Creator,
+			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Measured: true}
+		if namespace := t.namespaces.get(ref.Namespace); namespace != nil {
+			next.Bytes = min(next.Bytes, math.MaxUint64-(namespace.Bytes-old.Bytes)) // the counter must not wrap
+		}
+		if _, err := t.writeClaim(size.Cid, claimChange{old, next}, op.At); err != nil {
+			return err
+		}
+	}
+	return nil
+}

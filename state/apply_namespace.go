@@ -1,0 +1,158 @@
+package state
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// namespaceTable is a transaction's view of the namespaces. It copies only those that change. The default
+// namespace has no record.
+type namespaceTable struct {
+	stored  map[string]*statepb.Namespace // generation.namespaces
+	changed map[string]*statepb.Namespace // nil marks a removed namespace
+}
+
+// get returns a namespace that the caller must not modify, or nil.
+func (n *namespaceTable) get(name string) *statepb.Namespace {
+	if namespace, changed := n.changed[name]; changed {
+		return namespace
+	}
+	return n.stored[name]
+}
+
+func (n *namespaceTable) exists(name string) bool {
+	return name == api.DefaultNamespace || n.get(name) != nil
+}
+
+// edit returns a namespace whose modifications will be stored, or nil.
+func (n *namespaceTable) edit(name string) *statepb.Namespace {
+	if _, changed := n.changed[name]; !changed && n.stored[name] != nil {
+		n.set(name, proto.CloneOf(n.stored[name]))
+	}
+	return n.changed[name]
+}
+
+func (n *namespaceTable) set(name string, namespace *statepb.Namespace) {
+	if n.changed == nil {
+		n.changed = map[string]*statepb.Namespace{}
+	}
+	n.changed[name] = namespace
+}
+
+// publish updates the generation's namespaces. generation.mu must be held.
+func (n *namespaceTable) publish() {
+	for name, namespace := range n.changed {
+		if n.stored[name] = namespace; namespace == nil {
+			delete(n.stored, name)
+		}
+	}
+}
+
+// writeNamespaces stores the namespaces that this entry changed.
+func (t *tx) writeNamespaces() error {
+	value := func(namespace *statepb.Namespace) []byte {
+		if namespace == nil {
+			return nil
+		}
+		return marshal(namespace)
+	}
+	for name, namespace := range t.namespaces.changed {
+		if err := t.records.replace(layout.NamespaceKey(name), value(t.namespaces.stored[name]), value(namespace)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func unknownNamespace(name string) *api.Error {
+	return api.Errorf(api.CodeNotFound, "namespace %.64q does not exist; list the namespaces with 'cluster-ctl namespace ls'", name)
+}
+
+// checkNamespaceName repeats the rules of api.ValidateNamespace, which a later release may relax without
+// changing the effect of old log entries.
+func checkNamespaceName(name string) *api.Error {
+	switch {
+	case name == api.DefaultNamespace:
+		return api.Errorf(api.CodeInvalid, "the default namespace always exists and has no quota; use another namespace")
+	case name == "" || len(name) > 63 || name[0] == '-' || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "":
+		return api.Errorf(api.CodeInvalid, "invalid namespace name %.64q; use 1 to 63 lowercase letters, digits and hyphens", name)
+	}
+	return nil
+}
+
+// putNamespaceOnce applies a PutNamespaceCommand. Its result, also for a retry, is the namespace as it is now.
+func (t *tx) putNamespaceOnce(op *statepb.PutNamespaceOp) (Result, error) {
+	name := string(op.Name)
+	result, err := once(t, op, "put namespace "+name, t.putNamespace)
+	if err == nil && result.Err == nil {
+		result.namespace = &api.Namespace{Name: name}
+		if stored := t.namespaces.get(name); stored != nil {
+			*result.namespace = layout.NamespaceFromProto(name, stored)
+		}
+	}
+	return result, err
+}
+
+func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
+	name := string(op.Name)
+	if refused := checkNamespaceName(name); refused != nil {
+		return Result{Err: refused}, nil
+	}
+	for _, day := range op.Days {
+		if day.Day < 0 || day.Day > lastSecond/secondsPerDay {
+			return reject(api.CodeInvalid, "the daily usage of namespace %s has an invalid date; use dates such as 2030-01-31", name), nil
+		}
+	}
+	switch exists := t.namespaces.exists(name); {
+	case exists && !op.MayUpdate:
+		return reject(api.CodeConflict, "namespace %s already exists; change it with 'cluster-ctl namespace update'", name), nil
+	case !exists && !op.MayCreate:
+		return Result{Err: unknownNamespace(name)}, nil
+	case !exists:
+		t.namespaces.set(name, &statepb.Namespace{Created: op.At, AccruedAt: clampTime(op.At)})
+	}
+	namespace := t.namespaces.edit(name)
+	setIfPresent(&namespace.Created, op.Created)
+	setIfPresent(&namespace.MaxBytes, op.MaxBytes)
+	setIfPresent(&namespace.MaxPins, op.MaxPins)
+	setIfPresent(&namespace.MaxPending, op.MaxPending)
+	setIfPresent(&namespace.MaxRate, op.MaxRate)
+	setIfPresent(&namespace.MaxReplication, op.MaxReplication)
+	setIfPresent(&namespace.UnpinGuard, op.UnpinGuard)
+	t.audit.add(op.By, name, op.At, nil, op.Detail)
+	return Result{}, t.importUsage(name, op.Days, op.At)
+}
+
+func setIfPresent[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
+	name := string(op.Name)
+	if refused := checkNamespaceName(name); refused != nil {
+		return Result{Err: refused}, nil
+	}
+	namespace := t.namespaces.get(name)
+	if namespace == nil {
+		return Result{Err: unknownNamespace(name)}, nil
+	}
+	if namespace.Claims > 0 {
+		return reject(api.CodeConflict, "namespace %s still has %d pins; unpin them first, or remove it with --force", name, namespace.Claims), nil
+	}
+	if err := t.removeAPITokensOf(name); err != nil {
+		return Result{}, err
+	}
+	if err := t.editUsage(name, func([]*statepb.UsageDay) []*statepb.UsageDay { return nil }); err != nil {
+		return Result{}, err
+	}
+	t.namespaces.set(name, nil)
+	t.audit.add(op.By, name, op.At, nil, nil)
+	return Result{}, t.removeFeed(name)
+}

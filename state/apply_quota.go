@@ -1,0 +1,98 @@
+package state
+
+import (
+	"bytes"
+	"math/bits"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// usageOf returns what a claim, which may be nil, adds to the counters of its namespace.
+func usageOf(claim *statepb.Claim) (usage api.NamespaceUsage) {
+	if claim != nil {
+		usage.Pins, usage.Bytes = 1, claim.Bytes
+	}
+	if claim.GetPending() {
+		usage.Pending = 1
+	}
+	return usage
+}
+
+// checkQuota returns the reason why a namespace cannot accept its part of the changes, or nil. Only
+// growth is refused, so a namespace that is over its quota can still update and remove claims.
+func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.Error {
+	now := t.namespaces.get(name)
+	if now == nil {
+		return nil // the default namespace
+	}
+	next := api.NamespaceUsage{Pins: now.Claims, Pending: now.Pending, Bytes: now.Bytes}
+	fetches := false // a claim becomes pending
+	for _, change := range changes {
+		if string(change.claim().Namespace) != name {
+			continue
+		}
+		removed, added := usageOf(change.old), usageOf(change.next)
+		total, overflow := bits.Add64(next.Bytes-removed.Bytes, added.Bytes, 0)
+		if overflow != 0 {
+			return api.Errorf(api.CodeInvalid, "namespace %s cannot count %d more bytes", name, added.Bytes)
+		}
+		next = api.NamespaceUsage{Pins: next.Pins - removed.Pins + added.Pins, Pending: next.Pending - removed.Pending + added.Pending, Bytes: total}
+		fetches = fetches || added.Pending > removed.Pending
+	}
+	exceeds := func(now, next, limit uint64) bool { return limit > 0 && next > now && next > limit }
+	switch {
+	case noQuota:
+	case exceeds(now.Claims, next.Pins, now.MaxPins):
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d pins, and its quota is %d; unpin some, or ask for a higher max-pins",
+			name, now.Claims, now.MaxPins)
+	case exceeds(now.Pending, next.Pending, now.MaxPending):
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d unfinished pins, and its quota is %d; "+
+			"wait for them or unpin them, or ask for a higher max-pending", name, now.Pending, now.MaxPending)
+	case exceeds(now.Bytes, next.Bytes, now.MaxBytes):
+		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes, and this pin needs %d more; "+
+			"unpin some content, or ask for a higher max-bytes", name, now.Bytes, now.MaxBytes, next.Bytes-now.Bytes)
+	case fetches && now.MaxBytes > 0 && min(now.Bytes, next.Bytes) >= now.MaxBytes:
+		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes; unpin some content, or ask for a higher max-bytes",
+			name, now.Bytes, now.MaxBytes)
+	}
+	return nil
+}
+
+// countClaim updates the counters for a claim that changes at a time in Unix seconds (INV-USAGE).
+func (t *tx) countClaim(name string, change claimChange, at int64) error {
+	removed, added := usageOf(change.old), usageOf(change.next)
+	t.meta.Claims += added.Pins - removed.Pins
+	namespace := t.namespaces.edit(name)
+	if namespace == nil {
+		t.meta.DefaultClaims += added.Pins - removed.Pins
+		return nil
+	}
+	if err := t.addUsage(name, accrue(namespace, at)); err != nil {
+		return err
+	}
+	namespace.Claims += added.Pins - removed.Pins
+	namespace.Pending += added.Pending - removed.Pending
+	namespace.Bytes += added.Bytes - removed.Bytes
+	return nil
+}
+
+// countCIDs updates the number of distinct CIDs of the namespaces whose claims change.
+func (t *tx) countCIDs(plan claimPlan) {
+	for i, change := range plan.changes {
+		name := change.claim().Namespace
+		own := func(claim *statepb.Claim) bool { return bytes.Equal(claim.Namespace, name) }
+		counted := slices.ContainsFunc(plan.changes[:i], func(earlier claimChange) bool { return own(earlier.claim()) })
+		namespace := t.namespaces.edit(string(name))
+		if counted || namespace == nil {
+			continue
+		}
+		if slices.ContainsFunc(plan.before, own) {
+			namespace.Cids--
+		}
+		if slices.ContainsFunc(plan.after, own) {
+			namespace.Cids++
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package state
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// decodeCommand decodes data into the empty command c, which then aliases data. An error is fatal:
+// the command is corrupt or was written by a newer release.
+func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
+	if err := c.UnmarshalVTUnsafe(data); err != nil {
+		return fmt.Errorf("decode command: %w", err)
+	}
+	if c.Version == 0 || c.Version > known {
+		return fmt.Errorf("command has version %d, but this release supports versions 1 to %d", c.Version, known)
+	}
+	var some [8]proto.Message // avoids an allocation for most commands
+	parts := appendParts(append(some[:0], c), c)
+	if len(parts) == 1 {
+		return fmt.Errorf("command has an unknown operation")
+	}
+	for _, part := range parts {
+		if m := part.ProtoReflect(); !m.IsValid() {
+			return fmt.Errorf("command is missing its %s", m.Descriptor().Name())
+		} else if len(m.GetUnknown()) > 0 {
+			return fmt.Errorf("command has an unknown field in %s", m.Descriptor().Name())
+		}
+	}
+	// An older release would fail on the unknown field, and all replicas must agree.
+	if v := requiredVersion(c); v > c.Version {
+		return fmt.Errorf("command has version %d but uses a feature of version %d", c.Version, v)
+	}
+	return nil
+}
+
+// appendParts appends the messages within a command: those that are present, and those that are required.
+func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
+	switch op := c.Op.(type) {
+	case *statepb.Command_Pin:
+		parts = appendActor(appendPin(append(parts, op.Pin), op.Pin.Pin), op.Pin.By)
+	case *statepb.Command_Unpin:
+		parts = appendActor(append(parts, op.Unpin), op.Unpin.By)
+	case *statepb.Command_PutMember:
+		parts = append(parts, op.PutMember)
+	case *statepb.Command_RemoveMember:
+		parts = append(parts, op.RemoveMember)
+	case *statepb.Command_CreateToken:
+		parts = append(parts, op.CreateToken)
+	case *statepb.Command_Join:
+		parts = append(parts, op.Join, op.Join.Member)
+	case *statepb.Command_InitCluster:
+		parts = append(parts, op.InitCluster, op.InitCluster.Member)
+	case *statepb.Command_SetRole:
+		parts = append(parts, op.SetRole)
+	case *statepb.Command_RaiseVersion:
+		parts = append(parts, op.RaiseVersion)
+	case *statepb.Command_SetDraining:
+		parts = append(parts, op.SetDraining)
+	case *statepb.Command_SetMaintenance:
+		if parts = append(parts, op.SetMaintenance); op.SetMaintenance.GetSpan() != nil {
+			parts = append(parts, op.SetMaintenance.Span)
+		}
+	case *statepb.Command_SetRebalance:
+		parts = append(parts, op.SetRebalance, op.SetRebalance.GetRebalance())
+		for _, share := range op.SetRebalance.GetRebalance().GetShares() {
+			parts = append(parts, share)
+		}
+	case *statepb.Command_SetPolicy:
+		parts = append(parts, op.SetPolicy, op.SetPolicy.GetPolicy())
+	default:
+		return appendNamespaceParts(parts, c)
+	}
+	return parts
+}
+
+// appendNamespaceParts is appendParts for the operations of version 8.
+func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Message {
+	switch op := c.Op.(type) {
+	case *statepb.Command_Claim:
+		parts = appendActor(appendEach(append(parts, op.Claim), op.Claim.Delete), op.Claim.By)
+		if op.Claim.Pin != nil {
+			parts = appendPin(parts, op.Claim.Pin)
+		}
+		for _, claim := range op.Claim.Put {
+			parts = appendPin(append(parts, claim), claim.Options)
+		}
+	case *statepb.Command_SetSizes:
+		parts = appendEach(append(parts, op.SetSizes), op.SetSizes.Sizes)
+	case *statepb.Command_PutNamespace:
+		parts = appendEach(append(parts, op.PutNamespace, op.PutNamespace.By), op.PutNamespace.Days)
+	case *statepb.Command_RemoveNamespace:
+		parts = append(parts, op.RemoveNamespace, op.RemoveNamespace.By)
+	case *statepb.Command_PutApiToken:
+		parts = append(parts, op.PutApiToken, op.PutApiToken.Token, op.PutApiToken.By)
+		if upload := op.PutApiToken.Token.GetUpload(); upload != nil {
+			parts = append(parts, upload)
+		}
+	case *statepb.Command_RemoveApiToken:
+		parts = append(parts, op.RemoveApiToken, op.RemoveApiToken.By)
+	case *statepb.Command_Audit:
+		parts = append(parts, op.Audit, op.Audit.By)
+	case *statepb.Command_TrimAudit:
+		parts = append(parts, op.TrimAudit)
+	}
+	return parts
+}
+
+func appendPin(parts []proto.Message, pin *statepb.Pin) []proto.Message {
+	return appendEach(append(parts, pin), pin.GetMetadata())
+}
+
+// appendActor appends an optional actor.
+func appendActor(parts []proto.Message, by *statepb.Actor) []proto.Message {
+	if by == nil {
+		return parts
+	}
+	return append(parts, by)
+}
+
+func appendEach[M proto.Message](parts []proto.Message, list []M) []proto.Message {
+	for _, m := range list {
+		parts = append(parts, m)
+	}
+	return parts
+}

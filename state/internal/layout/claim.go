@@ -1,0 +1,216 @@
+package layout
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// ClaimToProto converts a claim for use in a command, which holds the CID.
+func ClaimToProto(c api.Claim) *statepb.Claim {
+	out := &statepb.Claim{
+		Namespace: []byte(c.Namespace), Key: []byte(c.ID.Key), Creator: []byte(c.Creator),
+		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created}),
+		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit,
+	}
+	if c.ReplacedBy.Defined() {
+		out.ReplacedBy = append(c.ReplacedBy.Cid.Bytes(), c.ReplacedBy.Key...)
+	}
+	return out
+}
+
+// ClaimFromProto converts a claim on c.
+func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
+	options, err := PinFromProto(c, in.Options, nil)
+	if err != nil {
+		return api.Claim{}, err
+	}
+	out := api.Claim{
+		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
+		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp,
+		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit,
+	}
+	if len(in.ReplacedBy) > 0 {
+		size, by, err := cid.CidFromBytes(in.ReplacedBy)
+		if err != nil {
+			return api.Claim{}, fmt.Errorf("replacement of a claim on %s: %w", c, err)
+		}
+		out.ReplacedBy = api.ClaimID{Cid: api.NewCid(by), Key: string(in.ReplacedBy[size:])}
+	}
+	return out, nil
+}
+
+// ClaimsFromProto converts claims on c and sorts them, oldest first.
+func ClaimsFromProto(c cid.Cid, in []*statepb.Claim) ([]api.Claim, error) {
+	var out []api.Claim
+	for _, stored := range slices.SortedFunc(slices.Values(in), CompareClaims) {
+		claim, err := ClaimFromProto(c, stored)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, claim)
+	}
+	return out, nil
+}
+
+// CompareCreated orders pins, or the options of claims, by creation time.
+func CompareCreated(a, b *statepb.Pin) int {
+	return cmp.Or(cmp.Compare(a.GetTimestamp(), b.GetTimestamp()), cmp.Compare(a.Micros, b.Micros))
+}
+
+// CompareClaims orders the claims on one CID, oldest first.
+func CompareClaims(a, b *statepb.Claim) int {
+	return cmp.Or(CompareCreated(a.Options, b.Options), bytes.Compare(a.Namespace, b.Namespace), bytes.Compare(a.Key, b.Key))
+}
+
+// ClaimValue returns the stored form of a claim, which omits what its key says. It is nil for a nil claim.
+func ClaimValue(claim *statepb.Claim) []byte {
+	if claim == nil {
+		return nil
+	}
+	namespace, key := claim.Namespace, claim.Key
+	claim.Namespace, claim.Key = nil, nil
+	value, _ := claim.MarshalVT() // only string fields can fail, and there are none
+	claim.Namespace, claim.Key = namespace, key
+	return value
+}
+
+// DecodeClaim decodes a stored claim. The result aliases value.
+func DecodeClaim(ref ClaimRef, value []byte) (*statepb.Claim, error) {
+	claim := &statepb.Claim{}
+	if err := claim.UnmarshalVTUnsafe(value); err != nil {
+		return nil, fmt.Errorf("decode a claim of namespace %s: %w", ref.Namespace, err)
+	}
+	if claim.Options == nil {
+		return nil, fmt.Errorf("a claim of namespace %s has no options", ref.Namespace)
+	}
+	claim.Namespace, claim.Key = []byte(ref.Namespace), []byte(ref.Key)
+	return claim, nil
+}
+
+// LoadClaim reads a claim that an index refers to.
+func LoadClaim(r pebble.Reader, c cid.Cid, ref ClaimRef) (*statepb.Claim, error) {
+	value, found, err := Get(r, ClaimKey(c.Bytes(), ref))
+	if err != nil {
+		return nil, err
+	}
+	if !found {
+		return nil, fmt.Errorf("an index refers to a claim of namespace %s on %s that does not exist", ref.Namespace, c)
+	}
+	return DecodeClaim(ref, value)
+}
+
+// LoadRefs lists the claims of all namespaces on the binary CID c.
+func LoadRefs(r pebble.Reader, c []byte) (refs []ClaimRef, err error) {
+	err = Scan(r, append([]byte{PrefixClaimByCid}, c...), func(key, _ []byte) error {
+		_, ref, err := ParseClaimKey(key)
+		refs = append(refs, ref)
+		return err
+	})
+	return refs, err
+}
+
+// LoadClaims reads the claims of all namespaces on c. r must be a snapshot.
+func LoadClaims(r pebble.Reader, c cid.Cid) ([]*statepb.Claim, error) {
+	refs, err := LoadRefs(r, c.Bytes())
+	claims := make([]*statepb.Claim, len(refs))
+	for i := 0; err == nil && i < len(refs); i++ {
+		claims[i], err = LoadClaim(r, c, refs[i])
+	}
+	return claims, err
+}
+
+// PlainClaim returns the default namespace's primary claim that a stored plain pin stands for.
+func PlainClaim(pin *statepb.Pin) *statepb.Claim {
+	return &statepb.Claim{Namespace: []byte(api.DefaultNamespace), Options: OptionsOf(pin)}
+}
+
+// OptionsOf returns the fields of a pin that a claim has.
+func OptionsOf(p *statepb.Pin) *statepb.Pin {
+	return &statepb.Pin{
+		Mode: p.Mode, ReplicationMin: p.ReplicationMin, ReplicationMax: p.ReplicationMax, Name: p.Name, ShardSize: p.ShardSize,
+		ExpireAt: p.ExpireAt, Timestamp: p.Timestamp, Micros: p.Micros, Metadata: p.Metadata, PinUpdate: p.PinUpdate, Origins: p.Origins,
+		Priority: p.Priority, Protect: p.Protect, Require: p.Require, Avoid: p.Avoid, SpreadBy: p.SpreadBy,
+		Inherited: p.Inherited, MaxSize: p.MaxSize,
+	}
+}
+
+// View returns a stored pin as the namespace with the given claims on it sees it. There must be at least one.
+func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID) (api.Pin, error) {
+	view, err := PinFromProto(c, &statepb.Pin{Type: pin.Type, Holders: pin.Holders, Revision: pin.Revision, Claimed: pin.Claimed}, peers)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	own, err := ClaimsFromProto(c, claims)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	view.PinOptions, view.Inherited = api.MergeClaims(own)
+	view.MaxDepth, view.Timestamp = view.Mode.MaxDepth(), own[len(own)-1].Created
+	if own[0].Namespace != api.DefaultNamespace {
+		view.Namespace = own[0].Namespace
+	}
+	return view, nil
+}
+
+// OwnerOf returns the value of Pin.Namespace for a pin with the given claims.
+func OwnerOf(claims []*statepb.Claim) []byte {
+	isDefault := func(claim *statepb.Claim) bool { return string(claim.Namespace) == api.DefaultNamespace }
+	if len(claims) == 0 || slices.ContainsFunc(claims, isDefault) {
+		return nil
+	}
+	return slices.MinFunc(claims, CompareClaims).Namespace
+}
+
+// Unsatisfied names the first of replication, mode and expiry in which a pin gives less than a claim on it
+// asks for, or returns "" (INV-CLAIM). Inherited replication factors are exempt, because a new policy
+// may change them in the pin alone. Apply depends on these rules, so changing them needs a new
+// command version.
+func Unsatisfied(pin *statepb.Pin, claim *statepb.Claim) string {
+	want := claim.Options
+	fewer := want.ReplicationMin == api.Everywhere || pin.ReplicationMin < want.ReplicationMin || pin.ReplicationMax < want.ReplicationMax
+	switch {
+	case fewer && pin.ReplicationMin != api.Everywhere && want.Inherited&1 == 0:
+		return "replication"
+	case pin.Mode != statepb.Mode_RECURSIVE && (want.Mode == statepb.Mode_RECURSIVE || pin.Mode < want.Mode):
+		return "mode"
+	case pin.ExpireAt != nil && (want.ExpireAt == nil || *pin.ExpireAt < *want.ExpireAt):
+		return "expiry"
+	}
+	return ""
+}
+
+// CountClaimed adds a stored pin, which may be nil, to the counters of claimed and foreign pins. by is 1 or -1.
+func CountClaimed(meta *statepb.Meta, pin *statepb.Pin, by int) {
+	if !pin.GetClaimed() {
+		return
+	}
+	meta.ClaimedPins += uint64(by)
+	if len(pin.Namespace) == 0 {
+		return
+	}
+	meta.ForeignTypes = addAt(meta.ForeignTypes, int(pin.Type), by)
+	for _, number := range Holders(pin) {
+		meta.ForeignHolders = addAt(meta.ForeignHolders, int(number), by)
+	}
+}
+
+// addAt changes one of a list of counters that omits trailing zeros.
+func addAt(counters []uint64, position, by int) []uint64 {
+	for len(counters) <= position {
+		counters = append(counters, 0)
+	}
+	counters[position] += uint64(by)
+	for len(counters) > 0 && counters[len(counters)-1] == 0 {
+		counters = counters[:len(counters)-1]
+	}
+	return counters
+}

@@ -1,0 +1,105 @@
+package listing
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+)
+
+// position is the place of a row in the order of creation.
+type position struct {
+	seconds int64
+	micros  uint32
+	id      string // CID or claim ID
+}
+
+func (r row) position() position {
+	return position{r.pin.GetTimestamp(), r.pin.Micros, r.cid.KeyString() + string(r.claim.GetKey())}
+}
+
+// newestFirst orders positions by time, then by ID, both descending.
+func newestFirst(a, b position) int {
+	return cmp.Or(cmp.Compare(b.seconds, a.seconds), cmp.Compare(b.micros, a.micros), cmp.Compare(b.id, a.id))
+}
+
+// newest calls fn with the matching rows in the order of newestFirst until it returns false.
+func (s *table) newest(fn func(row) (bool, error)) error {
+	if len(s.lists) > 0 || s.filter.NamePrefix != "" {
+		found, err := s.candidates()
+		if err != nil {
+			return err
+		}
+		if found != nil {
+			_, err := s.sorted(fn, func(collect func(row) (bool, error)) error { return s.visit(new(*found), collect) })
+			return err
+		}
+	}
+	if s.claimsOf != "" {
+		return s.eachInRange(s.timeRange(), true, fn)
+	}
+	return s.newestBySecond(fn)
+}
+
+// newestBySecond sorts the pins of one second after the other, because their index has no fractions.
+func (s *table) newestBySecond(fn func(row) (bool, error)) error {
+	keys := s.timeRange()
+	for {
+		// Find the last second with a match.
+		var last *time.Time
+		err := s.eachInRange(keys, true, func(r row) (bool, error) {
+			last = new(layout.CreatedAt(r.pin))
+			return false, nil
+		})
+		if err != nil || last == nil {
+			return err
+		}
+		second := keyRange{secondKey(last.Unix()), layout.PrefixEnd(secondKey(last.Unix()))}
+		more, err := s.sorted(fn, func(collect func(row) (bool, error)) error { return s.eachInRange(second, false, collect) })
+		if err != nil || !more {
+			return err
+		}
+		keys.to = second.from
+	}
+}
+
+// sorted calls fn with the rows of read in the order of newestFirst, and reports whether fn wants more.
+// To bound its memory, it calls read once for every SortLimit rows.
+func (s *table) sorted(fn func(row) (bool, error), read func(collect func(row) (bool, error)) error) (more bool, err error) {
+	limit := max(1, s.SortLimit)
+	var done *position // the last one of the previous round
+	for {
+		var batch []position
+		truncated := false
+		keepNewest := func() {
+			slices.SortFunc(batch, newestFirst)
+			batch, truncated = batch[:min(len(batch), limit)], truncated || len(batch) > limit
+		}
+		err := read(func(r row) (bool, error) {
+			if p := r.position(); done == nil || newestFirst(*done, p) < 0 {
+				if batch = append(batch, p); len(batch) == 2*limit {
+					keepNewest()
+				}
+			}
+			return true, nil
+		})
+		if err != nil {
+			return false, err
+		}
+		keepNewest()
+		ids := make(sliceIterator, len(batch))
+		for i, p := range batch {
+			ids[i] = p.id
+		}
+		more = true
+		err = s.visit(&ids, func(r row) (_ bool, err error) {
+			more, err = fn(r)
+			return more, err
+		})
+		if err != nil || !more || !truncated {
+			return more, err
+		}
+		done = &batch[len(batch)-1]
+	}
+}

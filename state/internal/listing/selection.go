@@ -1,0 +1,225 @@
+package listing
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// Selection answers queries for a filter. Placement records come from the table of pins. A namespace's
+// views and claims come from the table of its claims, merged in the default namespace with the plain pins.
+type Selection struct {
+	Source
+	filter api.PinFilter
+	pins   *table // nil if no pin can be a result
+	claims *table // nil if no claim record can be a result
+}
+
+// Select plans the queries for a filter.
+func Select(from Source, filter api.PinFilter) *Selection {
+	s := &Selection{Source: from, filter: filter}
+	isDefault := filter.Namespace == api.DefaultNamespace
+	switch {
+	case filter.Namespace == "" || filter.Namespace == api.AllNamespaces, isDefault && from.Meta.ClaimedPins == 0:
+		s.pins = newTable(from, filter, "")
+		return s
+	case isDefault && from.Meta.Pins > from.Meta.ClaimedPins:
+		s.pins = newTable(from, filter, "")
+		s.pins.plainOnly = true
+	}
+	if !isDefault || from.Meta.DefaultClaims > 0 {
+		filter.Peer, filter.Types = "", nil
+		s.claims = newTable(from, filter, filter.Namespace)
+	}
+	return s
+}
+
+// order is a way to read a table, such as table.each.
+type order func(*table, func(row) (bool, error)) error
+
+// Pins calls fn with the matching pins or views in CID order until it returns false.
+func (s *Selection) Pins(fn func(api.Pin) (bool, error)) error {
+	return s.views((*table).each, func(a, b api.Pin) int { return strings.Compare(a.Cid.KeyString(), b.Cid.KeyString()) }, fn)
+}
+
+// Newest is like Pins but orders by creation second, newest first.
+func (s *Selection) Newest(fn func(api.Pin) (bool, error)) error {
+	byTime := func(t *table, fn func(row) (bool, error)) error { return t.eachInRange(t.timeRange(), true, fn) }
+	return s.views(byTime, func(a, b api.Pin) int { return b.Timestamp.Compare(a.Timestamp) }, fn)
+}
+
+// BelowMax calls fn, until it returns false, with the placement records that have fewer holders than both
+// their maximum and holders. Pins with the fewest come first.
+func (s *Selection) BelowMax(holders int, fn func(api.Pin) (bool, error)) error {
+	end := layout.PeerKey(layout.PrefixBelowMax, uint32(min(holders, maxHolders)))
+	return s.pins.eachInRange(keyRange{[]byte{layout.PrefixBelowMax}, end}, false, converted(s.pinOf, fn))
+}
+
+// maxHolders exceeds the number of holders of any pin.
+const maxHolders = 1 << 30
+
+// NewestClaims calls fn with the matching claims, newest first, until it returns false.
+func (s *Selection) NewestClaims(fn func(api.Claim) (bool, error)) error {
+	if s.filter.Namespace == api.AllNamespaces {
+		return errAllClaims()
+	}
+	var plain, records stream[api.Claim]
+	if s.pins != nil {
+		plain = func(fn func(api.Claim) (bool, error)) error { return s.pins.newest(converted(claimOf, fn)) }
+	}
+	if s.claims != nil {
+		records = func(fn func(api.Claim) (bool, error)) error {
+			return s.eachClaim((*table).newest, converted(claimOf, fn))
+		}
+	}
+	return merge(plain, records, func(a, b api.Claim) int {
+		if order := b.Created.Compare(a.Created); order != 0 {
+			return order
+		}
+		return strings.Compare(b.ID.Cid.KeyString(), a.ID.Cid.KeyString())
+	}, fn)
+}
+
+func errAllClaims() error {
+	return api.Errorf(api.CodeInvalid, "claims can only be listed for one namespace; name it instead of %s", api.AllNamespaces)
+}
+
+func (s *Selection) pinOf(r row) (api.Pin, error) { return layout.PinFromProto(r.cid, r.pin, s.Peers) }
+
+func claimOf(r row) (api.Claim, error) {
+	if r.claim == nil {
+		r.claim = layout.PlainClaim(r.pin)
+	}
+	return layout.ClaimFromProto(r.cid, r.claim)
+}
+
+// converted adapts fn to take rows.
+func converted[T api.Pin | api.Claim](convert func(row) (T, error), fn func(T) (bool, error)) func(row) (bool, error) {
+	return func(r row) (bool, error) {
+		item, err := convert(r)
+		if err != nil {
+			return false, err
+		}
+		return fn(item)
+	}
+}
+
+// views reads the pins and the views of claims in an order that compare describes.
+func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(api.Pin) (bool, error)) error {
+	var pins, views stream[api.Pin]
+	if s.pins != nil {
+		pins = func(fn func(api.Pin) (bool, error)) error { return read(s.pins, converted(s.pinOf, fn)) }
+	}
+	if s.claims != nil {
+		views = func(fn func(api.Pin) (bool, error)) error {
+			return s.eachView(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
+				view, err := layout.View(r.cid, pin, own, s.Peers)
+				if err != nil {
+					return false, err
+				}
+				return fn(view)
+			})
+		}
+	}
+	return merge(pins, views, compare, fn)
+}
+
+// placedFunc receives a claim, its pin and all claims of its namespace on that pin.
+type placedFunc func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error)
+
+// eachView calls fn once for each matching view. A view has the name, metadata and time of its newest
+// claim, so it matches if that claim does.
+func (s *Selection) eachView(read order, fn placedFunc) error {
+	return s.eachPlaced(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
+		if slices.ContainsFunc(own, func(other *statepb.Claim) bool { return layout.CompareClaims(other, r.claim) > 0 }) {
+			return true, nil
+		}
+		return fn(r, pin, own)
+	})
+}
+
+// placement returns the filter's conditions that only a claim's pin can answer, or nil if there are none.
+func (s *Selection) placement() *table {
+	conditions := newTable(s.Source, api.PinFilter{Peer: s.filter.Peer, Types: s.filter.Types}, "")
+	if !conditions.filterTypes && s.filter.Peer == "" {
+		return nil
+	}
+	return conditions
+}
+
+// eachClaim calls fn with the matching claim records. It reads their pins only if the filter needs them.
+func (s *Selection) eachClaim(read order, fn func(row) (bool, error)) error {
+	if s.placement() == nil {
+		return read(s.claims, fn)
+	}
+	return s.eachPlaced(read, func(r row, _ *statepb.Pin, _ []*statepb.Claim) (bool, error) { return fn(r) })
+}
+
+// eachPlaced calls fn with the matching claim records and their pins.
+func (s *Selection) eachPlaced(read order, fn placedFunc) error {
+	viewer, err := NewViewer(s.Reader, s.claims.claimsOf)
+	if err != nil {
+		return err
+	}
+	placement := s.placement()
+	err = read(s.claims, func(r row) (bool, error) {
+		pin, own, err := viewer.Load(r.cid)
+		switch {
+		case err != nil:
+			return false, err
+		case len(own) == 0:
+			return false, fmt.Errorf("%s has a claim but no pin", r.cid)
+		case placement != nil && !placement.matches(pin):
+			return true, nil
+		}
+		return fn(r, pin, own)
+	})
+	return errors.Join(err, viewer.Close())
+}
+
+// stream calls fn with one item after the other until it returns false.
+type stream[T api.Pin | api.Claim] func(fn func(T) (bool, error)) error
+
+// merge calls fn with the items of two sorted streams, in order, until it returns false. Either may be nil.
+func merge[T api.Pin | api.Claim](first, second stream[T], compare func(a, b T) int, fn func(T) (bool, error)) error {
+	switch {
+	case first == nil && second == nil:
+		return nil
+	case first == nil:
+		return second(fn)
+	case second == nil:
+		return first(fn)
+	}
+	var secondErr error
+	next, stop := iter.Pull(func(yield func(T) bool) {
+		secondErr = second(func(item T) (bool, error) { return yield(item), nil })
+	})
+	defer stop()
+	waiting, ok := next()
+	more := true
+	// flush passes on the items of second that come before limit, or all if it is nil.
+	flush := func(limit *T) (err error) {
+		for ok && more && err == nil && (limit == nil || compare(waiting, *limit) <= 0) {
+			if more, err = fn(waiting); more && err == nil {
+				waiting, ok = next()
+			}
+		}
+		return errors.Join(err, secondErr)
+	}
+	err := first(func(item T) (_ bool, err error) {
+		if err = flush(&item); err == nil && more {
+			more, err = fn(item)
+		}
+		return more, err
+	})
+	if err != nil {
+		return err
+	}
+	return flush(nil)
+}
