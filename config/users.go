@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// users maps user names to passwords. Errors never quote a password, or a name, which could be part
+// users maps user names to passwords or their bcrypt hashes. Errors never quote a password, or a name, which could be part
 // of a password that was split at the wrong place.
 type users map[string]string
 
@@ -93,8 +93,13 @@ func (u users) addLine(line string) error {
 	return u.add(name, password)
 }
 
-// passwordHash matches the prefixes of htpasswd and crypt hashes.
-var passwordHash = regexp.MustCompile(`^(\$2[abxy]?\$\d\d\$|\$apr1\$|\$1\$|\$5\$|\$6\$|\$y\$|\{SHA\}|\{SSHA\})`)
+var (
+	bcryptPrefix = regexp.MustCompile(`^\$2[aby]\$`)
+	bcryptHash   = regexp.MustCompile(`^\$2[aby]\$(0[4-9]|1[0-7])\$[./A-Za-z0-9]{53}$`)
+	// otherHash matches the prefixes of the other htpasswd and crypt hashes.
+	otherHash = regexp.MustCompile(`^(\$2x?\$\d\d\$|\$apr1\$|\$1\$|\$5\$|\$6\$|\$y\$|\{SHA\}|\{SSHA\})`)
+	apiToken  = regexp.MustCompile(`^hf_[0-9a-f]{16}_[0-9a-f]{48}$`)
+)
 
 func (u users) add(name, password string) error {
 	_, duplicate := u[name]
@@ -105,8 +110,12 @@ func (u users) add(name, password string) error {
 		return errors.New("a user name must not contain a colon, which Basic authentication uses as the separator")
 	case strings.ContainsFunc(name+password, unicode.IsControl):
 		return errors.New("the user name or password contains a control character")
-	case passwordHash.MatchString(password):
-		return errors.New("the password looks like an htpasswd hash; only plain-text passwords are supported")
+	case bcryptPrefix.MatchString(password) && !bcryptHash.MatchString(password):
+		return errors.New("malformed bcrypt hash; expected 60 characters with a cost of 04 to 17, as 'htpasswd -nB USER' prints them")
+	case otherHash.MatchString(password):
+		return errors.New("the password looks like an htpasswd hash of an unsupported kind; create a bcrypt hash with 'htpasswd -nB USER'")
+	case apiToken.MatchString(password):
+		return errors.New("the password is an API token; clients present those without an entry here")
 	case duplicate:
 		return errors.New("duplicate user")
 	}

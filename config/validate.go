@@ -111,6 +111,8 @@ func (c Config) validateRanges() (p problems) {
 	p.addIf(c.ConcurrentPins < 0, "pins.concurrent: %d is negative", c.ConcurrentPins)
 	p.addIf(c.FetchBytes > 0 && c.FetchBytes < 64<<10,
 		"pins.bytes_per_second: %d bytes; must be at least 64KiB, or 0 for no limit", c.FetchBytes)
+	p.addIf(c.AuditRetention != 0 && c.AuditRetention < time.Hour,
+		"audit.retention: %s; must be at least 1h, or 0 to keep records for ever", c.AuditRetention)
 	p.addIf(c.UploadPause < time.Second, "http.upload_pause: %s; must be at least 1s", c.UploadPause)
 	p.addIf(c.BelowMinGrace < 0 || c.BelowMaxGrace < c.BelowMinGrace,
 		"repair.below_max_grace %s must be at least repair.below_min_grace %s, and neither negative", c.BelowMaxGrace, c.BelowMinGrace)

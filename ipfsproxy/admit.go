@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// clientKey holds the request headers that Kubo's origin and authorization checks depend on.
+// clientKey holds the request headers that Kubo's origin checks depend on.
 type clientKey struct {
-	origin, referer, agent, authorization string
+	origin, referer, agent string
 }
 
 // admission is the node's decision about a client.
@@ -30,10 +30,10 @@ const (
 )
 
 func (v clientKey) size() int {
-	return len(v.origin) + len(v.referer) + len(v.agent) + len(v.authorization)
+	return len(v.origin) + len(v.referer) + len(v.agent)
 }
 
-// admit applies the node's origin and authorization checks to a request that the cluster handles.
+// admit applies the node's origin checks to a request that the cluster handles.
 // If they pass, it sets the CORS headers and returns the node's configured headers, which the
 // caller adds once the request has parsed. Otherwise it relays the node's refusal.
 func (p *proxy) admit(w http.ResponseWriter, r *http.Request) (extraHeader http.Header, ok bool) {
@@ -80,8 +80,7 @@ func copyHeader(to, from http.Header) {
 // admissionFor sends the node a version request with the client's headers. It caches the result,
 // because the node's configuration does not change while it runs.
 func (p *proxy) admissionFor(r *http.Request) admission {
-	key := clientKey{origin: r.Header.Get("Origin"), referer: r.Referer(), agent: browserKind(r.UserAgent()),
-		authorization: r.Header.Get("Authorization")}
+	key := clientKey{origin: r.Header.Get("Origin"), referer: r.Referer(), agent: browserKind(r.UserAgent())}
 	p.mu.Lock()
 	known, ok := p.admissions[key]
 	p.mu.Unlock()
@@ -92,7 +91,7 @@ func (p *proxy) admissionFor(r *http.Request) admission {
 	if err != nil {
 		return admission{status: http.StatusBadRequest, body: []byte("bad request\n")}
 	}
-	for _, name := range []string{"Origin", "Referer", "User-Agent", "Authorization"} {
+	for _, name := range []string{"Origin", "Referer", "User-Agent"} {
 		if values, ok := r.Header[name]; ok {
 			probe.Header[name] = values
 		}

@@ -248,16 +248,18 @@ func limitBody(r *http.Request, call kuborpc.Call) error {
 // text of a read error to the client.
 type limitedBody struct {
 	io.ReadCloser
-	left     int64 // negative once the limit is exceeded
+	left     int64
+	exceeded atomic.Bool
 	tooLarge error
 }
 
 func (b *limitedBody) Read(p []byte) (int, error) {
-	if b.left < 0 {
+	if b.exceeded.Load() {
 		return 0, b.tooLarge
 	}
 	n, err := b.ReadCloser.Read(p[:min(int64(len(p)), b.left+1)])
 	if b.left -= int64(n); b.left < 0 {
+		b.exceeded.Store(true)
 		return n - 1, b.tooLarge
 	}
 	return n, err

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
@@ -50,7 +51,8 @@ func isMFSPath(source string) bool {
 func (m mfsMiddleware) copy(w http.ResponseWriter, r *http.Request) {
 	rec := record(m.node, r, maxNodeResponse)
 	if rec.err() == nil {
-		if err := m.register(r.Context()); err != nil {
+		// MFS belongs to the peer, whatever namespace the caller acts in.
+		if err := m.register(api.WithCaller(r.Context(), api.Caller{})); err != nil {
 			maps.Copy(w.Header(), rec.header) // for CORS
 			w.Header().Del("Content-Length")
 			writeError(w, http.StatusInternalServerError, fmt.Sprintf("cp: the copy is in MFS, but the cluster has not pinned it yet: %v. "+

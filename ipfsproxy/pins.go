@@ -218,17 +218,47 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool
 	if !unpin {
 		return p.await(ctx, []pinChange{change}, true, nil)
 	}
+	timeout := replaceTimeout
+	if p.quickPins {
+		timeout = 0
+	}
+	if old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
+		return p.replaceClaims(ctx, old.Cid, change, timeout)
+	}
 	old = p.deps.Replacements.Begin(ctx, old, to)
 	if err := p.await(ctx, []pinChange{change}, true, nil); err != nil {
 		p.deps.Replacements.Cancel(ctx, old)
 		return err
 	}
-	timeout := replaceTimeout
-	if p.quickPins {
-		timeout = 0
-	}
 	if reason := p.deps.Replacements.Finish(ctx, old, to, timeout); reason != "" {
 		p.deps.Logger.Info("pin update: old pin not removed yet", "old", old.Cid, "new", to, "reason", reason)
+	}
+	return nil
+}
+
+// removalPollInterval is how often replaceClaims checks whether the old pin is gone.
+const removalPollInterval = 50 * time.Millisecond
+
+// replaceClaims has the leader remove the caller's claims on old once the new claim is complete. It
+// waits for that for at most timeout, because clients expect the old pin to be gone.
+func (p *proxy) replaceClaims(ctx context.Context, old api.Cid, next pinChange, timeout time.Duration) error {
+	if err := p.await(ctx, []pinChange{next}, true, nil); err != nil {
+		return err
+	}
+	_, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, After: &api.ClaimID{Cid: next.pin.Cid}})
+	if err != nil && !errors.Is(err, api.ErrNotFound) {
+		return fmt.Errorf("%s is pinned, but %s could not be unpinned: %w", next.pin.Cid, old, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		if _, err := p.deps.Service.Allocation(ctx, old); errors.Is(err, api.ErrNotFound) {
+			break
+		}
+		select {
+		case <-time.After(removalPollInterval):
+		case <-ctx.Done():
+		}
 	}
 	return nil
 }

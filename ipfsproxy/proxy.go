@@ -1,6 +1,7 @@
 package ipfsproxy
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -86,7 +87,7 @@ type Adder interface {
 type Deps struct {
 	Service Service
 	Adder   Adder
-	// Replacements is used by 'pin update'.
+	// Replacements is used by 'pin update' for pins without claims.
 	Replacements Replacements
 	Node         http.Handler // the RPC API of this peer's IPFS node, under /api/v0
 	WebUI        http.Handler // serves paths outside /api/v0; nil means 404
@@ -121,7 +122,7 @@ type proxy struct {
 }
 
 // New returns the handler for the RPC API. Only POST requests run commands: the node refuses GET,
-// which any web page could send.
+// which any web page could send. The handler checks the scopes of the request's api.CallerOf.
 func New(deps Deps, config Config) http.Handler {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -146,6 +147,7 @@ type route struct {
 	args    []string // names of the required arguments
 	stdin   bool     // arguments may also come in the body, one per line
 	file    string   // name of the required file argument
+	listing bool     // only reads pins, so it can show those of all namespaces
 	element string   // XML element name of an output
 	run     func(p *proxy, ctx context.Context, c *call, a *response) error
 }
@@ -154,9 +156,9 @@ type route struct {
 var routes = map[string]route{
 	"pin/add":    {options: pinAddOptions, args: []string{"ipfs-path"}, stdin: true, element: pinAddElement, run: (*proxy).pinAdd},
 	"pin/rm":     {options: pinRmOptions, args: []string{"ipfs-path"}, stdin: true, element: "PinOutput", run: (*proxy).pinRm},
-	"pin/ls":     {options: pinLsOptions, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
+	"pin/ls":     {options: pinLsOptions, listing: true, element: "PinLsOutputWrapper", run: (*proxy).pinLs},
 	"pin/update": {options: pinUpdateOptions, args: []string{"from-path", "to-path"}, element: "PinOutput", run: (*proxy).pinUpdate},
-	"pin/verify": {options: pinVerifyOptions, element: "PinVerifyRes", run: (*proxy).pinVerify},
+	"pin/verify": {options: pinVerifyOptions, listing: true, element: "PinVerifyRes", run: (*proxy).pinVerify},
 	"add":        {options: addOptions, file: "path", element: "AddEvent", run: (*proxy).add},
 	"repo/stat":  {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
 	"stats/repo": {options: repoStatOptions, element: "Stat", run: (*proxy).repoStat},
@@ -168,24 +170,32 @@ var routes = map[string]route{
 
 // ServeHTTP handles a request, or forwards its canonical form to the node.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = withoutCredentials(r)
 	if !strings.HasPrefix(r.URL.Path, kuborpc.Root+"/") {
-		p.deps.WebUI.ServeHTTP(w, r)
+		p.serveWebUI(w, r)
 		return
 	}
-	r = stripSameOrigin(r)
-	out := newResponseWriter(w, r, p.deps.Spools)
-	defer out.close()
 	call, ok := kuborpc.Resolve(r)
 	found, routed := routes[call.Name]
 	if ok {
 		httproute.Report(w, kuborpc.Root+"/"+call.Name)
 	}
-	switch tooLarge := limitBody(r, call); {
+	if ok && r.Method == http.MethodPost {
+		var err *api.Error
+		if r, err = authorize(r, call, found); err != nil {
+			deny(w, err)
+			return
+		}
+	}
+	r = stripSameOrigin(r)
+	out := newResponseWriter(w, r, p.deps.Spools)
+	defer out.close()
+	switch tooLarge := cmp.Or(limitBody(r, call), p.limitToQuota(out, r, call)); {
 	case r.Method != http.MethodPost:
 		p.deps.Node.ServeHTTP(out, kuborpc.Harmless(r))
 	case ok && call.By != kuborpc.Refused && tooLarge != nil:
 		if _, admitted := p.admit(out, r); admitted {
-			writeError(out, http.StatusRequestEntityTooLarge, tooLarge.Error())
+			deny(out, api.AsError(tooLarge))
 		}
 	case ok && call.By == kuborpc.Node:
 		out.expect(call, p.deps.Spools)

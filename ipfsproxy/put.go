@@ -76,17 +76,17 @@ func (p *proxy) storeAndPin(ctx context.Context, c *call) (*recorder, []pinChang
 	if rec.status != http.StatusOK {
 		return rec, nil, nil
 	}
-	var roots []cid.Cid
-	err = eachPut(rec, func(_ blockPutOutput, root cid.Cid) error {
+	var requests []api.PinRequest
+	err = eachPut(rec, func(block blockPutOutput, root cid.Cid) error {
 		if root.Defined() {
-			roots = append(roots, root)
+			requests = append(requests, p.putRequest(api.CallerOf(ctx), root, block.Size))
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	changes, err := p.pinAll(ctx, roots)
+	changes, err := p.pinAll(ctx, requests)
 	return rec, changes, err
 }
 
@@ -136,20 +136,33 @@ func (a *response) relayPut(c *call, rec *recorder) error {
 	})
 }
 
-// pinAll pins roots, which are stored in this peer's node.
-func (p *proxy) pinAll(ctx context.Context, roots []cid.Cid) ([]pinChange, error) {
-	options := api.PinOptions{Mode: api.ModeRecursive}
-	if p.self != "" {
-		options.UserAllocations = []peer.ID{p.self}
+// putRequest returns the request that pins a block of this peer's node, preferably on this peer. size
+// is 0 if unknown.
+func (p *proxy) putRequest(caller api.Caller, root cid.Cid, size int) api.PinRequest {
+	request := api.PinRequest{Cid: api.NewCid(root), Options: api.PinOptions{Mode: api.ModeRecursive}, Keep: true}
+	if root.Type() == cid.Raw { // any other block may link to more content, which the leader measures
+		request.Size = uint64(size)
 	}
+	switch {
+	case p.self == "":
+	case caller.May(api.ScopeAdmin) && caller.In() == api.DefaultNamespace:
+		request.Options.UserAllocations = []peer.ID{p.self}
+	default: // only administrators may set that option
+		request.Allocations = []peer.ID{p.self}
+	}
+	return request
+}
+
+// pinAll proposes the pins concurrently.
+func (p *proxy) pinAll(ctx context.Context, requests []api.PinRequest) ([]pinChange, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentPins)
-	changes := make([]pinChange, len(roots))
-	for i, root := range roots {
+	changes := make([]pinChange, len(requests))
+	for i, request := range requests {
 		group.Go(func() error {
-			result, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: api.NewCid(root), Options: options, Keep: true})
+			result, err := p.deps.Service.Pin(ctx, request)
 			if err != nil {
-				return fmt.Errorf("block %s was stored on one peer but could not be pinned: %w", root, err)
+				return fmt.Errorf("block %s was stored on one peer but could not be pinned: %w", request.Cid, err)
 			}
 			changes[i].pin = result.Pin
 			return nil

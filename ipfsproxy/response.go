@@ -219,8 +219,11 @@ func (a *response) fail(err error) {
 	a.w.Header().Del("X-Chunked-Output")
 	f := errorBody{Message: err.Error(), Code: codeNormal, Type: "error"}
 	status := http.StatusInternalServerError
-	if api.CodeOf(err) == api.CodeUnsupported {
+	switch code := api.CodeOf(err); code {
+	case api.CodeUnsupported:
 		f.Code, status = codeClient, http.StatusBadRequest
+	case api.CodeOverQuota:
+		status = code.HTTPStatus()
 	}
 	a.w.WriteHeader(status)
 	_ = a.encoding.write(a.w, "Error", f) // the client may have disconnected

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
@@ -23,6 +24,7 @@ type responseWriter struct {
 	buffer *spool.Spool // the response so far; nil if not buffering
 	limit  int64        // max bytes in buffer
 	call   kuborpc.Call // the forwarded command; zero if the cluster handles it
+	quota  *limitedBody // the request body, if a quota limits it
 	status int
 }
 
@@ -58,10 +60,18 @@ func (o *responseWriter) WriteHeader(status int) {
 	if o.status != 0 {
 		return
 	}
-	o.status = status
+	o.status = o.statusFor(status)
 	if o.buffer == nil {
 		o.ResponseWriter.WriteHeader(o.status)
 	}
+}
+
+// statusFor corrects the status of a command that failed because its upload was cut off at the quota.
+func (o *responseWriter) statusFor(status int) int {
+	if status >= http.StatusBadRequest && o.quota != nil && o.quota.exceeded.Load() {
+		return api.CodeOverQuota.HTTPStatus()
+	}
+	return status
 }
 
 func (o *responseWriter) Write(p []byte) (int, error) {
@@ -120,7 +130,7 @@ func (o *responseWriter) end() {
 		for _, name := range []string{streamErrorTrailer, "Trailer", "X-Chunked-Output", "X-Stream-Output", "X-Content-Length"} {
 			o.Header().Del(name)
 		}
-		o.status = http.StatusInternalServerError
+		o.status = o.statusFor(http.StatusInternalServerError)
 		writeError(o.ResponseWriter, o.status, failed)
 		failed = ""
 	}

@@ -44,6 +44,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	defer cancel()
 
 	in := newBulkReader(r.Body, id, first)
+	lines := permittedLines(api.CallerOf(ctx), in.lines())
 	var index uint64
 	out := s.newStreamWriter(w, r)
 	defer out.close()
@@ -56,9 +57,9 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	out.trailer = func(h http.Header) { h.Set(headerIndex, strconv.FormatUint(index, 10)) }
 	if dry {
-		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, in)), (*encoder).unpinPreview)
+		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), (*encoder).unpinPreview)
 	} else {
-		err = sendAll(out, cancel, s.service.Bulk(ctx, in.lines()), func(e *encoder, result api.BulkResult) {
+		err = sendAll(out, cancel, s.service.Bulk(ctx, lines), func(e *encoder, result api.BulkResult) {
 			index = max(index, result.Index)
 			e.bulkResult(result)
 		})
@@ -82,9 +83,9 @@ func sendAll[T any](out *streamWriter, stop context.CancelFunc, results iter.Seq
 
 // dryRunLines yields the lines of a dry run with their paths resolved. Lines that pin get an error,
 // since only unpins can be previewed.
-func (s *server) dryRunLines(ctx context.Context, in *bulkReader) iter.Seq[api.BulkLine] {
+func (s *server) dryRunLines(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
-		for line := range in.lines() {
+		for line := range lines {
 			switch {
 			case line.Err != nil:
 			case !line.Unpin:

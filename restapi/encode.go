@@ -205,6 +205,10 @@ func (e *encoder) pin(p api.Pin) {
 		e.raw(`,"revision":`)
 		e.unsigned(p.Revision)
 	}
+	if p.Namespace != "" {
+		e.raw(`,"namespace":`)
+		e.text(p.Namespace)
+	}
 	e.buf = append(e.buf, '}')
 }
 

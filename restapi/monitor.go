@@ -13,15 +13,19 @@ func (s *server) monitorOperations() []operation {
 	}
 	return []operation{
 		op("GET", "/health/graph", noParams(s.graph), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Shows the connections between peers and between their IPFS nodes. A peer that does not respond has no links.",
 			Responses: []any{api.ConnectGraph{}}}),
 		op("GET", "/health/bandwidth", noParams(s.bandwidth), route.Route{
+			Scope:     api.ScopeMetrics,
 			Summary:   "Shows this peer's traffic in the cluster swarm since it started, by protocol.",
 			Responses: []any{map[string]api.Bandwidth{}}}),
 		op("GET", "/monitor/metrics", noParams(s.metricNames), route.Route{
+			Scope:     api.ScopeMetrics,
 			Summary:   "Lists the metric names: `freespace`, `reposize`, `pinqueue`, `numpin`, `ping`, and `tag:KEY` for each tag.",
 			Responses: []any{[]string{}}}),
 		op("GET", "/monitor/metrics/{name}", noParams(s.getMetrics), route.Route{
+			Scope:   api.ScopeMetrics,
 			Summary: "Shows the latest value of a metric for each peer that is not down.", Responses: []any{[]api.Metric{}}}),
 	}
 }

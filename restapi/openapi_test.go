@@ -2,6 +2,7 @@ package restapi_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -58,7 +59,7 @@ func openAPI(t *testing.T, routes []route.Route, examples map[string]response) s
 }
 
 func operation(s *shapes, r route.Route, example response) object {
-	out := object{"summary": r.Summary, "operationId": operationID(r)}
+	out := object{"summary": r.Summary, "description": describeScope(r), "operationId": operationID(r)}
 	var list []object
 	for _, m := range regexp.MustCompile(`\{(\w+)(?::([^}]+))?\}`).FindAllStringSubmatch(r.Path, -1) {
 		schema := object{"type": "string"}
@@ -67,7 +68,7 @@ func operation(s *shapes, r route.Route, example response) object {
 		}
 		list = append(list, object{"name": m[1], "in": "path", "required": true, "schema": schema})
 	}
-	for _, p := range r.Params {
+	for _, p := range ownParams(r) {
 		list = append(list, parameter(p))
 	}
 	for _, set := range r.Sets {
@@ -116,7 +117,7 @@ func responses(s *shapes, r route.Route, example response) object {
 	}
 	if len(r.Responses) == 0 || r.Stream {
 		if example.status < 300 {
-			out["204"] = object{"description": "success, no content"}
+			out[fmt.Sprint(cmp.Or(r.Status, http.StatusNoContent))] = object{"description": "success, no content"}
 		}
 	}
 	if len(r.Responses) == 0 {
@@ -178,9 +179,9 @@ func conforms(t *testing.T, doc *openapi3.T, r route.Route, got response) {
 		t.Errorf("%s: status %d is not described", name(r), got.status)
 		return
 	}
-	if got.status == http.StatusNoContent {
+	if got.status == cmp.Or(r.Status, http.StatusNoContent) || r.Method == http.MethodHead {
 		if got.body != "" {
-			t.Errorf("%s: 204 with %q", name(r), got.body)
+			t.Errorf("%s: %d with %q", name(r), got.status, got.body)
 		}
 		return
 	}

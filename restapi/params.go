@@ -49,7 +49,7 @@ var readParams = route.Set{Name: "consistency parameters", Params: []route.Param
 }}
 
 var forcePinParam = route.Param{Name: "force", Kind: route.Bool,
-	Description: "remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth"}
+	Description: "remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too"}
 
 var forceParam = route.Param{Name: "force", Kind: route.Bool, Description: "unpin even if the pin is protected"}
 

@@ -26,6 +26,9 @@ func (s *server) alerts(w http.ResponseWriter, r *http.Request, q *query) {
 
 func (s *server) id(w http.ResponseWriter, r *http.Request) {
 	id, err := s.service.ID(r.Context())
+	if !api.CallerOf(r.Context()).May(api.ScopeMetrics) {
+		id = reducedID(id)
+	}
 	s.respond(w, r, idJSON(id), err)
 }
 

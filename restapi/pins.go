@@ -17,6 +17,10 @@ func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, q.err)
 		return
 	}
+	if err := permitWrite(api.CallerOf(r.Context()), false, force); err != nil {
+		s.fail(w, r, err)
+		return
+	}
 	id, err := requestID(r)
 	if err != nil {
 		s.fail(w, r, err)

@@ -42,7 +42,8 @@ func name(r route.Route) string { return r.Method + " " + r.Path }
 
 // example returns the path and query of a route's example request.
 func example(r route.Route) string {
-	path := strings.NewReplacer("{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
+	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856",
+		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	if r.Example != "" {
 		path += "?" + r.Example
 	}
@@ -65,6 +66,7 @@ func call(t *testing.T, server string, r route.Route) response {
 	}
 	req.Header.Set("Content-Type", contentType)
 	req.Header.Set("TE", "trailers")
+	req.Host = "127.0.0.1:9094" // some responses contain it
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +176,8 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
-	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, AlertHistory: func() []api.AlertRecord { return nil }}))
+	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service,
+		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL
 }
@@ -191,8 +194,9 @@ func page(t *testing.T, routes []route.Route, examples map[string]response) stri
 	var sets []route.Set
 	for _, r := range routes {
 		fmt.Fprintf(&out, "\n### `%s %s`\n\n%s\n", r.Method, displayPath(r.Path), r.Summary)
-		if len(r.Params) > 0 {
-			out.WriteString("\n" + parameters(r.Params))
+		out.WriteString("\n" + describeScope(r) + "\n")
+		if own := ownParams(r); len(own) > 0 {
+			out.WriteString("\n" + parameters(own))
 		}
 		var shared []string
 		for _, set := range r.Sets {
@@ -232,6 +236,24 @@ func page(t *testing.T, routes []route.Route, examples map[string]response) stri
 	return out.String()
 }
 
+// ownParams returns the parameters of a route that are not in a shared set.
+func ownParams(r route.Route) []route.Param {
+	r.Sets = nil
+	return r.All()
+}
+
+func describeScope(r route.Route) string {
+	switch {
+	case r.Scope == route.Public:
+		return "Scope: none; the route needs no credentials."
+	case r.Scope == route.AnyCredential:
+		return "Scope: any."
+	case r.OrScope != "":
+		return fmt.Sprintf("Scope: `%s` or `%s`.", r.Scope, r.OrScope)
+	}
+	return fmt.Sprintf("Scope: `%s`.", r.Scope)
+}
+
 func parameters(list []route.Param) string {
 	var rows [][]string
 	for _, p := range list {
@@ -257,7 +279,9 @@ func describeResponses(s *shapes, r route.Route) string {
 	}
 	text := "Response: 204 No Content."
 	switch {
-	case slices.Contains(r.Errors, api.CodeUnsupported) && len(r.Responses) == 0:
+	case r.Status != 0:
+		text = fmt.Sprintf("Response: %d %s.", r.Status, http.StatusText(r.Status))
+	case r.Method == http.MethodPost && r.Path == "/peers": // always fails
 		text = ""
 	case r.Stream:
 		text = "Response: one JSON value per line (204 if there are none): " + strings.Join(kinds, " or ") + "."

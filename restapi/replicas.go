@@ -25,12 +25,15 @@ func (s *server) repairOperations() []operation {
 	const stillRuns = "New pins are still allocated. Cluster-wide maintenance still repairs pins below their minimum replication."
 	return []operation{
 		op("GET", "/repair", noParams(s.repair), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Shows repair progress: the pins waiting to move, how many have moved, the rate, and what is blocking moves.",
 			Responses: []any{api.Repair{}}, Errors: leaderReadErrors}),
 		op("GET", "/maintenance", s.maintain(api.MaintenanceRequest{}), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Lists the active maintenance windows and those that expired within the last day.",
 			Responses: []any{[]api.Maintenance{}}, Errors: leaderReadErrors}),
 		op("POST", "/maintenance", s.maintain(api.MaintenanceRequest{Begin: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Starts or extends a maintenance window, during which no replicas are moved off the peer (or off any peer). " + stillRuns,
 			Params: []route.Param{
 				maintenancePeerParam,
@@ -38,20 +41,25 @@ func (s *server) repairOperations() []operation {
 			},
 			Responses: []any{[]api.Maintenance{}}, Errors: withCodes(targetErrors, api.CodeUnsupported)}),
 		op("DELETE", "/maintenance", s.maintain(api.MaintenanceRequest{End: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Ends a maintenance window.",
 			Params:  []route.Param{maintenancePeerParam}, Responses: []any{[]api.Maintenance{}},
 			Errors: withCodes(targetErrors, api.CodeUnsupported)}),
 		op("GET", "/rebalance", noParams(s.rebalance(api.RebalanceRequest{})), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Shows the utilization of the peers and the progress of a rebalance.",
 			Responses: []any{api.Rebalance{}}, Errors: leaderReadErrors}),
 		op("GET", "/rebalance/plan", noParams(s.rebalance(api.RebalanceRequest{Plan: true})), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Shows what a rebalance would move and the resulting utilization, without changing anything.",
 			Responses: []any{api.Rebalance{}}, Errors: leaderReadErrors}),
 		op("POST", "/rebalance", noParams(s.rebalance(api.RebalanceRequest{Begin: true})), route.Route{
+			Scope: api.ScopeAdmin,
 			Summary: "Starts moving pins from fuller peers to emptier ones, within the repair rate limit. " +
 				"A peer keeps its copy until the new one is complete.",
 			Responses: []any{api.Rebalance{}}, Errors: withCodes(writeErrors, api.CodeUnsupported)}),
 		op("DELETE", "/rebalance", noParams(s.rebalance(api.RebalanceRequest{Cancel: true})), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Cancels the rebalance. Pins that have moved stay where they are.",
 			Responses: []any{api.Rebalance{}}, Errors: withCodes(writeErrors, api.CodeUnsupported)}),
 	}
@@ -60,12 +68,15 @@ func (s *server) repairOperations() []operation {
 func (s *server) storageOperations() []operation {
 	return []operation{
 		op("GET", "/scrub", s.scrub(api.ScrubRequest{}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Shows scrub progress. A scrub verifies every pinned block and refetches corrupt or missing ones from other peers.",
 			Params:  []route.Param{scrubPeerParam}, Responses: []any{[]api.Scrub{}}, Errors: scrubErrors}),
 		op("POST", "/scrub", s.scrub(api.ScrubRequest{Start: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Starts a scrub now, limited by `scrub.bytes_per_second`, or resumes a paused one.",
 			Params:  []route.Param{scrubPeerParam}, Responses: []any{[]api.Scrub{}}, Errors: scrubErrors}),
 		op("POST", "/scrub/pause", s.scrub(api.ScrubRequest{Pause: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Pauses scrubbing. It resumes automatically when the pause ends.",
 			Params: []route.Param{
 				scrubPeerParam,
@@ -73,6 +84,7 @@ func (s *server) storageOperations() []operation {
 			},
 			Responses: []any{[]api.Scrub{}}, Errors: scrubErrors}),
 		op("GET", "/pins/{cid}/proof", s.prove, route.Route{
+			Scope: api.ScopeAdmin,
 			Summary: "Challenges the holders of a pin and returns their signed storage proofs with the sampled blocks. " +
 				"Verify the result offline with `cluster-ctl proof verify`.",
 			Params: []route.Param{
@@ -80,6 +92,7 @@ func (s *server) storageOperations() []operation {
 			},
 			Responses: []any{api.Proof{}}, Errors: []api.Code{api.CodeNotFound, api.CodeUnavailable}}),
 		op("GET", "/usage", s.usage, route.Route{
+			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; " +
 				"with one, the peers are queried for each pin.",
 			Sets: []route.Set{filterParams}, Responses: []any{api.Usage{}}, Example: "name-prefix=backups/"}),
@@ -89,16 +102,20 @@ func (s *server) storageOperations() []operation {
 func (s *server) policyOperations() []operation {
 	return []operation{
 		op("GET", "/policy", s.policy(api.PolicyRequest{}), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Shows the default replication factors and placement constraints, and the progress of applying them to existing pins.",
 			Responses: []any{api.PolicyChange{}}, Errors: leaderReadErrors}),
 		op("GET", "/policy/diff", s.policy(api.PolicyRequest{Diff: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Shows what applying the defaults to existing pins would change, without changing anything.",
 			Params:  policyParams, Responses: []any{api.PolicyChange{}}, Errors: leaderReadErrors}),
 		op("POST", "/policy", s.policy(api.PolicyRequest{Begin: true}), route.Route{
+			Scope:   api.ScopeAdmin,
 			Summary: "Starts applying the defaults to existing pins, within the repair rate limit. Explicitly set options are kept.",
 			Params:  policyParams, Responses: []any{api.PolicyChange{}},
 			Errors: withCodes(writeErrors, api.CodeUnsupported, api.CodeNotEnoughPeers)}),
 		op("DELETE", "/policy", s.policy(api.PolicyRequest{Cancel: true}), route.Route{
+			Scope:     api.ScopeAdmin,
 			Summary:   "Stops applying the defaults. Pins that have changed stay as they are.",
 			Responses: []any{api.PolicyChange{}}, Errors: withCodes(writeErrors, api.CodeUnsupported)}),
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
@@ -103,7 +104,7 @@ func (a *responder) logFault(w http.ResponseWriter, r *http.Request, e *api.Erro
 		return
 	}
 	a.log.Error("request failed", "request_id", w.Header().Get(headerRequestID), "method", r.Method,
-		"path", r.URL.Path, "error", e.Message)
+		"path", route.LogPath(r), "error", e.Message)
 }
 
 func writeError(w http.ResponseWriter, status int, e *api.Error) {

@@ -50,7 +50,7 @@ type server struct {
 }
 
 // New returns the handler of the REST API. The caller is responsible for listening, TLS,
-// authentication, CORS and Host checks.
+// authentication, CORS and Host checks. The handler checks the scopes of the request's api.CallerOf.
 func New(service Service, adder Adder, config Config) http.Handler {
 	s := &server{
 		responder:  newResponder(config.Logger, config.Spools),
@@ -75,7 +75,7 @@ func (s *server) register(operations []operation) {
 		}
 		s.router.HandleFunc(o.Path, func(w http.ResponseWriter, r *http.Request) {
 			route.Report(w, o.Path)
-			o.serve(w, r, parseQuery(r, known))
+			s.serveOperation(w, r, &o, known)
 		}).Methods(methods...)
 	}
 	s.router.NotFoundHandler = http.HandlerFunc(s.notFound)
@@ -93,7 +93,7 @@ func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 		if !s.log.Enabled(r.Context(), slog.LevelDebug) {
 			return
 		}
-		s.log.Debug("request", "request_id", id, "method", r.Method, "path", r.URL.Path, "status", rec.Status,
+		s.log.Debug("request", "request_id", id, "method", r.Method, "path", route.LogPath(r), "status", rec.Status,
 			"bytes", rec.Bytes, "took", time.Since(began))
 	}()
 	if at := r.URL.EscapedPath(); at != "/" && strings.HasSuffix(at, "/") {
@@ -139,7 +139,7 @@ func (s *server) methodNotAllowed(w http.ResponseWriter, r *http.Request) {
 
 func (s *server) allowedMethods(r *http.Request) string {
 	var out []string
-	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPatch, http.MethodDelete} {
+	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPatch, http.MethodDelete, http.MethodOptions} {
 		probe := &http.Request{Method: method, URL: r.URL, Header: r.Header, Host: r.Host}
 		var match mux.RouteMatch
 		if s.router.Match(probe, &match) && match.MatchErr == nil {

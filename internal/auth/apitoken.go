@@ -4,6 +4,8 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"net/http"
+	"regexp"
 	"strings"
 )
 
@@ -36,4 +38,26 @@ func ParseToken(secret string) (id string, hash [32]byte, ok bool) {
 
 func isHex(text string, bytes int) bool {
 	return len(text) == 2*bytes && strings.Trim(text, "0123456789abcdef") == ""
+}
+
+// secretOf returns the bearer token or basic-auth password of r.
+func secretOf(r *http.Request) string {
+	if _, password, ok := r.BasicAuth(); ok {
+		return password
+	}
+	return bearer(r)
+}
+
+// tokenStart matches a word that starts like an API token.
+var tokenStart = regexp.MustCompile(`(?i)(^|[^\w.-])` + tokenPrefix)
+
+// mentionsAPIToken reports whether r seems meant to present an API token, even if that is cut off,
+// quoted or in the wrong place. Such a mistake must not result in more rights.
+func mentionsAPIToken(r *http.Request) bool {
+	values := r.Header["Authorization"]
+	if len(values) == 0 {
+		return false
+	}
+	user, password, _ := r.BasicAuth()
+	return tokenStart.MatchString(strings.Join(values, " ") + " " + user + " " + password)
 }

@@ -1,9 +1,6 @@
 package auth
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/base64"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,7 +14,7 @@ import (
 
 // Config says who may use the APIs. Without Users and Clients, no credentials are required.
 type Config struct {
-	Users    map[string]string // user name to password
+	Users    map[string]string // user name to password or bcrypt hash
 	Clients  *ClientCAs        // CAs whose certificates are accepted instead of a password; may be nil
 	Hosts    []string          // Host names accepted without credentials, besides localhost and IP addresses
 	TokenKey []byte            // secret shared by all peers; if empty, access tokens are not accepted
@@ -27,12 +24,15 @@ type Config struct {
 type Authenticator struct {
 	policy   atomic.Pointer[Policy]
 	throttle *throttle
+	hashes   *verifier
+	tokens   *apiTokens
+	rates    *rateLimiter
 	logger   *slog.Logger
 }
 
 // New returns an Authenticator that logs failed logins to logger.
 func New(config Config, logger *slog.Logger) *Authenticator {
-	a := &Authenticator{logger: logger, throttle: newThrottle()}
+	a := &Authenticator{logger: logger, throttle: newThrottle(), hashes: newVerifier(), tokens: newAPITokens(logger), rates: newRateLimiter()}
 	a.Set(config)
 	return a
 }
@@ -44,7 +44,7 @@ func (a *Authenticator) Set(config Config) {
 		hosts = append(hosts, CanonicalHost(h))
 	}
 	config.Hosts = hosts
-	a.policy.Store(&Policy{Config: config, tokenKeys: config.deriveTokenKeys(), throttle: a.throttle, logger: a.logger})
+	a.policy.Store(&Policy{Config: config, tokenKeys: config.deriveTokenKeys(), shared: a})
 	a.throttle.reset()
 }
 
@@ -55,105 +55,75 @@ func (a *Authenticator) Policy() *Policy { return a.policy.Load() }
 type Policy struct {
 	Config
 	tokenKeys map[string]func() ([]byte, error) // by user
-	throttle  *throttle
-	logger    *slog.Logger
+	shared    *Authenticator                    // state that outlives a Config
 }
 
 // Required reports whether requests need credentials.
 func (p *Policy) Required() bool { return len(p.Users) > 0 || p.Clients != nil }
 
-// Authenticate checks the certificate, access token or password of r. See CheckPassword for the results.
-func (p *Policy) Authenticate(r *http.Request) (wait time.Duration, err *api.Error) {
+// Refusal is why a request was not admitted.
+type Refusal struct {
+	Err *api.Error
+	// Wait is the time until the client may try again if Err has code rate_limited. Otherwise it is how
+	// long the server should delay its response.
+	Wait time.Duration
+}
+
+func refuse(code api.Code, format string, args ...any) *Refusal {
+	return &Refusal{Err: api.Errorf(code, format, args...)}
+}
+
+// Authenticate identifies the sender of r. A request that presents an API token gets the rights of
+// that token or is refused, even if it has a client certificate or no credentials are required.
+// All other callers are administrators.
+func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
+	if id, hash, ok := ParseToken(secretOf(r)); ok {
+		return p.shared.tokens.authenticate(r, id, hash)
+	}
 	// Certificates and tokens cannot be guessed, so they are not throttled.
-	if now := time.Now(); p.Clients.accepts(r.TLS, now) || p.hasValidToken(r, now) {
-		return 0, nil
-	}
-	return p.CheckPassword(r)
-}
-
-// CheckPassword checks the password of r, sent with basic authentication or as a bearer
-// token. A password that succeeded before is accepted even from a throttled address.
-//
-// If err has code rate_limited, wait is the time until the client may try again.
-// Otherwise it is how long the server should delay its error response.
-func (p *Policy) CheckPassword(r *http.Request) (wait time.Duration, err *api.Error) {
-	given := r.Header.Get("Authorization")
-	if given == "" {
-		return 0, api.Errorf(api.CodeUnauthorized, "unauthorized: %s", p.credentialsHint())
-	}
-	if p.throttle.isCached(given, p.Users) {
-		return 0, nil
-	}
-	from := remoteAddress(r)
-	if wait, ok := p.throttle.allow(from, time.Now()); !ok {
-		return wait, api.Errorf(api.CodeRateLimited, "too many failed logins from your address; try again in %s", wait.Round(time.Second))
-	}
-	if user, ok := p.matchPassword(r); ok {
-		p.throttle.recordSuccess(given, user, p.Users[user])
-		return 0, nil
-	}
-	delay, attempts := p.throttle.recordFailure(from, time.Now())
-	if attempts > 0 {
-		p.logger.Warn("wrong credentials", "from", from, "attempts", attempts, "method", r.Method, "path", r.URL.Path)
-	}
-	return delay, api.Errorf(api.CodeUnauthorized, "unauthorized: the password or bearer token matches no user in this peer's http.users")
-}
-
-func (p *Policy) credentialsHint() string {
-	const password = "send a user name and password, or a bearer token, from this peer's http.users"
-	const certificate = "present a client certificate signed by this peer's http.client_ca"
+	now, tokenLike := time.Now(), mentionsAPIToken(r)
 	switch {
-	case p.Clients == nil:
-		return password
-	case len(p.Users) == 0:
-		return certificate
+	case tokenLike && len(p.Users) == 0: // with users, it could be a password
+		return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: malformed API token; "+
+			"send all of it as a bearer token, or as the password of basic authentication")
+	case !p.Required():
+		return administrator(r, ""), nil
+	case !tokenLike && p.Clients.accepts(r.TLS, now):
+		return administrator(r, r.TLS.VerifiedChains[0][0].Subject.CommonName), nil
 	}
-	return password + ", or " + certificate
+	if user, ok := p.accessTokenUser(r, now); ok {
+		return administrator(r, user), nil
+	}
+	user, refusal := p.checkPassword(r)
+	if refusal != nil {
+		return api.Caller{}, refusal
+	}
+	return administrator(r, user), nil
 }
 
-// matchPassword returns the user whose password r carries. It compares digests in
-// constant time, so timing does not reveal the length of a password either.
-func (p *Policy) matchPassword(r *http.Request) (user string, ok bool) {
-	equal := func(a, b string) bool {
-		x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
-		return subtle.ConstantTimeCompare(x[:], y[:]) == 1
-	}
-	if name, password, ok := r.BasicAuth(); ok {
-		expected, known := p.Users[name]
-		return name, equal(password, expected) && known
-	}
-	given := bearer(r)
-	for name, password := range p.Users {
-		if given != "" && equal(given, password) {
-			user, ok = name, true
-		}
-	}
-	return user, ok
+func administrator(r *http.Request, user string) api.Caller {
+	return api.Caller{User: user, From: origin(r), Scopes: api.NewScopes(api.ScopeAdmin)}
 }
 
-// Caller identifies the sender of a request. It does not verify the credentials again.
-func (p *Policy) Caller(r *http.Request) api.Caller {
-	out := api.Caller{From: r.RemoteAddr}
+// noToken is the token ID of an unauthenticated caller. A caller without a token ID has full rights.
+const noToken = "-"
+
+// Unauthenticated returns the caller of a request whose credentials were not accepted or not
+// checked. It has no scopes.
+func Unauthenticated(r *http.Request) api.Caller { return api.Caller{From: origin(r), Token: noToken} }
+
+// IsUnauthenticated reports whether caller came from Unauthenticated.
+func IsUnauthenticated(caller api.Caller) bool { return caller.Token == noToken }
+
+// origin returns the address of the client, or "" for a Unix socket.
+func origin(r *http.Request) string {
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
-		out.From = host
+		return host
 	}
-	if out.From == "@" { // a Unix socket
-		out.From = ""
+	if r.RemoteAddr == "@" {
+		return ""
 	}
-	if !p.Required() {
-		return out
-	}
-	name, _, _ := strings.Cut(bearer(r), ".")
-	if p.Clients.accepts(r.TLS, time.Now()) {
-		out.User = r.TLS.VerifiedChains[0][0].Subject.CommonName
-	} else if user, _, ok := r.BasicAuth(); ok {
-		out.User = user
-	} else if user, err := base64.RawURLEncoding.DecodeString(name); err == nil && p.Users[string(user)] != "" {
-		out.User = string(user)
-	} else if user, ok := p.matchPassword(r); ok {
-		out.User = user
-	}
-	return out
+	return r.RemoteAddr
 }
 
 // AllowsHost reports whether a Host header is an IP address, localhost or one of Hosts.

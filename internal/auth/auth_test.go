@@ -18,7 +18,7 @@ func TestTokenIsSlowToGuess(t *testing.T) {
 	const want = "YW5u.2000000000.wXZN0GdOkb9BdFuBdutBr6Esw1N83ZmYHr9Al0-_crQ"
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Authorization", "Bearer "+want)
-	if !g.Policy().hasValidToken(r, time.Unix(1999999999, 0)) {
+	if user, ok := g.Policy().accessTokenUser(r, time.Unix(1999999999, 0)); !ok || user != "ann" {
 		t.Error("the token does not count")
 	}
 }

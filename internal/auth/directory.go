@@ -2,6 +2,11 @@ package auth
 
 import (
 	"context"
+	"crypto/subtle"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -19,4 +24,154 @@ type Directory interface {
 }
 
 // SetDirectory enables API tokens. Until it is called, they are refused as unavailable.
-func (a *Authenticator) SetDirectory(Directory) {}
+func (a *Authenticator) SetDirectory(d Directory) { a.tokens.directory.Store(&d) }
+
+const (
+	// maxStaleness is how long a peer accepts tokens without contact with a leader. It bounds the time
+	// for which a revoked token works on a peer that is cut off.
+	maxStaleness    = 10 * time.Second
+	catchUpInterval = 100 * time.Millisecond // minimum time between two catch-ups
+	catchUpTimeout  = 3 * time.Second
+)
+
+// apiTokens checks API tokens against the Directory. A token cannot be guessed, so failures are not
+// throttled, which would also hit other clients behind the same address.
+type apiTokens struct {
+	directory atomic.Pointer[Directory]
+	logger    *slog.Logger
+
+	catchUps atomic.Uint64 // number of catch-ups begun
+	busy     chan struct{} // held during a catch-up; guards the next two fields
+	begunAt  time.Time
+	result   error
+
+	mu       sync.Mutex
+	unlogged int // refused tokens since the last log line
+	loggedAt time.Time
+}
+
+func newAPITokens(logger *slog.Logger) *apiTokens {
+	return &apiTokens{logger: logger, busy: make(chan struct{}, 1)}
+}
+
+var errUnknownToken = &api.Error{Code: api.CodeUnauthorized,
+	Message: "unauthorized: the API token is unknown or was revoked; ask an administrator for a new one"}
+
+func (t *apiTokens) authenticate(r *http.Request, id string, hash [32]byte) (api.Caller, *Refusal) {
+	token, found, err := t.lookUp(id)
+	if err == nil && !found { // it may just have been created through another peer
+		if err = t.catchUp(r.Context()); err == nil {
+			token, found, err = t.lookUp(id)
+		}
+	}
+	switch {
+	case err != nil:
+	case !found || subtle.ConstantTimeCompare(hash[:], token.Hash[:]) != 1:
+		err = errUnknownToken
+	case token.Upload != nil:
+		err = api.Errorf(api.CodeUnauthorized, "unauthorized: this token works only in its upload URL")
+	default:
+		err = checkExpiry(token)
+	}
+	if err != nil {
+		if err.Code == api.CodeUnauthorized {
+			t.logRefusal(r, id)
+		}
+		return api.Caller{}, &Refusal{Err: err}
+	}
+	caller := api.Caller{From: origin(r), Namespace: token.Namespace, Token: id, Scopes: token.Scopes}
+	if caller.In() != api.DefaultNamespace {
+		caller.Scopes &= api.NewScopes(api.ScopeRead, api.ScopePin, api.ScopeUnpin, api.ScopeAdd)
+	}
+	return caller, nil
+}
+
+func checkExpiry(token api.StoredToken) *api.Error {
+	if token.ExpiresAt.IsZero() || time.Now().Before(token.ExpiresAt) {
+		return nil
+	}
+	return api.Errorf(api.CodeUnauthorized, "unauthorized: the API token expired at %s; ask an administrator for a new one",
+		token.ExpiresAt.UTC().Format(time.RFC3339))
+}
+
+// lookUp reads a token, unless the replica is too old to be trusted.
+func (t *apiTokens) lookUp(id string) (api.StoredToken, bool, *api.Error) {
+	d := t.directory.Load()
+	if d == nil {
+		return api.StoredToken{}, false, api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
+	}
+	if (*d).Staleness() > maxStaleness {
+		return api.StoredToken{}, false, api.Errorf(api.CodeUnavailable,
+			"this peer has no contact with a leader, so it cannot tell whether the API token was revoked; try again, or use another peer")
+	}
+	token, found, err := (*d).APIToken(id)
+	if err != nil {
+		return api.StoredToken{}, false, api.Errorf(api.CodeUnavailable, "read the API token: %w", err)
+	}
+	return token, found, nil
+}
+
+// catchUp waits for a Directory.CatchUp that begins after this call. Concurrent callers share one.
+func (t *apiTokens) catchUp(ctx context.Context) *api.Error {
+	before := t.catchUps.Load()
+	select {
+	case t.busy <- struct{}{}:
+		defer func() { <-t.busy }()
+	case <-ctx.Done():
+		return api.AsError(ctx.Err())
+	}
+	if t.catchUps.Load() == before {
+		time.Sleep(time.Until(t.begunAt.Add(catchUpInterval)))
+		t.catchUps.Add(1)
+		t.begunAt = time.Now()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout) // others need the result too
+		defer cancel()
+		t.result = (*t.directory.Load()).CatchUp(ctx)
+	}
+	if t.result != nil {
+		return api.Errorf(api.CodeUnavailable, "this peer does not know the token or namespace and cannot check with the leader: %w; "+
+			"try again, or use another peer", t.result)
+	}
+	return nil
+}
+
+// logRefusal logs at most one line per logInterval.
+func (t *apiTokens) logRefusal(r *http.Request, id string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unlogged++
+	if time.Since(t.loggedAt) >= logInterval {
+		t.logger.Warn("API token refused", "token", id, "from", origin(r), "attempts", t.unlogged)
+		t.loggedAt, t.unlogged = time.Now(), 0
+	}
+}
+
+// Recheck returns an error if the API token of a running request would no longer be accepted.
+func (a *Authenticator) Recheck(id string) *api.Error {
+	token, found, err := a.tokens.lookUp(id)
+	switch {
+	case err != nil:
+		return err
+	case !found:
+		return errUnknownToken
+	}
+	return checkExpiry(token)
+}
+
+// CheckNamespace returns an error with code not_found if there is no such namespace.
+func (a *Authenticator) CheckNamespace(ctx context.Context, name string) error {
+	d := a.tokens.directory.Load()
+	if d == nil {
+		return api.Errorf(api.CodeUnavailable, "not ready: this peer is starting")
+	}
+	if _, found := (*d).Namespace(name); found {
+		return nil
+	}
+	if err := a.tokens.catchUp(ctx); err != nil {
+		return err
+	}
+	if _, found := (*d).Namespace(name); !found {
+		return api.Errorf(api.CodeNotFound, "there is no namespace %s; 'cluster-ctl namespace ls' lists them", name)
+	}
+	return nil
+}

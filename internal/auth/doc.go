@@ -1,4 +1,4 @@
-// Package auth authenticates HTTP requests by password, access token or client
-// certificate, and throttles failed logins. Package httpserver applies it to every
-// API and writes the responses.
+// Package auth authenticates HTTP requests by password, access token, API token or client
+// certificate. It throttles failed logins and limits the request rate of namespaces. Package
+// httpserver applies it to every API and writes the responses; package route checks scopes.
 package auth

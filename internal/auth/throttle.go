@@ -64,21 +64,21 @@ func (t *throttle) digest(given string) [32]byte {
 	return sha256.Sum256(append(t.key[:len(t.key):len(t.key)], given...))
 }
 
-// isCached reports whether this Authorization header succeeded before and is still valid.
-func (t *throttle) isCached(given string, users map[string]string) bool {
+// cachedUser returns the user of an Authorization header that succeeded before and is still valid.
+func (t *throttle) cachedUser(given string, users map[string]string) (string, bool) {
 	d := t.digest(given)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c, ok := t.cache[d]
 	if !ok {
-		return false
+		return "", false
 	}
 	password, ok := users[c.user]
 	if !ok || t.digest(password) != c.password {
 		delete(t.cache, d)
-		return false
+		return "", false
 	}
-	return true
+	return c.user, true
 }
 
 // recordSuccess caches a valid Authorization header.

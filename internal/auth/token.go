@@ -22,21 +22,26 @@ const (
 	keyRounds = 600_000
 )
 
-// IssueToken returns an access token for the user whose password r carries. It does not
-// accept a token, which could otherwise be renewed forever. It is not throttled, so call
-// CheckPassword first.
-func (p *Policy) IssueToken(r *http.Request) (api.AccessToken, error) {
-	user, ok := p.matchPassword(r)
-	if !ok {
-		return api.AccessToken{}, api.ErrWantsPassword
+// IssueToken returns an access token for the user whose password r carries. It accepts no other
+// credential: an access token could otherwise be renewed forever, and an API token widened.
+func (p *Policy) IssueToken(r *http.Request) (api.Caller, api.AccessToken, *Refusal) {
+	if _, _, isToken := ParseToken(secretOf(r)); isToken || !p.Required() {
+		return api.Caller{}, api.AccessToken{}, &Refusal{Err: api.ErrWantsPassword}
+	}
+	user, refusal := p.checkPassword(r)
+	if refusal != nil {
+		return api.Caller{}, api.AccessToken{}, refusal
 	}
 	expiry := time.Now().Add(tokenTTL).Truncate(time.Second)
 	token, err := p.signToken(user, expiry)
-	return api.AccessToken{Token: token, ExpiresAt: expiry.UTC()}, err
+	if err != nil {
+		return api.Caller{}, api.AccessToken{}, &Refusal{Err: api.AsError(err)}
+	}
+	return administrator(r, user), api.AccessToken{Token: token, ExpiresAt: expiry.UTC()}, nil
 }
 
-// signToken returns "user.expiry.HMAC". The HMAC key is derived from the user's password
-// and the cluster secret, so every peer with the same users accepts the token, and a leaked
+// signToken returns "user.expiry.HMAC". The HMAC key is derived from the user's password (or its
+// hash) and the cluster secret, so every peer with the same users accepts the token, and a leaked
 // token does not allow offline password guessing. The holder of a used join token knows the
 // secret and can guess, at the cost of keyRounds per attempt.
 func (p *Policy) signToken(user string, expiry time.Time) (string, error) {
@@ -63,17 +68,18 @@ func (c Config) deriveTokenKeys() map[string]func() ([]byte, error) {
 	return keys
 }
 
-func (p *Policy) hasValidToken(r *http.Request, now time.Time) bool {
+// accessTokenUser returns the user whose valid access token r carries.
+func (p *Policy) accessTokenUser(r *http.Request, now time.Time) (string, bool) {
 	given := bearer(r)
 	name, rest, _ := strings.Cut(given, ".")
 	until, _, _ := strings.Cut(rest, ".")
 	user, nameErr := base64.RawURLEncoding.DecodeString(name)
 	expiry, timeErr := strconv.ParseInt(until, 10, 64)
 	if nameErr != nil || timeErr != nil || len(p.TokenKey) == 0 || p.Users[string(user)] == "" || now.Unix() >= expiry {
-		return false
+		return "", false
 	}
 	want, err := p.signToken(string(user), time.Unix(expiry, 0))
-	return err == nil && hmac.Equal([]byte(given), []byte(want))
+	return string(user), err == nil && hmac.Equal([]byte(given), []byte(want))
 }
 
 // bearer returns the bearer token of r, or "".

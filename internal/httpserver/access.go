@@ -1,12 +1,14 @@
 package httpserver
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // checkAccess is middleware that checks the Host, the Origin and the credentials of a
@@ -15,32 +17,45 @@ func (a API) checkAccess(authenticator *auth.Authenticator, next http.Handler) h
 	if a.Anonymous {
 		return next
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if a.handleCORS(w, r) {
-			return
+	return &guard{api: a, auth: authenticator, next: next}
+}
+
+type guard struct {
+	api  API
+	auth *auth.Authenticator
+	next http.Handler
+}
+
+func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	a := &g.api
+	if a.Signed != nil && a.Signed(r) {
+		if !allowAnyOrigin(w, r) {
+			g.next.ServeHTTP(w, g.as(r, auth.Unauthenticated(r)))
 		}
-		policy := authenticator.Policy()
-		open := a.Open != nil && a.Open(r)
-		var err *api.Error
-		if !open && !policy.Required() && !isSafeHost(policy, r) {
-			err = api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
-		} else if !a.SkipOriginCheck {
-			err = a.checkOrigin(r)
-		}
-		switch {
-		case err != nil:
-			a.reportRefused(RefusedHost)
-			a.Deny(w, err)
-		case policy.Required() && !open && !a.authenticate(w, r, policy):
-			// authenticate has responded.
-		case a.isTokenRequest(r):
-			a.serveToken(w, r, policy)
-		case open && a.Public != nil && !isTrusted(policy, r):
-			a.Public.ServeHTTP(w, r)
-		default:
-			next.ServeHTTP(w, r.WithContext(api.WithCaller(r.Context(), policy.Caller(r))))
-		}
-	})
+		return
+	}
+	if a.handleCORS(w, r) {
+		return
+	}
+	policy := g.auth.Policy()
+	open := a.Open != nil && a.Open(r)
+	var err *api.Error
+	if !open && !policy.Required() && !isSafeHost(policy, r) {
+		err = api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
+	} else if !a.SkipOriginCheck {
+		err = a.checkOrigin(r)
+	}
+	switch {
+	case err != nil:
+		a.reportRefused(RefusedHost)
+		a.Deny(w, err)
+	case open:
+		g.serveOpen(w, r, policy)
+	case a.Tokens && r.Method == http.MethodPost && r.URL.Path == "/token":
+		g.serveToken(w, r, policy)
+	default:
+		g.serveProtected(w, r, policy)
+	}
 }
 
 // isSafeHost reports whether r cannot be the result of DNS rebinding, in which a web page
@@ -49,52 +64,91 @@ func isSafeHost(policy *auth.Policy, r *http.Request) bool {
 	return unreachableByBrowsers(r) || policy.AllowsHost(r.Host)
 }
 
-// isTrusted reports whether a request to an open route would also be allowed on other
-// routes. Wrong credentials count as a failed login.
-func isTrusted(policy *auth.Policy, r *http.Request) bool {
-	if !policy.Required() {
-		return isSafeHost(policy, r)
+// serveOpen serves a route that needs no credentials. Only a caller who may read the alerts gets
+// details. Wrong credentials count as a failed login.
+func (g *guard) serveOpen(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
+	caller, refusal := policy.Authenticate(r)
+	if refusal != nil || !policy.Required() && !isSafeHost(policy, r) {
+		caller = auth.Unauthenticated(r)
 	}
-	_, err := policy.Authenticate(r)
-	return err == nil
+	handler := g.next
+	if g.api.Public != nil && !caller.May(api.ScopeMetrics) {
+		handler = g.api.Public
+	}
+	handler.ServeHTTP(w, g.as(r, caller))
 }
 
-// authenticate reports whether r has valid credentials, and writes the error response if not.
-func (a *API) authenticate(w http.ResponseWriter, r *http.Request, policy *auth.Policy) bool {
-	check := policy.Authenticate
-	if a.isTokenRequest(r) {
-		check = policy.CheckPassword // a certificate or token must not allow unthrottled guessing
+func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
+	caller, refusal := policy.Authenticate(r)
+	if refusal != nil {
+		g.refuse(w, r, refusal, RefusedThrottle)
+		return
 	}
-	wait, err := check(r)
-	switch {
-	case err == nil:
-		return true
-	case err.Code == api.CodeRateLimited:
-		a.reportRefused(RefusedThrottle)
-		w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-	default:
-		a.reportRefused(RefusedCredentials)
+	r = g.as(r, caller)
+	if refusal := g.auth.CountRequest(caller); refusal != nil {
+		g.refuse(w, r, refusal, RefusedRate)
+		return
+	}
+	if g.api.Scope != "" {
+		if err := route.Permit(caller, g.api.Scope); err != nil {
+			g.api.Deny(w, err)
+			return
+		}
+	}
+	if caller.Token != "" {
+		g.serveWhileValid(w, r, caller.Token)
+		return
+	}
+	g.next.ServeHTTP(w, r)
+}
+
+func (g *guard) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
+	route.Report(w, "/token")
+	caller, token, refusal := policy.IssueToken(r)
+	if refusal != nil {
+		g.refuse(w, r, refusal, RefusedThrottle)
+		return
+	}
+	entryOf(r).identify(caller)
+	w.Header().Set("Cache-Control", "no-store")
+	WriteJSON(w, http.StatusOK, token)
+}
+
+// refuse sends a refusal. limit is the reason to report if it is for a rate limit.
+func (g *guard) refuse(w http.ResponseWriter, r *http.Request, refusal *auth.Refusal, limit string) {
+	switch refusal.Err.Code {
+	case api.CodeRateLimited:
+		g.api.reportRefused(limit)
+		w.Header().Set("Retry-After", strconv.Itoa(int((refusal.Wait+time.Second-1)/time.Second)))
+	case api.CodeUnauthorized:
+		g.api.reportRefused(RefusedCredentials)
 		select {
-		case <-time.After(wait):
+		case <-time.After(refusal.Wait):
 		case <-r.Context().Done():
 		}
 		w.Header().Add("WWW-Authenticate", `Bearer realm="Restricted Cluster API"`)
 		w.Header().Add("WWW-Authenticate", `Basic realm="Restricted Cluster API"`)
+	default:
+		w.Header().Set("Retry-After", "1")
 	}
-	a.Deny(w, err)
-	return false
+	g.api.Deny(w, refusal.Err)
 }
 
-func (a *API) isTokenRequest(r *http.Request) bool {
-	return a.Tokens && r.Method == http.MethodPost && r.URL.Path == "/token"
+// as returns r with its caller, and with the gate that route.Admit consults.
+func (g *guard) as(r *http.Request, caller api.Caller) *http.Request {
+	entry := entryOf(r)
+	entry.identify(caller)
+	return r.WithContext(api.WithCaller(route.WithGate(r.Context(), gate{g.auth, entry}), caller))
 }
 
-func (a *API) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
-	token, err := policy.IssueToken(r)
-	if err != nil {
-		a.Deny(w, api.AsError(err))
-		return
-	}
-	w.Header().Set("Cache-Control", "no-store")
-	WriteJSON(w, http.StatusOK, token)
+// gate implements route.Gate for one request.
+type gate struct {
+	auth  *auth.Authenticator
+	entry *logEntry
 }
+
+func (g gate) CheckNamespace(ctx context.Context, name string) error {
+	return g.auth.CheckNamespace(ctx, name)
+}
+
+func (g gate) Identified(caller api.Caller) { g.entry.identify(caller) }

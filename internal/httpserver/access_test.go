@@ -289,9 +289,9 @@ func TestCaller(t *testing.T) {
 	guard := auth.New(auth.Config{Users: map[string]string{"ops": "a", "svc": "b.c"}, TokenKey: key}, slog.New(slog.DiscardHandler))
 	login := httptest.NewRequest(http.MethodPost, "/token", nil)
 	login.SetBasicAuth("svc", "b.c")
-	token, err := guard.Policy().IssueToken(login)
-	if err != nil {
-		t.Fatal(err)
+	_, token, refusal := guard.Policy().IssueToken(login)
+	if refusal != nil {
+		t.Fatal(refusal.Err)
 	}
 	for name, test := range map[string]struct {
 		auth func(*http.Request)
@@ -313,7 +313,7 @@ func TestCaller(t *testing.T) {
 	r.Host, r.RemoteAddr = "localhost", "@"
 	r.SetBasicAuth("made up", "")
 	protect(auth.New(auth.Config{}, slog.New(slog.DiscardHandler)), API{Name: "test", Deny: DenyREST}, seen).ServeHTTP(httptest.NewRecorder(), r)
-	if got != (api.Caller{}) {
+	if got != (api.Caller{Scopes: api.NewScopes(api.ScopeAdmin)}) {
 		t.Errorf("without credentials: %+v", got)
 	}
 }

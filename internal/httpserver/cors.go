@@ -12,9 +12,11 @@ import (
 // CORS response headers. They list names instead of "*", which browsers do not accept for requests
 // with credentials.
 const (
-	corsMethods        = "GET, HEAD, POST, PUT, DELETE"
+	corsMethods        = "GET, HEAD, POST, PUT, PATCH, DELETE"
 	corsExposedHeaders = "Retry-After, X-Chunked-Output, X-Cluster-Index, X-Content-Length, X-Request-Id, X-Stream-End, X-Stream-Error, " +
-		"X-Stream-Error-Code, X-Stream-Output, X-Total-Count"
+		"X-Stream-Error-Code, X-Stream-Output, X-Total-Count, " +
+		"Location, Tus-Extension, Tus-Max-Size, Tus-Resumable, Tus-Version, Upload-Expires, Upload-Length, Upload-Metadata, " +
+		"Upload-Offset, X-Cluster-Cid, X-Cluster-Copies, X-Cluster-Size"
 	corsMaxAge = "600" // seconds for which a browser caches a preflight response
 )
 
@@ -32,6 +34,19 @@ func (a *API) handleCORS(w http.ResponseWriter, r *http.Request) (answered bool)
 	}
 	h.Set("Access-Control-Allow-Origin", origin)
 	h.Set("Access-Control-Allow-Credentials", "true")
+	return answerPreflight(w, r)
+}
+
+// allowAnyOrigin is like handleCORS for a request whose URL is its credential. Any page may send it,
+// but without the credentials that the browser has stored.
+func allowAnyOrigin(w http.ResponseWriter, r *http.Request) (answered bool) {
+	w.Header().Set("Access-Control-Allow-Origin", "*")
+	return answerPreflight(w, r)
+}
+
+// answerPreflight responds if r is a preflight request, and otherwise exposes the response headers.
+func answerPreflight(w http.ResponseWriter, r *http.Request) (answered bool) {
+	h := w.Header()
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		h.Set("Access-Control-Expose-Headers", corsExposedHeaders)
 		return false

@@ -25,6 +25,7 @@ const (
 	RefusedHost        = "host"        // Host or Origin not allowed
 	RefusedConnections = "connections" // connection limit reached
 	RefusedClientLimit = "share"       // the client's limit of concurrent requests reached
+	RefusedRate        = "rate"        // the request rate of the namespace exceeded
 )
 
 func (e Events) reportRefused(api, reason string) {
@@ -50,16 +51,19 @@ var _ route.Watcher = (*routeRecorder)(nil)
 // Routed implements route.Watcher.
 func (o *routeRecorder) Routed(template string) { o.route = template }
 
-// observe is middleware that reports each request to Events.
+// observe is middleware that reports each request to Events and the access log.
 func (s *Server) observe(next http.Handler) http.Handler {
 	events := s.shared.Events
-	if events.Answered == nil {
+	if events.Answered == nil && s.shared.AccessLog == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begun := time.Now()
 		if events.Begun != nil {
 			events.Begun(s.api.Name)
+		}
+		if s.shared.AccessLog != nil {
+			r = withLogEntry(r)
 		}
 		rec := &routeRecorder{Writer: recorder.Writer{ResponseWriter: w}}
 		returned := false
@@ -70,7 +74,12 @@ func (s *Server) observe(next http.Handler) http.Handler {
 					rec.Status = http.StatusOK
 				}
 			}
-			events.Answered(s.api.Name, rec.route, r.Method, rec.Status, time.Since(begun))
+			if events.Answered != nil {
+				events.Answered(s.api.Name, rec.route, r.Method, rec.Status, time.Since(begun))
+			}
+			if s.shared.AccessLog != nil {
+				s.logAccess(r, rec, time.Since(begun))
+			}
 		}()
 		next.ServeHTTP(rec, r)
 		returned = true

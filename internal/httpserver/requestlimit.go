@@ -52,10 +52,7 @@ func evictExcess(limit int, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		own := &activeRequest{control: http.NewResponseController(w), conn: connOf(r), cancel: cancel}
-		if r.ProtoMajor >= 2 {
-			own.conn = nil // shared with other streams
-		}
+		own := newActiveRequest(w, r, cancel)
 		if other, crowded := running.Add(own, clientAddress(r)); crowded {
 			other.abort()
 		}
@@ -73,6 +70,14 @@ type activeRequest struct {
 	conn    *conn // nil if the connection is shared
 	cancel  context.CancelFunc
 	aborted atomic.Bool
+}
+
+func newActiveRequest(w http.ResponseWriter, r *http.Request, cancel context.CancelFunc) *activeRequest {
+	a := &activeRequest{control: http.NewResponseController(w), cancel: cancel}
+	if r.ProtoMajor < 2 { // HTTP/2 streams share their connection
+		a.conn = connOf(r)
+	}
+	return a
 }
 
 // abort ends the request, even if it is blocked writing to the client.

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // By identifies the handler of a command.
@@ -20,10 +23,11 @@ const (
 
 // command is an entry in the command table.
 type command struct {
-	by    By
-	why   string
-	group bool // has only subcommands; Kubo sends an empty response
-	locks bool // takes Kubo's pin lock
+	by     By
+	scopes []api.Scope // a caller needs all of them; if there are none, every caller is denied
+	why    string
+	group  bool // has only subcommands; Kubo sends an empty response
+	locks  bool // takes Kubo's pin lock
 	// classify, if set, overrides by and why depending on the options and arguments.
 	classify func(Call) (By, string)
 }
@@ -48,48 +52,53 @@ const (
 )
 
 var (
-	toNode       = command{by: Node}
-	toNodeLocked = command{by: Node, locks: true}
-	group        = command{by: Node, group: true}
-	toCluster    = command{by: Cluster}
-	cliOnly      = command{by: byCLI}
-	cliOnlyGroup = command{by: byCLI, group: true}
+	nodeScope = []api.Scope{api.ScopeNode}
+	addScope  = []api.Scope{api.ScopeAdd}
+
+	toNode       = command{by: Node, scopes: nodeScope}
+	toNodeLocked = command{by: Node, scopes: nodeScope, locks: true}
+	readsContent = command{by: Node, scopes: []api.Scope{api.ScopeRead}} // reads by CID or path, and lists nothing of the node
+	group        = command{by: Node, scopes: nodeScope, group: true}
+	cliOnly      = command{by: byCLI, scopes: nodeScope}
+	cliOnlyGroup = command{by: byCLI, scopes: nodeScope, group: true}
 )
 
-func refused(why string) command { return command{by: Refused, why: why} }
+func toCluster(scopes ...api.Scope) command { return command{by: Cluster, scopes: scopes} }
+
+func refused(why string) command { return command{by: Refused, scopes: nodeScope, why: why} }
 
 func conditional(classify func(Call) (By, string)) command {
-	return command{by: Node, classify: classify}
+	return command{by: Node, scopes: nodeScope, classify: classify}
 }
 
 // commands is Kubo's complete command tree. A test in package node compares it with the real tree,
 // so every command in a new Kubo version must be classified here.
 var commands = map[string]command{
 	// Pinning and GC, which the cluster handles.
-	"add":        toCluster,
+	"add":        toCluster(api.ScopeAdd),
 	"pin":        group,
-	"pin/add":    toCluster,
-	"pin/ls":     toCluster,
-	"pin/rm":     toCluster,
-	"pin/update": toCluster,
-	"pin/verify": toCluster,
-	"repo/gc":    toCluster,
-	"repo/stat":  toCluster,
-	"block/put":  {by: Node, locks: true, classify: classifyPut},
-	"dag/put":    {by: Node, locks: true, classify: classifyPut},
-	"dag/import": {by: Node, locks: true, classify: classifyImport},
+	"pin/add":    toCluster(api.ScopePin),
+	"pin/ls":     toCluster(api.ScopeRead),
+	"pin/rm":     toCluster(api.ScopeUnpin),
+	"pin/update": toCluster(api.ScopePin, api.ScopeUnpin),
+	"pin/verify": toCluster(api.ScopeRead),
+	"repo/gc":    toCluster(api.ScopeAdmin),
+	"repo/stat":  toCluster(api.ScopeNode),
+	"block/put":  {by: Node, scopes: addScope, locks: true, classify: classifyPut},
+	"dag/put":    {by: Node, scopes: addScope, locks: true, classify: classifyPut},
+	"dag/import": {by: Node, scopes: addScope, locks: true, classify: classifyImport},
 
 	// Content.
 	"block":                    group,
-	"block/get":                toNode,
+	"block/get":                readsContent,
 	"block/rm":                 toNodeLocked,
-	"block/stat":               toNode,
-	"cat":                      toNode,
+	"block/stat":               readsContent,
+	"cat":                      readsContent,
 	"dag":                      group,
-	"dag/export":               toNode,
-	"dag/get":                  toNode,
-	"dag/resolve":              toNode,
-	"dag/stat":                 toNode,
+	"dag/export":               readsContent,
+	"dag/get":                  readsContent,
+	"dag/resolve":              readsContent,
+	"dag/stat":                 readsContent,
 	"files":                    group,
 	"files/chcid":              toNodeLocked,
 	"files/chmod":              toNodeLocked,
@@ -104,8 +113,8 @@ var commands = map[string]command{
 	"files/stat":               toNode,
 	"files/touch":              toNodeLocked,
 	"files/write":              toNodeLocked,
-	"get":                      toNode,
-	"ls":                       toNode,
+	"get":                      readsContent,
+	"ls":                       readsContent,
 	"object":                   group,
 	"object/data":              toNode,
 	"object/diff":              toNode,
@@ -119,9 +128,9 @@ var commands = map[string]command{
 	"object/patch/set-data":    toNode,
 	"object/put":               toNode,
 	"object/stat":              toNode,
-	"refs":                     toNode,
+	"refs":                     readsContent,
 	"refs/local":               toNode,
-	"resolve":                  toNode,
+	"resolve":                  readsContent,
 
 	// Encoding utilities.
 	"cid":                 group,
@@ -277,7 +286,7 @@ var commands = map[string]command{
 	"stats/bw":        toNode,
 	"stats/dht":       toNode,
 	"stats/provide":   toNode,
-	"stats/repo":      toCluster,
+	"stats/repo":      toCluster(api.ScopeNode),
 	"stats/reprovide": toNode,
 	"update":          refused(noUpdate),
 	"update/check":    refused(noUpdate),
@@ -285,7 +294,7 @@ var commands = map[string]command{
 	"update/install":  refused(noUpdate),
 	"update/revert":   refused(noUpdate),
 	"update/versions": refused(noUpdate),
-	"version":         toNode,
+	"version":         {by: Node, scopes: []api.Scope{route.AnyCredential}},
 	"version/check":   toNode,
 	"version/deps":    toNode,
 }

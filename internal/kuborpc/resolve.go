@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // Root is the path prefix of Kubo's RPC API.
@@ -17,10 +20,11 @@ const Root = "/api/v0"
 type Call struct {
 	Name    string // canonical name, such as "pin/ls"
 	By      By
-	Why     string // the reason, if By is Refused
-	Locks   bool   // takes Kubo's pin lock
+	Scopes  []api.Scope // a caller needs all of them; never empty
+	Why     string      // the reason, if By is Refused
+	Locks   bool        // takes Kubo's pin lock
 	Args    []string
-	Options url.Values // query parameters other than "arg"
+	Options url.Values // query parameters other than "arg" and "namespace"
 }
 
 // Resolve finds the command of a request as Kubo does, and reports whether there is one. All path
@@ -51,10 +55,12 @@ func Resolve(r *http.Request) (Call, bool) {
 	c.Options, queryErr = url.ParseQuery(r.URL.RawQuery)
 	c.Args = append(c.Args, c.Options["arg"]...)
 	c.Options.Del("arg")
+	c.Options.Del(route.NamespaceParam)
 	for _, name := range cliOnlyOptions {
 		c.Options.Del(name)
 	}
 	c.By, c.Why, c.Locks = command.by, command.why, command.locks
+	c.Scopes = command.scopesFor(c)
 	if command.classify != nil {
 		c.By, c.Why = command.classify(c)
 	}
@@ -63,6 +69,17 @@ func Resolve(r *http.Request) (Call, bool) {
 		c.By, c.Why = Refused, "invalid query string, nothing was done: "+queryErr.Error()
 	}
 	return c, true
+}
+
+// scopesFor returns the scopes that a call of the command needs.
+func (m command) scopesFor(c Call) []api.Scope {
+	switch {
+	case len(m.scopes) == 0:
+		return []api.Scope{""} // admits nobody
+	case c.Options.Has("to-files"): // add then writes to MFS
+		return slices.Concat(m.scopes, nodeScope)
+	}
+	return m.scopes
 }
 
 // isAPIPath reports whether Kubo's server would route the path, as sent, to the API. It redirects

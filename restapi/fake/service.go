@@ -10,11 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Service is a fake restapi.Service, Adder and Observer. Each method calls the corresponding On
+// Service is a fake restapi.Service, Adder, Observer and Tenancy. Each method calls the corresponding On
 // field, which a test must set.
 type Service struct {
 	Brought
 	Copies
+	Tenancy
 	OnBandwidth
 
 	OnID                 func() (api.ID, error)

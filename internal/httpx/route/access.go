@@ -3,6 +3,9 @@ package route
 import (
 	"context"
 	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -40,7 +43,11 @@ func (r Reach) Param() Param {
 // Permit returns an error unless caller has scope. An empty or unknown scope admits nobody.
 func Permit(caller api.Caller, scope api.Scope) *api.Error {
 	switch {
-	case scope == Public || scope == AnyCredential:
+	case scope == Public:
+		return nil
+	case caller.Token != "" && caller.Scopes == 0:
+		return api.Errorf(api.CodeUnauthorized, "unauthorized: this request needs credentials")
+	case scope == AnyCredential:
 		return nil
 	case api.NewScopes(scope) == 0:
 		return api.Errorf(api.CodeForbidden, "forbidden: this operation declares no scope; please report this as a bug")
@@ -79,18 +86,24 @@ func Admit(r *http.Request, scope api.Scope, reach Reach) (*http.Request, *api.E
 	return r.WithContext(api.WithCaller(r.Context(), caller)), nil
 }
 
-// namedNamespace returns the namespace parameter of r, or "".
+// namedNamespace returns the namespace parameter of r, or "". It is strict, because a request that
+// lost its parameter would act in the default namespace.
 func namedNamespace(r *http.Request) (string, *api.Error) {
 	if r.URL.RawQuery == "" {
 		return "", nil
 	}
-	switch values := r.URL.Query()[NamespaceParam]; len(values) {
-	case 0:
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	switch values := query[NamespaceParam]; {
+	case err != nil && strings.Contains(r.URL.RawQuery, NamespaceParam):
+		return "", api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
+	case len(values) == 0:
 		return "", nil
-	case 1:
-		return values[0], nil
-	default:
+	case len(values) > 1:
 		return "", api.Errorf(api.CodeInvalid, "parameter namespace is given %d times; give it once", len(values))
+	case values[0] == "":
+		return "", api.Errorf(api.CodeInvalid, "parameter namespace is empty; name a namespace, or omit the parameter")
+	default:
+		return values[0], nil
 	}
 }
 
@@ -125,3 +138,9 @@ func ReportCaller(ctx context.Context, caller api.Caller) {
 		gate.Identified(caller)
 	}
 }
+
+// tokenSecret matches an API token in a path, as in an upload URL. The group is its public part.
+var tokenSecret = regexp.MustCompile(`(hf_[0-9a-f]+_)[^/]+`)
+
+// LogPath returns the path of r without the secret of any token in it.
+func LogPath(r *http.Request) string { return tokenSecret.ReplaceAllString(r.URL.Path, "${1}REDACTED") }

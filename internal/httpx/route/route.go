@@ -34,6 +34,7 @@ type Route struct {
 	Method    string
 	Path      string     // gorilla/mux template
 	Scope     api.Scope  // what a caller needs: a scope, AnyCredential or Public; if empty, all are denied
+	OrScope   api.Scope  // if set, also admits a caller; the handler then checks each operation
 	Reach     Reach      // what the namespace parameter selects; All includes that parameter
 	Audited   bool       // the handler's writes leave their own audit records
 	Summary   string     // description for the reference
@@ -41,6 +42,7 @@ type Route struct {
 	Sets      []Set      // query parameters shared with other routes
 	Body      *Body      // nil if the request has no body
 	Responses []any      // a value of each response type; empty means 204
+	Status    int        // success status of a route without Responses, if not 204
 	Stream    bool       // the response is one JSON object per line, or 204 if there are none
 	Media     string     // response media type; empty means application/json
 	Errors    []api.Code // error codes besides those common to all routes

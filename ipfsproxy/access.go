@@ -1,0 +1,78 @@
+package ipfsproxy
+
+import (
+	"net/http"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+)
+
+// withoutCredentials removes the client's credentials, which the node must not see.
+func withoutCredentials(r *http.Request) *http.Request {
+	if _, has := r.Header["Authorization"]; has {
+		r = r.Clone(r.Context())
+		r.Header.Del("Authorization")
+	}
+	return r
+}
+
+// authorize checks the scopes of a call, and returns r with the caller in the namespace that r names.
+func authorize(r *http.Request, call kuborpc.Call, found route) (*http.Request, *api.Error) {
+	for _, scope := range call.Scopes[1:] {
+		if err := httproute.Permit(api.CallerOf(r.Context()), scope); err != nil {
+			return r, err
+		}
+	}
+	if found.listing {
+		return httproute.Admit(r, call.Scopes[0], httproute.AnyNamespace)
+	}
+	return httproute.Admit(r, call.Scopes[0], httproute.OneNamespace)
+}
+
+func deny(w http.ResponseWriter, err *api.Error) { writeError(w, err.Code.HTTPStatus(), err.Message) }
+
+// serveWebUI serves the paths outside the RPC API.
+func (p *proxy) serveWebUI(w http.ResponseWriter, r *http.Request) {
+	scope := api.ScopeNode
+	if r.URL.Path == "/health" {
+		scope = httproute.Public
+	}
+	if err := httproute.Permit(api.CallerOf(r.Context()), scope); err != nil {
+		deny(w, err)
+		return
+	}
+	if query := r.URL.Query(); query.Has(httproute.NamespaceParam) {
+		query.Del(httproute.NamespaceParam)
+		r = r.Clone(r.Context())
+		r.URL.RawQuery = query.Encode()
+		r.RequestURI = r.URL.RequestURI()
+	}
+	p.deps.WebUI.ServeHTTP(w, r)
+}
+
+// framingAllowance is how far a request body may exceed the quota, for its multipart headers.
+const framingAllowance = 1 << 10
+
+// limitToQuota bounds the body of a command that stores blocks in the node directly by the bytes that
+// the caller's namespace has left. The adder enforces the quota of the other uploads.
+func (p *proxy) limitToQuota(out *responseWriter, r *http.Request, call kuborpc.Call) error {
+	direct := call.Name == "block/put" || call.Name == "dag/put" || call.Name == "dag/import" && call.By == kuborpc.Node
+	if !direct || p.deps.Namespace == nil || r.Body == nil {
+		return nil
+	}
+	namespace, _ := p.deps.Namespace(api.CallerOf(r.Context()).In())
+	left, limited := namespace.BytesLeft()
+	if !limited {
+		return nil
+	}
+	overQuota := api.Errorf(api.CodeOverQuota, "%s: the upload is larger than the %d bytes that namespace %s has left of its %d; "+
+		"unpin something, or ask for a larger quota", call.Name, left, namespace.Name, namespace.Quota.MaxBytes)
+	limit := int64(min(left, 1<<62)) + framingAllowance
+	if left == 0 || r.ContentLength > limit {
+		return overQuota
+	}
+	out.quota = &limitedBody{ReadCloser: r.Body, left: limit, tooLarge: overQuota}
+	r.Body = out.quota
+	return nil
+}

@@ -1,0 +1,95 @@
+package restapi
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+)
+
+// serveOperation runs the handler of o if the caller has its scope.
+func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *operation, known parameters) {
+	scope := o.Scope
+	if o.OrScope != "" && api.CallerOf(r.Context()).May(o.OrScope) {
+		scope = o.OrScope
+	}
+	r, err := route.Admit(r, scope, o.Reach)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	q := parseQuery(r, known)
+	if s.config.Auditor == nil || o.Scope != api.ScopeAdmin || o.Method == http.MethodGet || o.Audited {
+		o.serve(w, r, q)
+		return
+	}
+	out := &recorder.Writer{ResponseWriter: w}
+	defer func() { // also if a stream of progress is aborted
+		if out.Status/100 == 2 {
+			s.auditChange(r, q)
+		}
+	}()
+	o.serve(out, r, q)
+}
+
+const (
+	adminAction  = "admin"         // api.AuditRecord.Action of an administrative request
+	auditTimeout = 2 * time.Second // the response waits for the record
+)
+
+// auditChange records an administrative request that has succeeded. The change stands even if that fails,
+// as it does when a peer has removed itself.
+func (s *server) auditChange(r *http.Request, q *query) {
+	declared := url.Values{}
+	for name := range q.values {
+		if q.known[name] {
+			declared.Set(name, q.values.Get(name))
+		}
+	}
+	detail := r.Method + " " + (&url.URL{Path: r.URL.Path, RawQuery: declared.Encode()}).RequestURI()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), auditTimeout)
+	defer cancel()
+	// Before its upgrade is complete, a cluster has no audit log.
+	if err := s.config.Auditor.RecordAudit(ctx, adminAction, detail); err != nil && api.CodeOf(err) != api.CodeUnsupported {
+		s.log.Warn("cannot write the audit record of a change", "request", detail, "by", api.CallerOf(ctx).String(), "error", err)
+	}
+}
+
+// permitWrite checks the scopes for one pin or unpin. A forced pin can make content expire, so it
+// needs both.
+func permitWrite(caller api.Caller, unpin, force bool) *api.Error {
+	if !unpin {
+		if err := route.Permit(caller, api.ScopePin); err != nil || !force {
+			return err
+		}
+	}
+	return route.Permit(caller, api.ScopeUnpin)
+}
+
+// permittedLines fails the lines that the caller may not execute.
+func permittedLines(caller api.Caller, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
+	if caller.May(api.ScopePin) && caller.May(api.ScopeUnpin) {
+		return lines
+	}
+	return func(yield func(api.BulkLine) bool) {
+		for line := range lines {
+			if line.Err == nil {
+				line.Err = permitWrite(caller, line.Unpin, line.Force)
+			}
+			if !yield(line) {
+				return
+			}
+		}
+	}
+}
+
+// reducedID returns what every client may know of a peer: no alerts, load or cluster addresses.
+func reducedID(id api.ID) api.ID {
+	return api.ID{ID: id.ID, PeerName: id.PeerName, ClusterPeers: id.ClusterPeers, Version: id.Version, Commit: id.Commit,
+		RPCProtocolVersion: id.RPCProtocolVersion, IPFS: api.IPFSID{ID: id.IPFS.ID, Addresses: id.IPFS.Addresses}}
+}
