@@ -89,7 +89,6 @@ func exampleService() *fake.Service {
 	result := api.PinResult{Pin: pin, Index: 12}
 	left, planned, seconds := uint64(120), uint64(680), 10.0
 	return &fake.Service{
-		Tenancy: exampleTenancy(),
 		Copies: fake.Copies{
 			OnRepair: func() (api.Repair, error) {
 				return api.Repair{Leader: peerA, LeaderName: "a", PinsPerSecond: 1000, QueuedPins: 7, Sources: []api.RepairSource{

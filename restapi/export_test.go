@@ -12,7 +12,8 @@ type ErrorBody = errorBody
 // Routes returns the route table.
 func Routes() []route.Route {
 	var out []route.Route
-	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{}}
+	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
+		Uploads: struct{ Uploads }{}}
 	for _, o := range (&server{config: config}).operations() {
 		out = append(out, o.Route)
 	}
