@@ -136,3 +136,26 @@ func TestAddresses(t *testing.T) {
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// throttle responds with 429 to the first requests.
+type throttle struct {
+	refusals int
+	next     http.RoundTripper
+}
+
+func (l *throttle) RoundTrip(r *http.Request) (*http.Response, error) {
+	if l.refusals--; l.refusals < 0 {
+		return l.next.RoundTrip(r)
+	}
+	return &http.Response{StatusCode: http.StatusTooManyRequests, Request: r, Header: http.Header{}, Body: http.NoBody}, nil
+}
+
+func TestWaitForSlowsDownWhenRateLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peer := &throttle{refusals: 3, next: &script{steps: []map[string]api.TrackerStatus{{"a": api.StatusPinned}}}}
+		c, began := connect(t, client.Config{HTTPClient: &http.Client{Transport: peer}}), time.Now()
+		if _, err := c.WaitFor(t.Context(), cidA, api.StatusPinned, 0, time.Millisecond); err != nil || time.Since(began) != 3*time.Second {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
