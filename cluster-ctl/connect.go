@@ -41,7 +41,9 @@ func globalFlags() []cli.Flag {
 			Usage: "authenticate as `USER:PASSWORD`, or set $CLUSTER_CREDENTIALS_FILE to a file that has them; " +
 				"implies TLS unless --force-http is set"},
 		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"},
-			Usage: "authenticate with an access `TOKEN`; implies TLS unless --force-http is set"},
+			Usage: "authenticate with an API token or access `TOKEN`; implies TLS unless --force-http is set"},
+		&cli.StringFlag{Name: "namespace", EnvVars: []string{namespaceVariable},
+			Usage: "act in the namespace `NAME`, as an administrator", DefaultText: "that of the token, or default"},
 		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP"},
 	}
 }
@@ -62,6 +64,9 @@ func (p *program) before(c *cli.Context) error {
 		config.Addrs = append(config.Addrs, strings.TrimSpace(addr))
 	}
 	var err error
+	if config.Namespace, err = namespaceFlag(c); err != nil {
+		return err
+	}
 	config.Secret, err = hex.DecodeString(strings.TrimSpace(c.String("secret")))
 	if err != nil || len(config.Secret) != 0 && len(config.Secret) != 32 {
 		return usagef("--secret: expected 64 hexadecimal digits, the value of the peer's restapi.libp2p_secret")
@@ -76,6 +81,7 @@ func (p *program) before(c *cli.Context) error {
 			return usagef("--basic-auth has no user name; use USER:PASSWORD")
 		}
 	}
+	p.hasAPIToken = strings.HasPrefix(cmp.Or(config.Token, config.Password), api.TokenPrefix)
 	if (config.User != "" || config.Token != "" || c.IsSet("cert")) && !c.Bool("force-http") {
 		config.HTTPS = true
 	}

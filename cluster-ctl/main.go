@@ -45,6 +45,7 @@ type program struct {
 	in          io.Reader
 	interactive bool           // in is a terminal, so prompts are possible
 	compat      bool           // print output as ipfs-cluster-ctl does
+	hasAPIToken bool           // the credential is an API token
 	cluster     *client.Client // set before a command runs
 }
 
@@ -91,6 +92,7 @@ func (p *program) app() *cli.App {
 		proofCommand(p),
 		policyCommand(p),
 		addCommand(p),
+		uploadURLCommand(p),
 		group("pin", "Add, remove and list pins",
 			pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
 		allocationsCommand(p),
@@ -98,6 +100,9 @@ func (p *program) app() *cli.App {
 		changesCommand(p),
 		recoverCommand(p),
 		importPinsCommand(p),
+		namespaceCommand(p),
+		tokenCommand(p),
+		auditCommand(p),
 		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
 		benchCommand(p),
 		versionCommand(p),

@@ -28,8 +28,9 @@ func TestScripts(t *testing.T) {
 		ContinueOnError:    true,
 		Cmds:               map[string]func(*testscript.TestScript, bool, []string){"exitcode": exitcode},
 		Setup: func(env *testscript.Env) error {
-			fake := newFakeCluster()
-			server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{Observer: fake, AlertHistory: fake.AlertHistory}))
+			fake, tenancy := newFakeCluster(), newFakeTenancy()
+			config := restapi.Config{Observer: fake, AlertHistory: fake.AlertHistory, Tenancy: tenancy}
+			server := httptest.NewServer(tenancy.authenticate(restapi.New(fake, fake, config)))
 			env.Defer(server.Close)
 			env.Setenv("CLUSTER_CTL_HOST", server.URL)
 			return nil

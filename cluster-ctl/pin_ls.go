@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -19,48 +18,60 @@ func pinLsCommand(p *program) *cli.Command {
 			"whether the peers have the content.\n\n" +
 			"--size counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to " +
 			"it (consecutive links count as one) and any other block counts once. Repetitive content therefore uses less disk " +
-			"space than its size.\n\nExample:\n  cluster-ctl pin ls --name-prefix backups/ --size",
+			"space than its size.\n\n" + allNamespacesHelp + "\n\n" +
+			"Examples:\n  cluster-ctl pin ls --name-prefix backups/ --size\n  cluster-ctl pin ls --namespace acme",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "size", Usage: "show the size of each pin and the total; slower, because the peers are queried"},
 			&cli.StringFlag{Name: "filter", Value: "all",
 				Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
+			allNamespacesFlag("list the pins of all namespaces; needs the scope admin"),
 		}, filterFlags()...),
-		Action: func(c *cli.Context) error {
-			filter, err := parseFilter(c)
-			if err != nil {
-				return err
-			}
-			if c.NArg() == 0 {
-				for _, name := range strings.Split(c.String("filter"), ",") {
-					t, err := api.ParsePinType(strings.TrimSpace(name))
-					if err != nil {
-						return usagef("%v", err)
-					}
-					filter.Types = append(filter.Types, t)
-				}
-				if c.Bool("count") {
-					n, err := p.cluster.Count(c.Context, filter)
-					return p.Count(n, err)
-				}
-				if c.Bool("size") {
-					return show.Sizes(&p.Screen, p.cluster.Sizes(c.Context, filter))
-				}
-				return show.All(&p.Screen, p.cluster.Allocations(c.Context, filter), show.Pin)
-			}
-			if c.Bool("count") || !filter.SelectsAll() || filter.After.Defined() || filter.Limit > 0 {
-				return usagef("specify either a CID or filter flags, not both")
-			}
-			if c.Bool("size") {
-				return usagef("--size applies only to lists; 'cluster-ctl status CID' shows the size of one pin")
-			}
-			cid, err := cidArg(c)
-			if err != nil {
-				return err
-			}
-			pin, err := p.cluster.Allocation(c.Context, cid)
-			return printResult(&p.Screen, pin, err, show.Pin)
-		},
+		Action: p.listPins,
 	}
+}
+
+func (p *program) listPins(c *cli.Context) error {
+	filter, err := parseFilter(c)
+	if err != nil {
+		return err
+	}
+	all, err := p.applyAllNamespaces(c)
+	if err != nil {
+		return err
+	}
+	text := show.Pin
+	if all {
+		text = show.PinWithNamespace
+	}
+	if c.NArg() == 0 {
+		for _, name := range strings.Split(c.String("filter"), ",") {
+			t, err := api.ParsePinType(strings.TrimSpace(name))
+			if err != nil {
+				return usagef("%v", err)
+			}
+			filter.Types = append(filter.Types, t)
+		}
+		if c.Bool("count") {
+			n, err := p.cluster.Count(c.Context, filter)
+			return p.Count(n, err)
+		}
+		if c.Bool("size") {
+			return show.Sizes(&p.Screen, p.cluster.Sizes(c.Context, filter), all)
+		}
+		return show.All(&p.Screen, p.cluster.Allocations(c.Context, filter), text)
+	}
+	if c.Bool("count") || !filter.SelectsAll() || filter.After.Defined() || filter.Limit > 0 {
+		return usagef("specify either a CID or filter flags, not both")
+	}
+	if c.Bool("size") {
+		return usagef("--size applies only to lists; 'cluster-ctl status CID' shows the size of one pin")
+	}
+	cid, err := cidArg(c)
+	if err != nil {
+		return err
+	}
+	pin, err := p.cluster.Allocation(c.Context, cid)
+	return printResult(&p.Screen, pin, err, text)
 }
 
 func pinExplainCommand(p *program) *cli.Command {
@@ -77,27 +88,6 @@ func pinExplainCommand(p *program) *cli.Command {
 			}
 			explanation, err := p.cluster.Explain(c.Context, id)
 			return printResult(&p.Screen, explanation, err, show.Explanation)
-		},
-	}
-}
-
-func usageCommand(p *program) *cli.Command {
-	return &cli.Command{
-		Name:  "usage",
-		Usage: "Show storage usage, in total and per peer",
-		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
-			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
-			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
-			"Totals for all pins return immediately and are a few seconds old. With a filter the peers are queried, which takes " +
-			"longer.\n\nExample:\n  cluster-ctl usage --name-prefix backups/",
-		Flags: slices.DeleteFunc(filterFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }),
-		Action: func(c *cli.Context) error {
-			filter, err := parseFilter(c)
-			if err != nil {
-				return err
-			}
-			usage, err := p.cluster.Usage(c.Context, filter)
-			return printResult(&p.Screen, usage, err, show.Usage)
 		},
 	}
 }

@@ -100,13 +100,19 @@ func (p *program) confirmPrompt(c *cli.Context) func(*api.Error) error {
 			return &api.Error{Code: refusal.Code, Confirm: refusal.Confirm,
 				Message: refusal.Message + "; use 'pin rm --yes' to confirm without a prompt"}
 		}
-		fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Sentence(refusal.Message))
-		answer, _ := bufio.NewReader(p.in).ReadString('\n') // no answer means no
-		if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
+		if p.askToContinue(refusal.Message) {
 			return nil
 		}
 		return refusal
 	}
+}
+
+// askToContinue prints a warning and reports whether the user answers yes.
+func (p *program) askToContinue(warning string) bool {
+	fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Sentence(warning))
+	answer, _ := bufio.NewReader(p.in).ReadString('\n') // no answer means no
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return answer == "y" || answer == "yes"
 }
 
 // unpinConfirmer handles the mass-unpin guard during a bulk run. Lines that were rejected before

@@ -46,6 +46,15 @@ func printers(s string) map[string]func(io.Writer) {
 		"collection": func(w io.Writer) {
 			show.GC(w, api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{s: {PeerName: s, Error: s, Keys: []api.RepoGCKey{{Error: s}}}}})
 		},
+		"namespace":          func(w io.Writer) { show.Namespace(w, api.Namespace{Name: s}) },
+		"pin of a namespace": func(w io.Writer) { show.PinWithNamespace(w, api.Pin{Namespace: s}) },
+		"usage report": func(w io.Writer) {
+			show.UsageReport(w, api.UsageReport{Namespace: s, Days: []api.DailyUsage{{Day: s}}})
+		},
+		"token": func(w io.Writer) { show.NewToken(w, api.Token{ID: s, Name: s, Namespace: s, Creator: s, Secret: s}) },
+		"audit": func(w io.Writer) {
+			show.AuditRecord(w, api.AuditRecord{Action: s, Namespace: s, Detail: s, User: s, From: s})
+		},
 		"added": func(w io.Writer) { (&addRun{}).text(w, api.AddedOutput{Name: s}) },
 		"peer's error": func(w io.Writer) {
 			(&program{Screen: show.Screen{Err: w}}).report(&api.Error{Code: api.CodeInvalid, Message: s})

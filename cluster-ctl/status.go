@@ -16,11 +16,12 @@ func statusCommand(p *program) *cli.Command {
 		ArgsUsage: "[CID...]",
 		Description: "Without a CID, shows all pins. A pin is PINNED on a peer when the peer stores all its blocks. A failed pin shows " +
 			"the reason, the number of attempts and the time of the next retry.\n\n" +
-			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" +
+			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "filter", Usage: "only pins with one of these comma-separated `STATUSES`: " + api.StatusNames()},
 			localFlag("show only the status on the contacted peer"),
+			allNamespacesFlag("show the pins of all namespaces; needs the scope admin"),
 		}, filterFlags(), watchFlags()),
 		Action: func(c *cli.Context) error {
 			filter, err := api.ParseTrackerStatus(c.String("filter"))
@@ -42,6 +43,9 @@ func statusCommand(p *program) *cli.Command {
 			if len(query.Cids) > 0 && (pins.After.Defined() || pins.Limit > 0) {
 				return usagef("--after and --limit cannot be combined with CID arguments")
 			}
+			if _, err := p.applyAllNamespaces(c); err != nil {
+				return err
+			}
 			return p.watch(c, func(to *show.Screen) error { return p.printStatuses(c, to, query) })
 		},
 	}
@@ -53,11 +57,15 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 		n, err := p.cluster.CountStatuses(c.Context, query)
 		return to.Count(n, err)
 	}
+	text := show.Status
+	if c.Bool("all-namespaces") {
+		text = show.StatusWithNamespace
+	}
 	if len(query.Cids) == 1 && query.Filter == api.StatusUndefined && query.Pins.SelectsAll() {
 		info, err := p.cluster.Status(c.Context, query.Cids[0], query.Local)
-		return printResult(to, info, err, show.Status)
+		return printResult(to, info, err, text)
 	}
-	return show.All(to, p.cluster.StatusAll(c.Context, query), show.Status)
+	return show.All(to, p.cluster.StatusAll(c.Context, query), text)
 }
 
 func recoverCommand(p *program) *cli.Command {

@@ -74,6 +74,10 @@ func (p *program) afterChange(ctx context.Context, pin api.Pin, w waitOptions) e
 		return show.One(&p.Screen, pin, show.Pin)
 	}
 	info, err := p.waitFor(ctx, pin, w)
+	if code := api.CodeOf(err); !w.wait && (code == api.CodeForbidden || code == api.CodeRateLimited) {
+		// The change was made. The token may not read its status, or not yet.
+		return show.One(&p.Screen, pin, show.Pin)
+	}
 	if w.status && info.Cid.Defined() {
 		// Print the status even if the wait failed: it shows why.
 		return errors.Join(show.One(&p.Screen, info, show.Status), err)
@@ -107,10 +111,17 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.
 		return info, nil
 	case !w.wait && ctx.Err() == nil:
 		return p.cluster.Status(ctx, pin.Cid, false)
+	case api.CodeOf(err) == api.CodeForbidden:
+		return info, cannotWait(err)
 	case waitCtx.Err() != nil && ctx.Err() == nil:
 		return info, &waitTimeoutError{fmt.Sprintf("%v; the operation continues in the background", err)}
 	}
 	return info, err
+}
+
+// cannotWait explains that a token could make a change but may not read its status.
+func cannotWait(err error) error {
+	return fmt.Errorf("the change was made, but --wait cannot read its status: %w", err)
 }
 
 func watchFlags() []cli.Flag {
@@ -147,5 +158,5 @@ func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 // isTransient reports whether a retry may succeed.
 func isTransient(err error) bool {
 	code := api.CodeOf(err)
-	return code == api.CodeUnavailable || code == api.CodeNoLeader
+	return code == api.CodeUnavailable || code == api.CodeNoLeader || code == api.CodeRateLimited
 }

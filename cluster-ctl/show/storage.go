@@ -57,21 +57,25 @@ func pinsWere(n uint64) string { return pins(n) + " " + english.PluralWord(int(n
 
 func pinsHave(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "has", "have") }
 
-// Sizes streams one line per pin, followed by the total.
-func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
+// Sizes streams one line per pin, followed by the total. With namespaces, each line ends in the pin's namespace.
+func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error], namespaces bool) error {
 	var sum api.Amount
 	unknown := uint64(0)
 	err := All(s, all, func(w io.Writer, p api.SizedPin) {
 		if sum.Pins+unknown == 0 {
 			fmt.Fprintf(w, "%10s %12s  %s\n", "SIZE", "BLOCKS", "CID AND NAME")
 		}
+		name := Name(p.Name)
+		if namespaces {
+			name += namespaceColumn(p.Namespace)
+		}
 		if p.Blocks == nil || p.Bytes == nil {
 			unknown++
-			fmt.Fprintf(w, "%10s %12s  %s  %s\n", "unknown", "-", p.Cid, Name(p.Name))
+			fmt.Fprintf(w, "%10s %12s  %s  %s\n", "unknown", "-", p.Cid, name)
 			return
 		}
 		sum = sum.Plus(api.Amount{Pins: 1, Blocks: *p.Blocks, Bytes: *p.Bytes})
-		fmt.Fprintf(w, "%10s %12s  %s  %s\n", humanize.IBytes(*p.Bytes), humanize.Comma(int64(*p.Blocks)), p.Cid, Name(p.Name))
+		fmt.Fprintf(w, "%10s %12s  %s  %s\n", humanize.IBytes(*p.Bytes), humanize.Comma(int64(*p.Blocks)), p.Cid, name)
 	})
 	if err != nil || sum.Pins+unknown == 0 {
 		return err

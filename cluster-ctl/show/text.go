@@ -140,7 +140,12 @@ func writeAddresses(w io.Writer, addrs []multiaddr.Multiaddr) {
 }
 
 // Pin writes one line for a pin.
-func Pin(w io.Writer, pin api.Pin) {
+func Pin(w io.Writer, pin api.Pin) { writePin(w, pin, "") }
+
+// PinWithNamespace is like Pin, with the namespace at the end of the line.
+func PinWithNamespace(w io.Writer, pin api.Pin) { writePin(w, pin, namespaceColumn(pin.Namespace)) }
+
+func writePin(w io.Writer, pin api.Pin, suffix string) {
 	kind := strings.ToUpper(Name(string(pin.Type)))
 	depth := "Recursive"
 	switch levels := pin.Mode.MaxDepth(); {
@@ -172,7 +177,7 @@ func Pin(w io.Writer, pin api.Pin) {
 			fmt.Fprintf(w, " | %s: %v", option.Key, option.Value(&pin.PinOptions))
 		}
 	}
-	fmt.Fprintln(w)
+	fmt.Fprintln(w, suffix)
 }
 
 // Change writes one line for a change of the pinset. It does not say whether a peer has the content.
@@ -226,12 +231,19 @@ func timeOr(t time.Time, none string) string {
 }
 
 // Status writes the status of one pin, a line for each peer.
-func Status(w io.Writer, info api.GlobalPinInfo) {
+func Status(w io.Writer, info api.GlobalPinInfo) { writeStatus(w, info, "") }
+
+// StatusWithNamespace is like Status, with the namespace after the pin's name.
+func StatusWithNamespace(w io.Writer, info api.GlobalPinInfo) {
+	writeStatus(w, info, namespaceColumn(info.Namespace))
+}
+
+func writeStatus(w io.Writer, info api.GlobalPinInfo, suffix string) {
 	label := ""
 	if info.Name != "" {
 		label = " | " + Name(info.Name)
 	}
-	fmt.Fprintf(w, "%s%s:\n", info.Cid, label)
+	fmt.Fprintf(w, "%s%s%s:\n", info.Cid, label, suffix)
 	for _, id := range slices.Sorted(maps.Keys(info.PeerMap)) {
 		p := info.PeerMap[id]
 		peerName := cmp.Or(p.PeerName, id)

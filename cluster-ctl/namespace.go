@@ -1,0 +1,226 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+)
+
+const namespaceVariable = "CLUSTER_NAMESPACE"
+
+// namespaceFlag parses the global --namespace. It returns "" if the flag is not set.
+func namespaceFlag(c *cli.Context) (string, error) {
+	name := c.String("namespace")
+	if name == "" && !namespaceOnCommandLine(c) {
+		return "", nil
+	}
+	// An empty flag, as from an unset shell variable, must not select the default namespace.
+	if err := api.ValidateNamespace(name); err != nil {
+		return "", usagef("--namespace: %v", err)
+	}
+	return name, nil
+}
+
+// namespaceOnCommandLine reports whether --namespace has a value that is not from the environment.
+func namespaceOnCommandLine(c *cli.Context) bool {
+	inherited, found := os.LookupEnv(namespaceVariable)
+	return c.IsSet("namespace") && (!found || inherited != c.String("namespace"))
+}
+
+const allNamespacesHelp = "With --all-namespaces, a CID that several namespaces have pinned appears once, with options that satisfy " +
+	"all of them. It is shown under the default namespace if that has it, and otherwise under the one that pinned it first."
+
+func allNamespacesFlag(usage string) cli.Flag {
+	return &cli.BoolFlag{Name: "all-namespaces", Aliases: []string{"A"}, Usage: usage}
+}
+
+// applyAllNamespaces makes the client read all namespaces if --all-namespaces is set, and reports
+// whether it is.
+func (p *program) applyAllNamespaces(c *cli.Context) (bool, error) {
+	if !c.Bool("all-namespaces") {
+		return false, nil
+	}
+	if namespaceOnCommandLine(c) {
+		return false, usagef("specify either --namespace or --all-namespaces, not both")
+	}
+	p.cluster = p.cluster.In(api.AllNamespaces)
+	return true, nil
+}
+
+func namespaceCommand(p *program) *cli.Command {
+	return group("namespace", "Manage namespaces: separate sets of pins with their own tokens, quota and usage",
+		namespaceCreateCommand(p), namespaceLsCommand(p), namespaceUpdateCommand(p), namespaceRmCommand(p))
+}
+
+func namespaceCreateCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "create",
+		Usage:     "Create a namespace",
+		ArgsUsage: "NAME",
+		Description: "NAME has up to 63 lowercase letters, digits and hyphens. Without flags the namespace has no limits. Give access to " +
+			"it with 'cluster-ctl token create'.\n\n" +
+			"Example:\n  cluster-ctl namespace create acme --max-bytes 10GiB --max-pending 100",
+		Flags: namespaceSettingFlags(),
+		Action: func(c *cli.Context) error {
+			name, settings, err := parseNamespaceChange(c)
+			if err != nil {
+				return err
+			}
+			namespace, err := p.cluster.CreateNamespace(c.Context, name, settings)
+			return printResult(&p.Screen, namespace, err, show.Namespace)
+		},
+	}
+}
+
+func namespaceUpdateCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "update",
+		Usage:     "Change the quota or the unpin guard of a namespace",
+		ArgsUsage: "NAME",
+		Description: "Settings without a flag stay as they are. A limit below the current usage removes no pins; it only refuses new " +
+			"ones.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
+			"  cluster-ctl namespace update acme --max-pins 0 --unpin-guard=false",
+		Flags: namespaceSettingFlags(),
+		Action: func(c *cli.Context) error {
+			name, change, err := parseNamespaceChange(c)
+			if err != nil {
+				return err
+			}
+			if change == (api.NamespaceChange{}) {
+				return usagef("nothing to change; give a flag such as --max-bytes 10GiB")
+			}
+			namespace, err := p.cluster.UpdateNamespace(c.Context, name, change)
+			return printResult(&p.Screen, namespace, err, show.Namespace)
+		},
+	}
+}
+
+func namespaceLsCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:        "ls",
+		Usage:       "List namespaces with their usage and quota, or show one",
+		ArgsUsage:   "[NAME]",
+		Description: "A token without the scope admin sees only its own namespace.\n\nExample:\n  cluster-ctl namespace ls acme --enc json",
+		Action: func(c *cli.Context) error {
+			if c.NArg() == 0 {
+				return show.All(&p.Screen, p.cluster.Namespaces(c.Context), show.Namespace)
+			}
+			name, err := namespaceArg(c)
+			if err != nil {
+				return err
+			}
+			namespace, err := p.cluster.Namespace(c.Context, name)
+			return printResult(&p.Screen, namespace, err, show.Namespace)
+		},
+	}
+}
+
+func namespaceRmCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "rm",
+		Usage:     "Remove a namespace with its tokens and usage history",
+		ArgsUsage: "NAME",
+		Description: "Fails if the namespace has pins, unless --force is set. Content that other namespaces have pinned stays. Save " +
+			"'cluster-ctl usage --namespace NAME' first if you have yet to bill it.\n\n" +
+			"Example:\n  cluster-ctl namespace rm acme --force",
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "first unpin everything in the namespace, including protected pins"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm --force without prompting"},
+		},
+		Action: func(c *cli.Context) error {
+			name, err := namespaceArg(c)
+			if err != nil {
+				return err
+			}
+			if c.Bool("force") && !c.Bool("yes") {
+				if err := p.confirmNamespaceRemoval(c, name); err != nil {
+					return err
+				}
+			}
+			if err := p.cluster.RemoveNamespace(c.Context, name, c.Bool("force")); err != nil {
+				return err
+			}
+			return show.One(&p.Screen, map[string]string{"removed": name}, func(w io.Writer, _ map[string]string) {
+				fmt.Fprintf(w, "removed namespace %s\n", name)
+			})
+		},
+	}
+}
+
+// confirmNamespaceRemoval returns nil if the user agrees to unpin everything in a namespace.
+func (p *program) confirmNamespaceRemoval(c *cli.Context, name string) error {
+	namespace, err := p.cluster.Namespace(c.Context, name)
+	if err != nil {
+		return err
+	}
+	warning := fmt.Sprintf("--force unpins everything in the namespace %s (%s)", name, show.NamespaceContent(namespace.Usage))
+	if !p.interactive {
+		return usagef("%s; add --yes to confirm without a prompt", warning)
+	}
+	if !p.askToContinue(warning) {
+		return usagef("not confirmed; nothing was removed")
+	}
+	return nil
+}
+
+func namespaceArg(c *cli.Context) (string, error) {
+	name, err := oneArg(c, "namespace name")
+	if err != nil {
+		return "", err
+	}
+	if err := api.ValidateNamespace(name); err != nil {
+		return "", usagef("%v", err)
+	}
+	return name, nil
+}
+
+func namespaceSettingFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "max-bytes", Usage: "limit the total `SIZE` of the pins, such as 10GiB, not counting replicas (0: no limit)"},
+		&cli.StringFlag{Name: "max-pins", Usage: "limit the `NUMBER` of pins (0: no limit)"},
+		&cli.StringFlag{Name: "max-pending", Usage: "limit the `NUMBER` of pins whose content is not complete yet (0: no limit)"},
+		&cli.StringFlag{Name: "max-rate", Usage: "limit the `NUMBER` of requests per second on each peer (0: no limit)"},
+		&cli.StringFlag{Name: "max-replication", Usage: "limit the replication `FACTOR` of a pin (0: no limit)"},
+		&cli.BoolFlag{Name: "unpin-guard", Usage: "require confirmation of mass unpins; --unpin-guard=false turns that off"},
+	}
+}
+
+// parseNamespaceChange parses the NAME argument and the flags of namespaceSettingFlags.
+func parseNamespaceChange(c *cli.Context) (name string, change api.NamespaceChange, err error) {
+	if name, err = namespaceArg(c); err != nil {
+		return "", change, err
+	}
+	if c.IsSet("max-bytes") {
+		size, err := syntax.Size(c.String("max-bytes"))
+		if err != nil {
+			return "", change, usagef("--max-bytes: %v", err)
+		}
+		change.MaxBytes = &size
+	}
+	if c.IsSet("unpin-guard") {
+		change.UnpinGuard = new(c.Bool("unpin-guard"))
+	}
+	return name, change, cmp.Or(limitFlag(c, "max-pins", &change.MaxPins), limitFlag(c, "max-pending", &change.MaxPending),
+		limitFlag(c, "max-rate", &change.MaxRate), limitFlag(c, "max-replication", &change.MaxReplication))
+}
+
+// limitFlag parses a flag into limit, if it is set.
+func limitFlag[T uint32 | uint64](c *cli.Context, name string, limit **T) error {
+	if !c.IsSet(name) {
+		return nil
+	}
+	n, err := strconv.ParseUint(c.String(name), 10, 64)
+	if err != nil || uint64(T(n)) != n {
+		return usagef("--%s: %q is not a number from 1 to %d, or 0 for no limit", name, c.String(name), ^T(0))
+	}
+	*limit = new(T(n))
+	return nil
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+func usageCommand(p *program) *cli.Command {
+	isPaging := func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }
+	return &cli.Command{
+		Name:  "usage",
+		Usage: "Show storage usage: of the cluster by peer, or of a namespace by day",
+		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
+			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
+			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
+			"Totals for all pins return immediately and are a few seconds old. With a filter the peers are queried, which takes " +
+			"longer.\n\n" +
+			"With --namespace or the token of a namespace, and no filter, shows that namespace's usage and quota, and for each day " +
+			"(UTC) its byte-hours: the size of its pins multiplied by the hours for which they were stored. Replicas are not " +
+			"counted. The default namespace has no such report.\n\n" +
+			"Examples:\n  cluster-ctl usage --name-prefix backups/\n  cluster-ctl usage --namespace acme --since 30d\n" +
+			"  cluster-ctl usage --all-namespaces --since 2030-01-01 --csv",
+		Flags: append(slices.DeleteFunc(filterFlags(), isPaging),
+			allNamespacesFlag("report on every namespace but the default one"),
+			&cli.StringFlag{Name: "since", Usage: "start the report with the day of `TIME`: a date, or a duration before now such as 30d"},
+			&cli.BoolFlag{Name: "csv", Usage: "print the report as CSV with the columns namespace, day and byte_hours"}),
+		Action: p.usage,
+	}
+}
+
+func (p *program) usage(c *cli.Context) error {
+	filter, err := parseFilter(c)
+	if err != nil {
+		return err
+	}
+	wantsReport := c.Bool("all-namespaces") || c.Bool("csv") || c.IsSet("since")
+	if filter.SelectsAll() {
+		namespace, err := p.reportedNamespace(c)
+		if err != nil {
+			return err
+		}
+		if namespace != api.DefaultNamespace {
+			return p.printUsageReports(c, namespace)
+		}
+		if wantsReport {
+			return usagef("the default namespace has no daily report; use --csv and --since with --namespace NAME or --all-namespaces")
+		}
+	} else if wantsReport {
+		return usagef("a daily report covers an entire namespace; remove the filter flags, or --all-namespaces, --csv and --since")
+	}
+	usage, err := p.cluster.Usage(c.Context, filter)
+	return printResult(&p.Screen, usage, err, show.Usage)
+}
+
+// reportedNamespace returns the namespace that the flags name, or else that of the API token.
+func (p *program) reportedNamespace(c *cli.Context) (string, error) {
+	if all, err := p.applyAllNamespaces(c); all || err != nil {
+		return api.AllNamespaces, err
+	}
+	if name := c.String("namespace"); name != "" {
+		return name, nil
+	}
+	if !p.hasAPIToken {
+		return api.DefaultNamespace, nil
+	}
+	// A token sees only its own namespace, unless it has the scope admin and so belongs to the default one.
+	var visible []string
+	for namespace, err := range p.cluster.Namespaces(c.Context) {
+		if err != nil {
+			return "", err
+		}
+		if visible = append(visible, namespace.Name); len(visible) > 1 {
+			break
+		}
+	}
+	if len(visible) != 1 {
+		return api.DefaultNamespace, nil
+	}
+	return visible[0], nil
+}
+
+// printUsageReports prints the daily report of a namespace, or of api.AllNamespaces.
+func (p *program) printUsageReports(c *cli.Context, namespace string) error {
+	since, err := sinceFlag(c)
+	if err != nil {
+		return err
+	}
+	if c.Bool("csv") && p.JSON {
+		return usagef("specify either --csv or --enc json, not both")
+	}
+	var reports iter.Seq2[api.UsageReport, error] = func(yield func(api.UsageReport, error) bool) {
+		yield(p.cluster.UsageReport(c.Context, namespace, since))
+	}
+	if namespace == api.AllNamespaces {
+		reports = p.cluster.UsageReports(c.Context, since)
+	}
+	if c.Bool("csv") {
+		return api.WriteUsageCSV(p.Out, reports)
+	}
+	return show.All(&p.Screen, reports, show.UsageReport)
+}
