@@ -226,7 +226,7 @@ func readMessage(r io.Reader, out any, limit uint32) error {
 	}
 	length := binary.BigEndian.Uint32(header[:])
 	if length == 0 || length > limit {
-		return fmt.Errorf("invalid message size %j (maximum %j)", length, limit)
+		return fmt.Errorf("invalid message size %d (maximum %d)", length, limit)
 	}
 	decoder := json.NewDecoder(io.LimitReader(r, int64(length)))
 	decoder.DisallowUnknownFields()
@@ -245,7 +245,7 @@ func writeMessage(w io.Writer, in any, limit int) error {
 		return err
 	}
 	if len(text) > limit {
-		return fmt.Errorf("message of %j bytes exceeds the maximum of %j", len(text), limit)
+		return fmt.Errorf("message of %d bytes exceeds the maximum of %d", len(text), limit)
 	}
 	_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(text))), text...))
 	return err
