@@ -84,7 +84,7 @@ func (c Config) validate() error {
 		problems = append(problems, errors.New("ID is empty"))
 	}
 	if c.Dir == "" {
-		problems = append(problems, errors.New("Dir is empty"))
+		problems = append(problems, errors.New("the field Dir is empty"))
 	}
 	if c.MaxBatchCommands < 1 || c.MaxBatchCommands > maxEntryCommands {
 		problems = append(problems, fmt.Errorf("MaxBatchCommands is %d, it must be 1 to %d", c.MaxBatchCommands, maxEntryCommands))

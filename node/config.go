@@ -157,7 +157,7 @@ type Config struct {
 func (c Config) Validate() error {
 	var errs []error
 	if c.Dir == "" {
-		errs = append(errs, errors.New("Dir is empty; set it to the directory of the IPFS repository"))
+		errs = append(errs, errors.New("the field Dir is empty; set it to the directory of the IPFS repository"))
 	}
 	for _, group := range []struct {
 		name  string
@@ -173,7 +173,7 @@ func (c Config) Validate() error {
 		errs = append(errs, err)
 	}
 	if c.Private && c.Public {
-		errs = append(errs, errors.New("Private and Public are mutually exclusive"))
+		errs = append(errs, errors.New("the fields Private and Public are mutually exclusive"))
 	}
 	switch c.Routing {
 	case "", RoutingNone:

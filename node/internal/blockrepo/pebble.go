@@ -166,7 +166,7 @@ func OpenPebble(path string, cacheSize int64, blobMissing *atomic.Bool) (*pebble
 func openWith(path string, cacheSize int64, options *pebble.Options) (_ *pebbleds.Datastore, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("Pebble cannot open %s: %v", path, r)
+			err = fmt.Errorf("open Pebble database %s: %v", path, r)
 		}
 	}()
 	if cacheSize == 0 {
