@@ -148,7 +148,7 @@ func badCommands(t *testing.T, p *testPeer) {
 		{"peers rm peer0", 1, "peer0"},
 		{"peers rm 12D3KooWEwHpUvuCFaAkzi72it2UgiegkVkiBhPZyoZLvck7amTh", 2, "404"},
 		{"add /no/such/file", 1, "/no/such/file"},
-		{"add /tmp", 1, "add -r"},
+		{"add /tmp", 1, "use -r"},
 		{"add --rmin 5 --rmax 5 /etc/hostname", 2, "5"},
 		{"add --hash md17 /etc/hostname", 2, "md17"},
 		{"status --filter done", 1, "done"},

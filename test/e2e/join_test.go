@@ -67,7 +67,7 @@ func TestTokens(t *testing.T) {
 		{"expired, with a later date written into it", editToken(t, short, func(f map[string]any) { f["expires"] = later }), []string{"expired"}},
 		{"used by another", used, []string{"used"}},
 		{"a credential of one's own", editToken(t, good, func(f map[string]any) { f["credential"] = strings.Repeat("ab", 32) }), []string{"not admitted"}},
-		{"the secret of another cluster", editToken(t, good, func(f map[string]any) { f["secret"] = secret }), []string{"not admitted", "secret"}},
+		{"the secret of another cluster", editToken(t, good, func(f map[string]any) { f["secret"] = secret }), []string{"not admitted", "token is from this cluster"}},
 		{"the name of another cluster", editToken(t, good, func(f map[string]any) { f["cluster"] = strings.Repeat("0", 32) }), []string{"cluster"}},
 	}
 	for _, test := range cases {
