@@ -754,7 +754,7 @@ paths:
     get:
       operationId: getChanges
       parameters:
-        - description: log index, or 0 for all pins (required)
+        - description: log index (required); 0 works until the feed is first trimmed
           in: query
           name: since
           schema:

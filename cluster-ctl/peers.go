@@ -47,7 +47,7 @@ func peersRmCommand(p *program) *cli.Command {
 		Usage:     "Remove a peer from the cluster",
 		ArgsUsage: "PEER-ID",
 		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
-			"The command fails if the peer is up and has the only complete live replica of a pin. " +
+			"The command fails if the peer, up or down, may have the only complete replica of a pin. " +
 			"Run 'cluster-ctl peers drain' first to move its pins.",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
 			Usage: "remove the peer even if this loses the last replica of pins or leaves the cluster without a quorum"}},

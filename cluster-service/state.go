@@ -31,7 +31,7 @@ func stateCommand(p program) *cli.Command {
 		}, stateImportCommand(p), {
 			Name:  "check",
 			Usage: "Check the pinset database for corruption",
-			Description: "Compares the indexes and counters with the pins. On a stopped peer, also reads the Raft log and snapshots. " +
+			Description: "Compares the indexes and counters with the pins. On a stopped peer, also reads the Raft log and checks the sizes of the snapshots' files. " +
 				"The exit code is 1 if a problem is found.",
 			Flags:  []cli.Flag{dirFlag(), setFlag(), encFlag()},
 			Action: p.withPinset(pinsetRun.check),

@@ -38,7 +38,7 @@ func (s *server) listAllocations(w http.ResponseWriter, r *http.Request, q *quer
 func (s *server) changes(w http.ResponseWriter, r *http.Request, q *query) {
 	since, follow := q.index("since"), q.boolean("follow", false)
 	if q.err == nil && q.text("since") == "" {
-		q.err = api.Errorf(api.CodeInvalid, "parameter since is required: the log index after which to list changes, or 0 for all")
+		q.err = api.Errorf(api.CodeInvalid, "parameter since is required: the log index after which to list changes, or 0 for all if the feed has never been trimmed")
 	}
 	if q.err != nil {
 		s.fail(w, r, q.err)

@@ -227,7 +227,7 @@ func (s *server) listOperations() []operation {
 		s.withReadPoint(op("GET", "/changes", s.changes, route.Route{
 			Summary: "Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).",
 			Params: []route.Param{
-				{Name: "since", Kind: route.Count, Description: "log index, or 0 for all pins (required)"},
+				{Name: "since", Kind: route.Count, Description: "log index (required); 0 works until the feed is first trimmed"},
 				{Name: "follow", Kind: route.Bool, Description: "keep the response open and stream new changes"},
 			},
 			Responses: []any{api.PinChange{}}, Stream: true, Errors: []api.Code{api.CodeGone}, Example: "since=0"})),

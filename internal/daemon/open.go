@@ -66,7 +66,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	if !errors.Is(err, state.ErrDamaged) {
 		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // those are intact
 			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
-				"if that fails, restore the data directory or join again (docs/operations/recovery.md)", err, dir)
+				"if that fails, remove this peer and join again with a new data directory (docs/operations/recovery.md)", err, dir)
 		}
 		return pinset, err
 	}

@@ -21,7 +21,7 @@ type clientLimiter struct {
 	running map[netip.Prefix]int
 }
 
-// limitRequests is middleware that enforces PerClient, with status 429, and MaxConcurrent.
+// limitRequests is middleware that caps concurrent requests per client (status 429) and in total (by eviction).
 func (a *API) limitRequests(next http.Handler) http.Handler {
 	if a.MaxConcurrent > 0 {
 		next = evictExcess(a.MaxConcurrent, next)

@@ -65,7 +65,7 @@ func (p *Poller) Status(ctx context.Context, pin api.Pin, wait time.Duration) (a
 	select {
 	case <-current.done:
 		if index >= len(current.infos) { // this peer is shutting down and has no member list
-			return api.GlobalPinInfo{}, api.Errorf(api.CodeUnavailable, "cannot query any peer for the status of %s", pin.Cid)
+			return api.GlobalPinInfo{}, api.Errorf(api.CodeUnavailable, "cannot get the status of %s: this peer is shutting down", pin.Cid)
 		}
 		return current.infos[index], ctx.Err()
 	case <-ctx.Done():

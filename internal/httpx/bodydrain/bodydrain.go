@@ -36,7 +36,7 @@ func Handler(next http.Handler) http.Handler {
 	})
 }
 
-// body records how far a request body was read.
+// body records whether reading a request body has started and whether it reached EOF.
 type body struct {
 	io.ReadCloser
 	ended           atomic.Bool

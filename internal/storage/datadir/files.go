@@ -42,8 +42,8 @@ func unusable(path string, err error) error {
 }
 
 func restoreOrJoin(dir string) string {
-	return fmt.Sprintf("restore the file from a backup of the data directory; without one, remove this peer with 'cluster-ctl peers rm' "+
-		"on another peer, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/backup.md)", dir)
+	return fmt.Sprintf("restore the file from your copy of it; without one, remove this peer with 'cluster-ctl peers rm' "+
+		"on another peer, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/recovery.md)", dir)
 }
 
 // checkFormat rejects a directory of a later version, and writes the format file of a new one.

@@ -49,7 +49,7 @@ func checkBlobFooter(file vfs.File) error {
 	}
 	var footer [blobFooter]byte
 	if st.Size() < blobFooter {
-		return fmt.Errorf("blob file is truncated to %d bytes: %w", st.Size(), syscall.EIO)
+		return fmt.Errorf("truncated Pebble blob file: %d bytes are too few for its footer: %w", st.Size(), syscall.EIO)
 	}
 	if _, err := file.ReadAt(footer[:], st.Size()-blobFooter); err != nil {
 		return err
