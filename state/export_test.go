@@ -1,6 +1,10 @@
 package state
 
-import "context"
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
 
 // Compact fully compacts the database.
 func (p *Pinset) Compact(ctx context.Context) error {
@@ -41,3 +45,12 @@ func (p *Pinset) FilterComplete() bool {
 	defer g.filter.mu.RUnlock()
 	return g.filter.set.IsComplete()
 }
+
+// Decode decodes a command as Apply does.
+func Decode(command []byte) error { return decodeCommand(&statepb.Command{}, command, CommandVersion) }
+
+// EmptyCache makes every read go to disk until the pinset is closed.
+func (p *Pinset) EmptyCache() { p.cache.Reserve(int(p.cache.MaxSize())) }
+
+// TableBytes returns the size of the database's live tables.
+func (p *Pinset) TableBytes() int64 { return p.current().db.Metrics().Total().TablesSize }

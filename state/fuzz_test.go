@@ -21,11 +21,14 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		fs := vfs.NewMem()
 		p := open(t, fs, "pinset")
-		apply(t, p, 1, state.InitClusterCommand{ClusterID: "c", Member: testMember(1)}.Encode(),
-			state.PinCommand{Pin: testPin(1, testPeer(1)), At: epoch}.Encode())
+		enableNewest(t, p)
+		pending := testClaim("a", 2, "")
+		pending.Pending = true
+		apply(t, p, 4, state.PinCommand{Pin: testPin(1, testPeer(1)), At: epoch}.Encode(), createNamespace("a").Encode(),
+			putClaim(pending, 0).Encode(), putToken("u1", "a").Encode())
 		before := mustHash(t, p)
 		if _, err := p.Apply(12, [][]byte{data}); err != nil {
-			if p.Applied() != 1 || mustHash(t, p) != before {
+			if p.Applied() != 4 || mustHash(t, p) != before {
 				t.Error("a command that failed changed the pinset")
 			}
 			return
@@ -45,7 +48,15 @@ func FuzzApply(f *testing.F) {
 				}
 			}
 		}
-		checkClean(t, p)
+		checkClean(t, p) // INV-CLAIM and INV-USAGE
+		for _, namespace := range p.Namespaces() {
+			filter := api.PinFilter{Namespace: namespace.Name}
+			same(t, "views", uint64(len(list(t, p, filter))), must(p.Count(t.Context(), filter)))
+			same(t, "claims", uint64(len(all(t, p.NewestClaims(t.Context(), filter)))), must(p.CountClaims(t.Context(), filter)))
+			must(p.DailyUsage(namespace.Name, epoch, epoch.AddDate(1, 0, 0)))
+			all(t, p.APITokens(namespace.Name))
+		}
+		all(t, p.Audit(t.Context(), api.AuditQuery{Since: epoch}))
 		if _, err := firstExpired(p, epoch, 10); err != nil {
 			t.Error(err)
 		}

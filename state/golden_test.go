@@ -33,7 +33,8 @@ type goldenCommand struct {
 
 // goldenCommands covers every command field, by command version.
 func goldenCommands(t testing.TB) map[string][]goldenCommand {
-	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t)}
+	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t),
+		"v8": goldenCommands8()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {
@@ -130,6 +131,53 @@ func goldenCommands7(t testing.TB) []goldenCommand {
 		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
 		{"raise-version", state.RaiseVersionCommand{Version: 7}},
 	}, pinsSince(t, 7)...)
+}
+
+func goldenCommands8() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 8
+	admin, customer := api.Caller{User: "ann", From: "192.0.2.1"}, api.Caller{Namespace: "a", Token: "t1"}
+	change := api.NamespaceChange{MaxBytes: new(uint64(1000)), MaxPins: new(uint64(2)), MaxPending: new(uint64(3)),
+		MaxRate: new(uint32(4)), MaxReplication: new(uint32(5)), UnpinGuard: new(true)}
+	token := api.StoredToken{Hash: sha256.Sum256([]byte("secret")), Token: api.Token{ID: "t1", Name: "ci", Namespace: "a",
+		Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd), Created: epoch, Creator: "user:ann", ExpiresAt: epoch.Add(time.Hour)}}
+	upload := api.StoredToken{Token: api.Token{ID: "u1", Namespace: "a"}, Upload: &api.UploadGrant{MaxBytes: 9, Query: "name=x", Parent: "t1"}}
+	full := testClaim("a", 1, "key")
+	full.Options = api.PinOptions{Name: "full", Mode: api.ModeDirect, ReplicationFactorMin: 1, ReplicationFactorMax: 1,
+		Metadata: map[string]string{"k": "v"}, ExpireAt: epoch.Add(time.Hour)}
+	full.Inherited.Replication, full.Creator, full.Pending, full.Bytes, full.Limit = true, "token:t1", true, 7, 1000
+	full.ReplacedBy = api.ClaimID{Cid: api.NewCid(testCid(2)), Key: "next"}
+	pending := testClaim("a", 2, "")
+	pending.Pending = true
+	put := func(claim api.Claim, n int, expect uint64, noQuota bool) state.ClaimCommand {
+		return state.ClaimCommand{Cid: testCid(n), Pin: new(testPin(n, testPeer(1))), Expect: expect, Put: []api.Claim{claim},
+			Action: "pin", By: customer, RequestID: fmt.Sprint("request ", n), At: epoch, NoQuota: noQuota}
+	}
+	later := epoch.Add(48 * time.Hour)
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-version", state.RaiseVersionCommand{Version: 8}},
+		{"create-namespace", state.PutNamespaceCommand{Name: "a", Mode: state.PutCreate, Change: change, By: admin, At: epoch.Add(-time.Hour), RequestID: "create"}},
+		{"pin-audited", state.PinCommand{Pin: testPin(1, testPeer(1)), At: epoch, Action: "pin", By: admin}},
+		{"claim-on-plain-pin", put(full, 1, 4, false)},
+		{"claim-repeated", put(full, 1, 4, false)},
+		{"claim-on-new-cid", put(pending, 2, 0, false)},
+		{"claim-over-quota", put(testClaim("a", 3, ""), 3, 0, false)},
+		{"claim-without-quota", put(testClaim("a", 3, ""), 3, 0, true)},
+		{"set-sizes", state.SetSizesCommand{At: epoch, Sizes: []state.ClaimSize{{Namespace: "a", ID: pending.ID, Bytes: 1 << 50},
+			{Namespace: "a", ID: api.ClaimID{Cid: pending.ID.Cid, Key: "gone"}, Mode: api.ModeDirect, Bytes: 1}}}},
+		{"unpin-claimed", state.UnpinCommand{Cid: testCid(1), Expect: 5, At: epoch, Action: "unpin", By: admin}},
+		{"delete-claim", state.ClaimCommand{Cid: testCid(3), Expect: 9, Delete: []state.ClaimRef{{Namespace: "a"}}, Action: "expire", At: later}},
+		{"update-namespace", state.PutNamespaceCommand{Name: "a", Change: api.NamespaceChange{MaxPins: new(uint64(0))}, By: admin, At: later}},
+		{"import-namespace", state.PutNamespaceCommand{Name: "b", Mode: state.PutImport, Created: epoch, At: later,
+			Days: []api.DailyUsage{{Day: "2026-11-21", ByteHours: 1 << 60}}}},
+		{"remove-namespace", state.RemoveNamespaceCommand{Name: "b", By: admin, At: later, RequestID: "remove"}},
+		{"put-api-token", state.PutAPITokenCommand{Token: token, By: admin, At: later, RequestID: "token"}},
+		{"put-upload-url", state.PutAPITokenCommand{Token: upload, By: customer, At: later}},
+		{"remove-api-token", state.RemoveAPITokenCommand{ID: "u1", By: customer, At: later, RequestID: "redeem"}},
+		{"audit", state.AuditCommand{Action: "note", Cid: testCid(1), Detail: "detail", By: customer, At: later, RequestID: "note"}},
+		{"trim-audit", state.TrimAuditCommand{Before: epoch}},
+	}
 }
 
 // pinsSince returns one pin for each option introduced in a version.

@@ -113,7 +113,7 @@ type testingT interface {
 }
 
 // applyEntry applies an entry and checks the results against the model's.
-func applyEntry(t testingT, p *state.Pinset, m *model, e entry) {
+func applyEntry(t testingT, p *state.Pinset, m *model, e entry) (results []answer) {
 	t.Helper()
 	got, err := p.Apply(e.index, e.encode())
 	if err != nil || len(got) != len(e.commands) {
@@ -124,7 +124,14 @@ func applyEntry(t testingT, p *state.Pinset, m *model, e entry) {
 		if code(want.Err) != code(have.Err) || want.Index != have.Index || want.Repeat != have.Repeat || pinText(want.Pin) != pinText(have.Pin) {
 			t.Fatalf("entry %d, command %d %+v:\n got %+v\nwant %+v", e.index, i, c, have, want)
 		}
+		same(t, "claim of a result", have.Claim, want.Claim)
+		same(t, "namespace of a result", have.Namespace, want.Namespace)
+		if want.Claim != nil && !want.Repeat {
+			same(t, "view of a result", have.View, want.View)
+		}
+		results = append(results, have)
 	}
+	return results
 }
 
 // compare checks everything that can be read.
@@ -146,6 +153,7 @@ func compare(t testingT, p *state.Pinset, m *model) {
 		t.Fatalf("stats %+v, want %+v", got, stats)
 	}
 	compareListings(t, p, order)
+	compareTenancy(t, p, m, order)
 	changes, ok := p.Changes(0)
 	if !ok || !slices.Equal(changes, m.changes) {
 		t.Fatalf("changes %v, %v, want %v", changes, ok, m.changes)
@@ -173,7 +181,7 @@ func compareListings(t testingT, p *state.Pinset, order []api.Pin) {
 	checkClean(t, p)
 	for _, now := range []time.Time{epoch.Add(4 * time.Second), epoch.Add(time.Hour)} {
 		expired, err := firstExpired(p, now, 100)
-		want := slices.DeleteFunc(slices.Clone(order), func(pin api.Pin) bool { return !pin.Expired(now) })
+		want := slices.DeleteFunc(slices.Clone(order), func(pin api.Pin) bool { return !pin.Expired(now) || pin.Claimed })
 		slices.SortStableFunc(want, func(a, b api.Pin) int { return a.ExpireAt.Compare(b.ExpireAt) })
 		if err != nil || fmt.Sprint(expired) != fmt.Sprint(want) {
 			t.Fatalf("expired %v, %v, want %v", expired, err, want)
@@ -261,14 +269,23 @@ func TestModel(t *testing.T) {
 		w.open(t)
 		index := uint64(0)
 		if rapid.Bool().Draw(t, "newest commands") {
-			founder := testMember(0)
-			founder.CommandVersion = state.CommandVersion
 			index++
-			e := entry{index: index, commands: []command{state.InitClusterCommand{ClusterID: "cluster", Member: founder}, state.RaiseVersionCommand{Version: state.CommandVersion}}}
+			e := foundingEntry()
 			w.log = append(w.log, e)
 			applyEntry(t, w.p, w.m, e)
 		}
+		l := &leader{Rand: rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "claim seed"), 0)), now: epoch}
 		t.Repeat(map[string]func(*rapid.T){
+			"claims": func(t *rapid.T) {
+				if !w.m.agreed {
+					t.Skip()
+				}
+				for range 4 {
+					index++
+					w.log = append(w.log, l.entry(w.log, index))
+					applyEntry(t, w.p, w.m, w.log[len(w.log)-1])
+				}
+			},
 			"apply": func(t *rapid.T) {
 				index += rapid.Uint64Range(1, 3).Draw(t, "step")
 				e := drawEntry(t, w.m, index)
@@ -323,14 +340,15 @@ func TestModel(t *testing.T) {
 				w.replay(t)
 			},
 		})
-		same := openReplica(t, w.log)
+		replica := openReplica(t, w.log)
 		a, _, err := w.p.Hash()
-		b, _, err2 := same.Hash()
+		b, _, err2 := replica.Hash()
 		if err != nil || err2 != nil || a != b {
 			t.Fatalf("hashes %s, %s, %v, %v", a, b, err, err2)
 		}
+		same(t, "digest", w.p.Digests()[0], replica.Digests()[0])
 		w.close(t)
-		if err := same.Close(); err != nil {
+		if err := replica.Close(); err != nil {
 			t.Fatalf("close: %v", err)
 		}
 	})

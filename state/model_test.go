@@ -25,6 +25,7 @@ type model struct {
 	cluster  string
 	agreed   bool // the newest command version is enabled
 	changes  []api.Change
+	tenancy
 }
 
 type modelToken struct {
@@ -34,7 +35,7 @@ type modelToken struct {
 
 func newModel() *model {
 	return &model{pins: map[api.Cid]api.Pin{}, requests: map[string]answer{}, asked: map[string]string{},
-		members: map[peer.ID]api.Member{}, tokens: map[[32]byte]modelToken{}}
+		members: map[peer.ID]api.Member{}, tokens: map[[32]byte]modelToken{}, tenancy: newTenancy()}
 }
 
 func fails(code api.Code) answer { return answer{Err: &api.Error{Code: code}} }
@@ -50,9 +51,9 @@ func (m *model) apply(index uint64, c command) answer {
 func (m *model) run(index uint64, c command) answer {
 	switch c := c.(type) {
 	case state.PinCommand:
-		return m.request(index, c.RequestID, fmt.Sprint("pin ", c.Pin.Cid), func() answer { return m.pin(index, c) })
+		return m.request(index, scoped(c.RequestID, c.By), fmt.Sprint("pin ", c.Pin.Cid), func() answer { return m.pin(index, c) })
 	case state.UnpinCommand:
-		return m.request(index, c.RequestID, fmt.Sprint("unpin ", c.Cid), func() answer { return m.unpin(index, c) })
+		return m.request(index, scoped(c.RequestID, c.By), fmt.Sprint("unpin ", c.Cid), func() answer { return m.unpin(index, c) })
 	case state.PutMemberCommand:
 		if _, ok := m.members[c.Member.ID]; !ok {
 			return fails(api.CodeNotFound)
@@ -85,6 +86,8 @@ func (m *model) run(index uint64, c command) answer {
 		m.member(c.Member)
 	case state.RaiseVersionCommand:
 		m.agreed = true
+	default:
+		return m.runTenancy(index, c)
 	}
 	return answer{}
 }
@@ -109,26 +112,48 @@ func (m *model) pin(index uint64, c state.PinCommand) answer {
 	if m.pins[c.Pin.Cid].Revision != c.Expect {
 		return fails(api.CodeConflict)
 	}
-	pin := c.Pin
+	if code := m.checkPin(c.Pin, m.claims[c.Pin.Cid]); code != "" {
+		return fails(code)
+	}
+	pin := m.store(index, c)
+	for _, claim := range m.claimsOn(pin.Cid) {
+		m.changedFor(claim.Namespace, index, pin.Cid)
+	}
+	m.record(index, c.At, c.By, c.Action, api.DefaultNamespace, pin.Cid, "")
+	return answer{Pin: pin}
+}
+
+func (m *model) checkPin(pin api.Pin, claims []modelClaim) api.Code {
 	for _, id := range pin.Allocations {
 		_, member := m.members[id]
 		if m.agreed && len(m.members) > 0 && !pin.IsEverywhere() && !member && !slices.Contains(m.pins[pin.Cid].Allocations, id) {
-			return fails(api.CodeConflict)
+			return api.CodeConflict
 		}
 	}
-	pin.Revision = index
+	pin.ExpireAt = truncateToSecond(pin.ExpireAt)
+	if !pin.IsEverywhere() && len(pin.Allocations) == 0 || !satisfies(pin, claims) {
+		return api.CodeInvalid
+	}
+	return ""
+}
+
+// store writes a pin that has passed checkPin. Its claims must be up to date.
+func (m *model) store(index uint64, c state.PinCommand) api.Pin {
+	pin, claims := c.Pin, m.claims[c.Pin.Cid]
+	pin.Revision, pin.Claimed, pin.Namespace = index, len(claims) > 0, ""
+	if pin.Claimed && len(claimsIn(claims, api.DefaultNamespace)) == 0 {
+		pin.Namespace = claims[0].Namespace
+	}
 	pin.ExpireAt = truncateToSecond(pin.ExpireAt)
 	if pin.Timestamp.IsZero() {
 		pin.Timestamp = truncateToSecond(c.At)
 	}
 	if pin.IsEverywhere() {
 		pin.Allocations = nil
-	} else if len(pin.Allocations) == 0 {
-		return fails(api.CodeInvalid)
 	}
 	m.pins[pin.Cid] = pin
 	m.changed(index, pin.Cid)
-	return answer{Pin: pin}
+	return pin
 }
 
 func (m *model) unpin(index uint64, c state.UnpinCommand) answer {
@@ -136,10 +161,12 @@ func (m *model) unpin(index uint64, c state.UnpinCommand) answer {
 	switch {
 	case !ok:
 		return fails(api.CodeNotFound)
-	case pin.Revision != c.Expect:
+	case pin.Revision != c.Expect, pin.Claimed:
 		return fails(api.CodeConflict)
 	}
 	delete(m.pins, pin.Cid)
+	m.changedFor(api.DefaultNamespace, index, pin.Cid)
+	m.record(index, c.At, c.By, c.Action, api.DefaultNamespace, pin.Cid, "")
 	m.changed(index, pin.Cid)
 	return answer{Pin: pin}
 }

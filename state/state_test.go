@@ -88,6 +88,10 @@ type answer struct {
 	Index  uint64
 	Err    *api.Error
 	Repeat bool
+
+	Claim     *api.Claim
+	View      api.Pin
+	Namespace api.Namespace
 }
 
 func answerOf(t testingT, raw any) answer {
@@ -97,7 +101,8 @@ func answerOf(t testingT, raw any) answer {
 	if err != nil {
 		t.Fatalf("pin of a result: %v", err)
 	}
-	return answer{Pin: pin, Index: result.Index, Err: result.Err, Repeat: result.Repeat}
+	return answer{Pin: pin, Index: result.Index, Err: result.Err, Repeat: result.Repeat,
+		Claim: must(result.Claim()), View: must(result.View()), Namespace: result.Namespace()}
 }
 
 func list(t testing.TB, p *state.Pinset, filter api.PinFilter) []api.Pin {

@@ -132,6 +132,10 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 		"joining":   {Op: &statepb.Command_Join{Join: &statepb.JoinOp{Hash: make([]byte, 32), Member: draining}}},
 		"founder":   {Op: &statepb.Command_InitCluster{InitCluster: &statepb.InitClusterOp{ClusterId: []byte("c"), Member: draining}}},
 		"micros":    pin(&statepb.Pin{Micros: 1}),
+		"claimed":   pin(&statepb.Pin{Claimed: true}),
+		"namespace": pin(&statepb.Pin{Namespace: []byte("a")}),
+		"by":        {Op: &statepb.Command_Unpin{Unpin: &statepb.UnpinOp{By: &statepb.Actor{}}}},
+		"trim":      {Op: &statepb.Command_TrimAudit{TrimAudit: &statepb.TrimAuditOp{}}},
 	} {
 		since := versionOf(name)
 		for version := since - 1; version <= since; version++ {
@@ -151,8 +155,11 @@ func TestNewerFieldsInOldCommands(t *testing.T) {
 
 // versionOf returns the command version that introduced a field.
 func versionOf(field string) uint32 {
-	if field == "micros" {
+	switch field {
+	case "micros":
 		return 5
+	case "claimed", "namespace", "by", "trim":
+		return 8
 	}
 	return 2
 }

@@ -80,23 +80,17 @@ func (k *checker) checkAPITokens() error {
 	return err
 }
 
-// checkNamespaceFeeds checks that each entry in a namespace's feed is part of the entry in the main feed,
-// which trims it.
+// checkNamespaceFeeds checks that the feeds of the namespaces are within the bounds of the main feed.
 func (k *checker) checkNamespaceFeeds() error {
 	return k.scan(layout.PrefixNamespaceChange, func(key, value []byte) error {
-		name, index, _ := bytes.Cut(key[1:], []byte{0})
-		own, all := &statepb.Changes{}, &statepb.Changes{}
-		if len(index) != 8 || own.UnmarshalVTUnsafe(value) != nil || k.namespaces[string(name)] == nil {
+		name, suffix, _ := bytes.Cut(key[1:], []byte{0})
+		namespace := k.namespaces[string(name)]
+		if len(suffix) != 8 || new(statepb.Changes).UnmarshalVTUnsafe(value) != nil || namespace == nil {
 			k.report("the change feed under key %x is corrupt or has no namespace", key)
 			return nil
 		}
-		value, _, err := layout.Get(k.r, append([]byte{layout.PrefixChange}, index...))
-		if err != nil {
-			return err
-		}
-		_ = all.UnmarshalVTUnsafe(value) // checkChanges reports an error
-		if !slices.ContainsFunc(all.Namespaces, func(listed []byte) bool { return bytes.Equal(listed, name) }) {
-			k.report("the change feed of namespace %s holds index %d, which the main feed lacks", name, binary.BigEndian.Uint64(index))
+		if index, floor := binary.BigEndian.Uint64(suffix), max(k.meta.ChangeFloor, namespace.ChangeFloor); index <= floor || index > k.meta.Applied {
+			k.report("the change feed of namespace %s holds index %d, its bounds are %d and %d", name, index, floor, k.meta.Applied)
 		}
 		return nil
 	})
