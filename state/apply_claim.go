@@ -24,6 +24,13 @@ func (c claimChange) claim() *statepb.Claim {
 	return c.old
 }
 
+// claimPlan is the effect of a ClaimOp on the claims on its CID.
+type claimPlan struct {
+	before, after []*statepb.Claim
+	changes       []claimChange // the deletions, then the puts
+	unpin         bool
+}
+
 // claim applies a ClaimCommand. It writes nothing until every check has passed.
 func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 	if s.invalid != nil {
@@ -61,13 +68,6 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 		return Result{Err: refused}, nil
 	}
 	return t.writeClaims(op, s, old, claimPlan{before: before, after: after, changes: changes, unpin: unpin})
-}
-
-// claimPlan is the effect of a ClaimOp on the claims on its CID.
-type claimPlan struct {
-	before, after []*statepb.Claim
-	changes       []claimChange // the deletions, then the puts
-	unpin         bool
 }
 
 func findClaim(claims []*statepb.Claim, namespace, key []byte) int {

@@ -38,7 +38,9 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 		if overflow != 0 {
 			return api.Errorf(api.CodeInvalid, "namespace %s cannot count %d more bytes", name, added.Bytes)
 		}
-		next = api.NamespaceUsage{Pins: next.Pins - removed.Pins + added.Pins, Pending: next.Pending - removed.Pending + added.Pending, Bytes: total}
+		next.Pins += added.Pins - removed.Pins
+		next.Pending += added.Pending - removed.Pending
+		next.Bytes = total
 		fetches = fetches || added.Pending > removed.Pending
 	}
 	exceeds := func(now, next, limit uint64) bool { return limit > 0 && next > now && next > limit }

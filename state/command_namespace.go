@@ -13,24 +13,21 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// ClaimCommand changes claims on one CID together with the pin that is derived from them.
-//
-// If the CID has a plain pin, Apply first turns that into the default namespace's primary claim,
-// which the command may replace or delete like any other. The pin then stays claimed until its last
-// claim goes. Apply sets Pin.Claimed and Pin.Namespace itself.
-//
-// The command's subject is the last claim in Put or, if Put is empty, the first in Delete.
-// Result.Claim and Result.View describe it. The audit log records every deleted claim, and the claims
-// written in the subject's namespace.
-//
-// It fails with conflict if Expect is out of date, with not_found if a namespace or a claim to delete
-// does not exist, with over_quota, and with invalid if Pin does not satisfy the remaining claims (INV-CLAIM).
+// ClaimCommand changes claims on one CID together with the pin that is derived from them. It fails with
+// conflict if Expect is out of date, with not_found if a namespace or a claim to delete does not exist,
+// with over_quota, and with invalid if the pin does not satisfy the remaining claims.
 type ClaimCommand struct {
-	Cid    cid.Cid
-	Pin    *api.Pin // nil if and only if no claim remains
-	Expect uint64   // revision that the pin must currently have; 0 if it must not exist
+	Cid cid.Cid
+	// Pin is nil if and only if no claim remains. Apply sets its Claimed and Namespace. An existing plain
+	// pin first becomes the default namespace's primary claim, which Put and Delete may change like any other.
+	Pin    *api.Pin
+	Expect uint64 // revision that the pin must currently have; 0 if it must not exist
 	// Put creates or replaces claims. A claim that a SetSizesCommand completed stays complete unless
 	// its mode changes.
+	//
+	// The command's subject is the last claim in Put or, if Put is empty, the first in Delete. Result.Claim
+	// and Result.View describe it. The audit log records every deleted claim, and the claims written in the
+	// subject's namespace.
 	Put       []api.Claim
 	Delete    []ClaimRef
 	Action    string // for the audit log; if empty, nothing is recorded
@@ -71,8 +68,8 @@ const (
 	PutImport                // create or update it, and store Created and Days
 )
 
-// PutNamespaceCommand creates or changes a namespace other than the default one. Result.Namespace
-// returns the outcome.
+// PutNamespaceCommand creates or changes a namespace other than the default one. It fails with conflict
+// if it may only create an existing one, and with not_found if it may only update a missing one.
 type PutNamespaceCommand struct {
 	Name      string
 	Mode      PutMode

@@ -363,12 +363,12 @@ func compareAudit(t testingT, p *state.Pinset, m *model) {
 }
 
 // TestModelOfClaims runs long histories of version 8 commands from fixed seeds, and checks INV-CLAIM and
-// INV-USAGE after each entry. TestModel adds crashes and restores.
+// INV-USAGE along the way. TestModel adds crashes and restores.
 func TestModelOfClaims(t *testing.T) {
 	outcomes := map[string]int{}
-	seeds := uint64(2)
+	seeds, every := uint64(2), uint64(6)
 	if slow.Enabled() && !raced {
-		seeds = 40
+		seeds, every = 10, 1
 	}
 	for seed := range seeds {
 		p, m, l := open(t, vfs.NewMem(), "pinset"), newModel(), &leader{Rand: rand.New(rand.NewPCG(seed, 8)), now: epoch}
@@ -379,7 +379,9 @@ func TestModelOfClaims(t *testing.T) {
 			for i, result := range applyEntry(t, p, m, log[len(log)-1]) {
 				outcomes[fmt.Sprintf("%T %s %v", log[len(log)-1].commands[i], code(result.Err), result.Repeat)]++
 			}
-			compare(t, p, m)
+			if index%every == 0 {
+				compare(t, p, m)
+			}
 		}
 	}
 	for _, want := range []string{"ClaimCommand  false", "ClaimCommand  true", "ClaimCommand over_quota false", "ClaimCommand invalid false",

@@ -89,7 +89,8 @@ func (k *checker) checkNamespaceFeeds() error {
 			k.report("the change feed under key %x is corrupt or has no namespace", key)
 			return nil
 		}
-		if index, floor := binary.BigEndian.Uint64(suffix), max(k.meta.ChangeFloor, namespace.ChangeFloor); index <= floor || index > k.meta.Applied {
+		index, floor := binary.BigEndian.Uint64(suffix), max(k.meta.ChangeFloor, namespace.ChangeFloor)
+		if index <= floor || index > k.meta.Applied {
 			k.report("the change feed of namespace %s holds index %d, its bounds are %d and %d", name, index, floor, k.meta.Applied)
 		}
 		return nil
