@@ -147,8 +147,9 @@ func (im *importer) addChild(ctx context.Context, into *directory, at, name stri
 	return im.out.entry(im.output(full, l))
 }
 
+// addLeaf imports a file or a symbolic link. It does not close node: after an error, that would read
+// the rest of the file before the client learns of it.
 func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (link, error) {
-	defer node.Close()
 	if err := ctx.Err(); err != nil {
 		return link{}, err
 	}
