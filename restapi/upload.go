@@ -80,11 +80,11 @@ func (s *server) uploadOperations() []operation {
 			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. " +
 				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
 			Params: append([]route.Param{filenameParam}, dagParams...), Sets: []route.Set{pinParams},
-			Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
+			Status: http.StatusCreated, Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
 		op("HEAD", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.",
-			Errors:  []api.Code{api.CodeNotFound}}),
+			Status:  http.StatusOK, Errors: []api.Code{api.CodeNotFound}}),
 		op("PATCH", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
