@@ -33,7 +33,7 @@ func (l Leader) Manage(ctx context.Context, req api.ManageRequest) (api.ManageRe
 }
 
 func (l Leader) manageCommand(req api.ManageRequest) (agreement.Command, error) {
-	put := state.PutNamespaceCommand{Name: req.Name, Change: req.Change, By: req.By, At: l.deps.Wall()}
+	put := state.PutNamespaceCommand{Name: req.Name, Change: req.Change, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}
 	switch req.Op {
 	case api.ManageCreateNamespace:
 		put.Mode = state.PutCreate
@@ -42,7 +42,7 @@ func (l Leader) manageCommand(req api.ManageRequest) (agreement.Command, error) 
 	case api.ManageImportNamespace:
 		put.Mode, put.Created, put.Days = state.PutImport, req.Created, req.Days
 	case api.ManageRemoveNamespace:
-		return state.RemoveNamespaceCommand{Name: req.Name, By: req.By, At: put.At}, checkNamespaceChange(req)
+		return state.RemoveNamespaceCommand{Name: req.Name, By: req.By, RequestID: req.RequestID, At: put.At}, checkNamespaceChange(req)
 	case api.ManagePutToken:
 		return l.putToken(req)
 	case api.ManageRemoveToken:
@@ -52,7 +52,7 @@ func (l Leader) manageCommand(req api.ManageRequest) (agreement.Command, error) 
 			return nil, api.Errorf(api.CodeInvalid, "the action of an audit record must have 1 to %d bytes", maxAuditAction)
 		}
 		detail := strings.ToValidUTF8(req.Detail[:min(len(req.Detail), maxAuditDetail)], "")
-		return state.AuditCommand{Action: req.Name, Detail: detail, By: req.By, At: put.At}, nil
+		return state.AuditCommand{Action: req.Name, Detail: detail, By: req.By, RequestID: req.RequestID, At: put.At}, nil
 	default:
 		return nil, api.Errorf(api.CodeUnsupported, "the leader does not know the operation %q; upgrade it", req.Op)
 	}
@@ -81,7 +81,7 @@ func (l Leader) putToken(req api.ManageRequest) (agreement.Command, error) {
 	case token.Scopes.ClusterWide() && token.Namespace != api.DefaultNamespace:
 		return nil, api.Errorf(api.CodeInvalid, "only tokens of the default namespace can have the scopes metrics, node and admin")
 	}
-	return state.PutAPITokenCommand{Token: token, By: req.By, At: l.deps.Wall()}, nil
+	return state.PutAPITokenCommand{Token: token, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}, nil
 }
 
 // removeToken returns a command even if the token is gone, because the request may be a retry.
@@ -90,7 +90,7 @@ func (l Leader) removeToken(req api.ManageRequest) (agreement.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := state.RemoveAPITokenCommand{ID: req.Name, By: req.By, At: l.deps.Wall()}
+	cmd := state.RemoveAPITokenCommand{ID: req.Name, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}
 	switch {
 	case exists && !req.By.May(api.ScopeAdmin) && token.Namespace != req.By.In():
 		return nil, api.Errorf(api.CodeNotFound, "no token has the ID %.64q; list the tokens with 'cluster-ctl token ls'", req.Name)

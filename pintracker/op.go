@@ -146,7 +146,9 @@ func (r *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) r
 			if err != nil {
 				return err
 			}
-			o.rec = rec
+			if o.rec = rec; rec.Code == api.CodeTooLarge && next.Status == api.StatusPinQueued && pin.MaxSize != o.pin.MaxSize {
+				o.rec = next // it failed at a limit that no longer applies, which is no reason to decline it
+			}
 		}
 		return nil
 	})

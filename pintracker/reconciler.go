@@ -152,7 +152,7 @@ func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 // an obsolete fetch; finish reconciles the record afterwards. r.mu must be held.
 func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
 	if o := r.ops[key]; o != nil {
-		if !wanted || pin.Mode != o.pin.Mode || pin.MaxSize != o.pin.MaxSize || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
+		if !wanted || pin.Mode != o.pin.Mode || limitChanged(o.pin, pin) || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
 			o.cancelFetch()
 		}
 		return nil
@@ -169,6 +169,14 @@ func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bo
 		old, r.lastNewPin = nil, time.Now()
 	}
 	return b.Put(key, old, &next)
+}
+
+// limitChanged reports whether a fetch must restart for a new max-size. The leader lifts the limit of a
+// claimed pin when its first copy is complete, and a restart would send the other copies to the back of
+// the queue. If such a fetch does reach its old limit, finish requeues it.
+func limitChanged(old, pin api.Pin) bool {
+	lifted := pin.Claimed && pin.MaxSize == 0
+	return pin.MaxSize != old.MaxSize && !lifted
 }
 
 // classChanged reports whether a fetch without a worker now belongs in another queue class. r.mu

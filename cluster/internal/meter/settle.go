@@ -106,7 +106,10 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 		return nil
 	}
 	cmd := set.Change(put, nil, m.Members, m.Wall())
-	if !complete || cmd.Pin.MaxSize != set.Pin.MaxSize { // one command, so that no limit outlives its claim's charge
+	// A claim with a limit is charged together with a new revision of the pin, so that no concurrent write
+	// derives the pin from that limit afterwards.
+	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
+	if !complete || limited || cmd.Pin.MaxSize != set.Pin.MaxSize {
 		cmd.NoQuota = true
 		b.commands = append(b.commands, cmd.Encode())
 		return nil
