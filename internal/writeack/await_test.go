@@ -91,7 +91,7 @@ func (f *fakeCluster) Pin(_ context.Context, request api.PinRequest) (api.PinRes
 	if time.Since(f.begun) < f.pinErrFor {
 		return api.PinResult{}, f.pinErr
 	}
-	if request.Revision != f.pin.Revision {
+	if request.Revision != f.pin.Revision || !request.Reallocate {
 		return api.PinResult{}, api.ErrConflict
 	}
 	if len(request.Allocations) > 0 {
@@ -203,6 +203,30 @@ func TestAwait(t *testing.T) {
 				}
 				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*shortestPoll+test.slack {
 					t.Errorf("it took %s, want %s", took, test.takes)
+				}
+			})
+		})
+	}
+}
+
+// A namespace's pin that all holders stopped fails with over_quota, unless they resume soon.
+func TestStoppedByQuota(t *testing.T) {
+	stopped := failing(api.CodeTooLarge)
+	for name, test := range map[string]struct {
+		second member
+		want   api.Code
+	}{
+		"stopped":          {stopped, api.CodeOverQuota},
+		"one holder copes": {fetchingFor(time.Minute), ""},
+		"limit raised":     {until(time.Second, stopped, complete), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pin := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2},
+					Namespace: "acme", Allocations: []peer.ID{a, b}}
+				cluster := &fakeCluster{members: map[peer.ID]member{a: stopped, b: test.second}, pin: pin, begun: time.Now()}
+				if _, err := Await(t.Context(), cluster, Write{Pin: pin, NoStallTimeout: true}); api.CodeOf(err) != test.want {
+					t.Errorf("error %v, want code %q", err, test.want)
 				}
 			})
 		})

@@ -29,6 +29,27 @@ func TestLaneOf(t *testing.T) {
 	}
 }
 
+// A namespace has one lane whatever its pins are called, and a name does not select a namespace's lane.
+func TestLaneOfNamespace(t *testing.T) {
+	lane := func(namespace, name string) uint8 {
+		return laneOf(api.Pin{Namespace: namespace, PinOptions: api.PinOptions{Name: name}})
+	}
+	used, shared := map[uint8]bool{}, 0
+	for i := range 10 * Lanes {
+		namespace := fmt.Sprint("customer-", i)
+		own := lane(namespace, "")
+		if own == 0 || lane(namespace, "a/x") != own || lane(namespace, "b/x") != own {
+			t.Fatalf("%s has lanes %d, %d and %d", namespace, own, lane(namespace, "a/x"), lane(namespace, "b/x"))
+		}
+		if used[own] = true; lane("", namespace+"/x") == own || lane("", "/"+namespace+"/x") == own {
+			shared++
+		}
+	}
+	if len(used) < Lanes*9/10 || shared > 30 { // 10 collisions are expected by chance
+		t.Errorf("namespaces use %d lanes, and %d share theirs with a name", len(used), shared)
+	}
+}
+
 func TestOneLane(t *testing.T) {
 	for _, one := range []bool{true, false} {
 		policy := Policy{OneLane: func() bool { return one }}
