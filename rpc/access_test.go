@@ -27,6 +27,9 @@ func (stubHandler) Bulk(context.Context, []api.BulkLine) ([]api.BulkResult, erro
 func (stubHandler) Allocate(context.Context, peer.ID, api.PinOptions) (api.Placement, error) {
 	return api.Placement{}, nil
 }
+func (stubHandler) Manage(context.Context, api.ManageRequest) (api.ManageResult, error) {
+	return api.ManageResult{}, nil
+}
 func (stubHandler) ConfirmUnpins(context.Context, string) (api.UnpinsConfirmed, error) {
 	return api.UnpinsConfirmed{}, nil
 }
