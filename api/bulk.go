@@ -77,6 +77,7 @@ type bulkJSON struct {
 	Reference   any `json:"reference"`
 	Timestamp   any `json:"timestamp"`
 	Revision    any `json:"revision"`
+	Namespace   any `json:"namespace"` // a line always acts in the caller's namespace
 	Blocks      any `json:"blocks"`
 	Bytes       any `json:"bytes"`
 	// Set on the first and last pin of an export.

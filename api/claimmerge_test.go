@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -127,5 +128,16 @@ func checkRequired(claims []Claim, require []string, fail func(string)) {
 	}
 	if possible && !exact || !some {
 		fail("require does not accept the peers that the claims accept")
+	}
+}
+
+// A listed pin keeps its namespace when decoded, and is a valid bulk line.
+func TestNamespaceInJSON(t *testing.T) {
+	data := []byte(`{"cid":"bafkqaaa","type":"pin","namespace":"acme"}`)
+	var pin, read Pin
+	var line BulkLine
+	err := errors.Join(pin.UnmarshalJSON(data), (&PinReader{}).Read(data, &read), line.UnmarshalJSON(data))
+	if err != nil || pin.Namespace != "acme" || read.Namespace != "acme" || line.Cid != pin.Cid {
+		t.Errorf("pin %+v, read %+v, line %+v: %v", pin, read, line, err)
 	}
 }

@@ -68,6 +68,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		Reference   *Cid            `json:"reference"`
 		Timestamp   syntax.JSONTime `json:"timestamp"`
 		Revision    uint64          `json:"revision"`
+		Namespace   string          `json:"namespace"`
 		// These shadow the fields of PinOptions to accept more formats.
 		ExpireAt syntax.JSONTime    `json:"expire_at"`
 		Metadata syntax.JSONStrings `json:"metadata"`
@@ -91,7 +92,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		}
 	}
 	*p = Pin{PinOptions: options, Cid: read.Cid, Type: read.Type, Allocations: holders,
-		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision}
+		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision, Namespace: read.Namespace}
 	if read.MaxDepth != nil {
 		p.MaxDepth = *read.MaxDepth
 	}
