@@ -127,6 +127,23 @@ func TestQuotaOfSharedContent(t *testing.T) {
 	})
 }
 
+// A claim is not charged for content above its own max-size that another claim keeps.
+func TestMaxSizeOfSharedContent(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		w.pin("a", 1, api.PinOptions{MaxSize: 100})
+		w.pin("b", 1, api.PinOptions{})
+		w.provide(1, 5000)
+		defer w.lead()()
+		time.Sleep(time.Minute)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Pending: 1})
+		w.wantUsage("b", api.NamespaceUsage{Pins: 1, Bytes: 5000})
+		w.unpin("b", 1) // now it is stored for a alone
+		time.Sleep(time.Second)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 5000})
+		w.wantMaxSize(1, 0)
+	})
+}
+
 func TestDirectClaims(t *testing.T) {
 	const block, huge = 2 << 20, 1 << 30
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {

@@ -98,6 +98,7 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 			// The last claim is always charged. Otherwise content that two namespaces fetched would be lost.
 			staying.Claims = slices.DeleteFunc(staying.Claims,
 				func(other api.Claim) bool { return other.Namespace == claim.Namespace && other.ID == claim.ID })
+		case exceedsOwnMaxSize(staying, claim, size): // it stays pending and uncharged, as if its fetch had stopped
 		default:
 			put = append(put, m.charge(b, set, claim, size))
 		}
@@ -126,6 +127,15 @@ func (m *Meter) isOversized(b *batch, set claims.Set, claim api.Claim, size uint
 	allowed, limited := claims.Allowance(m.namespace(b, claim.Namespace), claim.Bytes)
 	return limited && claim.Limit > 0 && size > max(claim.Limit, allowed) && claim.Options.Mode == set.Pin.Mode &&
 		slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
+}
+
+// exceedsOwnMaxSize reports whether a claim got past its max-size only because another claim has a larger one.
+func exceedsOwnMaxSize(set claims.Set, claim api.Claim, size uint64) bool {
+	exceeded := func(claim api.Claim) bool { return claim.Options.MaxSize > 0 && size > uint64(claim.Options.MaxSize) }
+	return exceeded(claim) && claim.Options.Mode == set.Pin.Mode && slices.ContainsFunc(set.Claims,
+		func(other api.Claim) bool {
+			return other.Options.Mode == set.Pin.Mode && (!other.Pending || !exceeded(other))
+		})
 }
 
 // charge returns a claim with the size of its complete pin, and counts it in b.
