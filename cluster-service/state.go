@@ -19,14 +19,17 @@ func stateCommand(p program) *cli.Command {
 		Name:  "state",
 		Usage: "Export, import and check the pinset",
 		Description: "These commands use the peer if it is running, and its data directory otherwise.\n\n" +
-			"An export has one pin per line and is compatible with ipfs-cluster-service in both directions.",
+			"An export has one pin per line and is compatible with ipfs-cluster-service in both directions, " +
+			"unless it has namespaces or API tokens.",
 		Subcommands: []*cli.Command{{
 			Name:  "export",
 			Usage: "Export the pinset as one JSON object per line",
 			Description: "The export is a consistent snapshot. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
+				"It includes namespaces with their quotas and usage, and the hashes of API tokens.\n\n" +
 				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
-				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"}},
+				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"},
+				&cli.StringFlag{Name: "namespace", Usage: "export only the namespace `NAME`; of the default namespace, only the pins"}},
 			Action: p.withPinset(pinsetRun.export),
 		}, stateImportCommand(p), {
 			Name:  "check",
@@ -78,16 +81,20 @@ type pinsetRun struct {
 }
 
 func (o pinsetRun) export(c *cli.Context) error {
-	var index, pins uint64
+	namespace := c.String("namespace")
+	if err := api.ValidateNamespace(namespace); err != nil && c.IsSet("namespace") {
+		return fmt.Errorf("--namespace: %w", err)
+	}
+	var index uint64
 	var notes []string
+	var w *backup.Writer
 	show := o.progress("exported")
 	write := func(out io.Writer) (err error) {
-		w := backup.NewWriter(out)
-		notes, err = o.pinset.Dump(c.Context, func(at uint64) error { index = at; return nil }, func(pin api.Pin) error {
+		w = backup.NewWriter(out)
+		notes, err = o.pinset.Dump(c.Context, namespace, func(at uint64) error { index = at; return nil }, func(record backup.Record) error {
 			show(w.Pins, false)
-			return w.Write(pin)
+			return w.WriteRecord(record)
 		})
-		pins = w.Pins
 		if err != nil {
 			return err // omit the end marker, so that the export does not look complete
 		}
@@ -103,11 +110,15 @@ func (o pinsetRun) export(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("export: %w", err)
 	}
-	show(pins, true)
+	show(w.Pins, true)
 	for _, note := range notes {
 		fmt.Fprintln(o.err, "note:", note)
 	}
-	fmt.Fprintf(o.err, "exported %d pins at index %d\n", pins, index)
+	tenants := ""
+	if w.Namespaces+w.Tokens > 0 {
+		tenants = fmt.Sprintf(", %d namespaces and %d tokens", w.Namespaces, w.Tokens)
+	}
+	fmt.Fprintf(o.err, "exported %d pins%s at index %d\n", w.Pins, tenants, index)
 	return nil
 }
 

@@ -1,34 +1,25 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
-)
-
-const (
-	importBatch       = 5000    // pins per batch: several chunks of a bulk write
-	importBytes       = 8 << 20 // approximate size limit of a batch
-	importConcurrency = 3       // batches in flight: the peer reads one while others go to the leader
-	importRetries     = 5       // attempts for a batch with transient failures
 )
 
 func stateImportCommand(p program) *cli.Command {
@@ -41,11 +32,17 @@ func stateImportCommand(p program) *cli.Command {
 			"To resume an interrupted import, run the command again.\n\n" +
 			"An existing pin keeps its holders. A JSON object updates its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
+			"An export restores its namespaces, tokens and claims. With --namespace, only that namespace of the export is imported, " +
+			"and a list that names no namespace goes into it. Quotas do not limit an import.\n\n" +
 			"A running peer imports into the whole cluster. A stopped peer can import only if it is the only member, for example " +
 			"right after 'init'.\n\nExample:\n  cluster-service state import pins.json.gz",
 		Flags: []cli.Flag{dirFlag(), setFlag(),
 			&cli.BoolFlag{Name: "merge", Usage: "keep existing pins that are not in the file (the default)"},
-			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove pins that are not in the file"},
+			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove pins that are not in the file from the namespaces that it covers"},
+			&cli.StringFlag{Name: "namespace", Usage: "import only into the namespace `NAME`"},
+			&cli.StringFlag{Name: "from-namespace", Usage: "with --namespace, take the pins that the file has for the namespace `NAME`"},
+			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the file's API tokens that the cluster lacks, even though they may have been revoked"},
+			&cli.BoolFlag{Name: "skip-tokens", Usage: "ignore the file's API tokens"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not prompt before removing pins"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"},
 				Usage: "override the minimum `NUMBER` of replicas of the imported pins (-1: every peer)"},
@@ -62,26 +59,23 @@ func stateImportCommand(p program) *cli.Command {
 }
 
 func (p program) stateImport(c *cli.Context) (err error) {
-	if c.NArg() != 1 {
-		return errors.New("expected one file, or - for standard input")
-	}
-	if c.Bool("merge") && c.Bool("replace") {
-		return errors.New("--merge cannot be combined with --replace")
-	}
-	if c.String("skip-bad") != "" && c.Bool("replace") {
-		return errors.New("--skip-bad cannot be combined with --replace: existing pins whose entries are skipped would be removed")
-	}
-	defer p.tuneGC(1)()
-	rules, err := importRules(c)
-	if err != nil {
+	if err := checkImportArgs(c); err != nil {
 		return err
 	}
-	in, remove, err := p.importFile(c.Args().First())
-	if err != nil {
+	defer p.tuneGC(1)()
+	i := importer{streams: p.streams, replaces: c.Bool("replace"), skipFile: c.String("skip-bad"),
+		restoreTokens: c.Bool("restore-tokens"), skipTokens: c.Bool("skip-tokens")}
+	if i.rules, err = importRules(c); err != nil {
+		return err
+	}
+	if i.scope, err = parseImportScope(c); err != nil {
+		return err
+	}
+	var remove func()
+	if i.in, remove, err = p.importFile(c.Args().First()); err != nil {
 		return err
 	}
 	defer remove()
-	i := importer{streams: p.streams, in: in, rules: rules, replaces: c.Bool("replace"), skipFile: c.String("skip-bad"), lineOf: map[[16]byte]int{}}
 	if err := i.checkAndSkip(); err != nil {
 		return fmt.Errorf("%s: %w", inputName(c.Args().First()), err)
 	}
@@ -89,22 +83,40 @@ func (p program) stateImport(c *cli.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, i.pinset.Close()) }()
+	if err := i.planTenants(c.Context); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
 	if i.replaces || len(i.listed) > 0 {
 		if err := i.compare(c.Context); err != nil {
 			return err
 		}
-		if len(i.others) > 0 && !c.Bool("yes") {
-			question := fmt.Sprintf("%d pins that are not in the file will be removed, %d of them protected. Continue? [y/N] ",
-				len(i.others), i.protected)
-			if err := p.confirm(question, c.Args().First() == "-"); err != nil {
-				return err
-			}
+	}
+	if len(i.others) > 0 && !c.Bool("yes") {
+		if err := p.confirm(i.removalQuestion(), c.Args().First() == "-"); err != nil {
+			return err
 		}
+	}
+	if err := i.storeTenants(c.Context); err != nil {
+		return err
 	}
 	if err := i.store(c.Context); err != nil {
 		return err
 	}
 	return i.removeOthers(c.Context)
+}
+
+func checkImportArgs(c *cli.Context) error {
+	switch {
+	case c.NArg() != 1:
+		return errors.New("expected one file, or - for standard input")
+	case c.Bool("merge") && c.Bool("replace"):
+		return errors.New("--merge cannot be combined with --replace")
+	case c.String("skip-bad") != "" && c.Bool("replace"):
+		return errors.New("--skip-bad cannot be combined with --replace: existing pins whose entries are skipped would be removed")
+	case c.Bool("restore-tokens") && c.Bool("skip-tokens"):
+		return errors.New("--restore-tokens cannot be combined with --skip-tokens")
+	}
+	return nil
 }
 
 // importRules parses the flags that modify imported pins.
@@ -178,21 +190,27 @@ func (s streams) importFile(path string) (file *os.File, remove func(), err erro
 // importer is one run of 'state import'.
 type importer struct {
 	streams
-	in        *os.File
-	rules     backup.Rules
-	replaces  bool
-	skipFile  string // file for invalid entries; "": they fail the import
-	pinset    admin.Pinset
-	lineOf    map[[16]byte]int  // line of each pin, keyed by a hash of its CID to save memory
-	listed    map[[16]byte]bool // pins with backup.Entry.Listed set; true if already in the cluster
-	others    []api.Pin         // CIDs and revisions of the pins that --replace removes
-	protected int               // how many of others are protected
-	total     uint64            // pins in the input
-}
+	in            *os.File
+	rules         backup.Rules
+	scope         importScope
+	replaces      bool
+	restoreTokens bool
+	skipTokens    bool
+	skipFile      string // file for invalid entries; "": they fail the import
+	pinset        admin.Pinset
 
-func cidKey(c api.Cid) [16]byte {
-	sum := sha256.Sum256(c.Bytes())
-	return [16]byte(sum[:16])
+	// Found by check.
+	lineOf       map[entryKey]int  // line of each pin and claim
+	listed       map[entryKey]bool // pins with backup.Entry.Listed set; true if already in the cluster
+	depthLimited map[string]int    // per namespace of the file, a line whose depth the target namespace cannot have
+	tenants      backup.Tenants    // the namespaces and tokens to store
+	hasClaims    bool              // the input has claim records
+	total        uint64            // pins and claims in the input, including those outside the scope
+
+	// Found by planTenants and compare.
+	created, updated []string        // names of namespaces
+	others           []backup.Record // the pins and claims that --replace removes, without their options
+	protected        int             // how many of others are protected
 }
 
 // checkAndSkip runs check and, with --skip-bad, writes the skipped entries to that file atomically.
@@ -220,24 +238,9 @@ func (i *importer) checkAndSkip() error {
 
 // check validates the entire input before anything is changed.
 func (i *importer) check() error {
-	var duplicates []string
-	i.listed = map[[16]byte]bool{}
-	summary, err := i.read(func(e backup.Entry) error {
-		key := cidKey(e.Pin.Cid)
-		if first, known := i.lineOf[key]; known && len(duplicates) < 20 {
-			duplicates = append(duplicates, fmt.Sprintf("line %d: %s is a duplicate of line %d", e.Line, e.Pin.Cid, first))
-		}
-		i.lineOf[key] = e.Line
-		if e.Listed {
-			i.listed[key] = false
-		}
-		return nil
-	})
+	summary, err := i.scan()
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(i.err, "warning:", warning)
-	}
-	if err == nil && len(duplicates) > 0 {
-		err = api.Errorf(api.CodeInvalid, "%s", strings.Join(duplicates, "\n"))
 	}
 	if err != nil && summary.Skipped > 0 && i.skipFile == "" && !i.replaces {
 		err = fmt.Errorf("%w\n%d entries are not valid pins; use --skip-bad FILE to skip them and write them to FILE", err, summary.Skipped)
@@ -254,8 +257,72 @@ func (i *importer) check() error {
 	if summary.Shards > 0 {
 		fmt.Fprintf(i.err, "skipped %d shards: the pins of their roots cover them\n", summary.Shards)
 	}
-	if i.total = summary.Pins; i.total == 0 && i.replaces {
+	if other := summary.Pins - i.scope.total(); other > 0 {
+		fmt.Fprintf(i.err, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
+	}
+	i.total, i.tenants = summary.Pins, i.scope.tenants(summary.Tenants)
+	if i.scope.total() == 0 && i.replaces {
 		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
+	}
+	return nil
+}
+
+// scan reads the input for the first time. It notes each entry and resolves the scope.
+func (i *importer) scan() (backup.Summary, error) {
+	const maxProblems = 20
+	var problems []string
+	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
+	i.depthLimited = map[string]int{}
+	summary, err := i.read(func(e backup.Entry) error {
+		if err := i.note(e); err != nil && len(problems) < maxProblems {
+			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
+		}
+		return nil
+	})
+	if err != nil {
+		return summary, err
+	}
+	if len(problems) > 0 {
+		return summary, api.Errorf(api.CodeInvalid, "%s", strings.Join(problems, "\n"))
+	}
+	for _, namespace := range summary.Tenants.Namespaces {
+		i.scope.pinsIn[namespace.Name] += 0 // an empty namespace is covered too
+	}
+	if err := i.scope.resolve(); err != nil {
+		return summary, err
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(i.depthLimited)) {
+		if i.scope.selects(namespace) {
+			return summary, fmt.Errorf("line %d: only the default namespace can have depth-limited pins", i.depthLimited[namespace])
+		}
+	}
+	return summary, nil
+}
+
+// note records an entry of the first read. It returns the reason if the entry cannot be imported.
+func (i *importer) note(e backup.Entry) error {
+	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
+	i.scope.pinsIn[namespace]++
+	key := pinKey(namespace, id.Cid)
+	first := i.lineOf[key]
+	if e.Claim != nil {
+		if id = e.Claim.ID; id.Key != "" {
+			first = 0 // only the primary claim is the same as a pin
+		}
+		key, i.hasClaims = claimKey(namespace, id), true
+	}
+	if i.hasClaims {
+		first = max(first, i.lineOf[claimKey(namespace, id)])
+	}
+	i.lineOf[key] = e.Line
+	if e.Listed {
+		i.listed[key] = false
+	}
+	if first != 0 {
+		return fmt.Errorf("%s is a duplicate of line %d", id, first)
+	}
+	if into := cmp.Or(i.scope.into, namespace); e.Pin.MaxDepth > 0 && into != api.DefaultNamespace {
+		i.depthLimited[namespace] = e.Line
 	}
 	return nil
 }
@@ -268,149 +335,50 @@ func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	return backup.Read(i.in, i.rules, each)
 }
 
-// compare finds the listed pins that the cluster has, and with --replace the pins that the file does not name.
-func (i *importer) compare(ctx context.Context) error {
-	_, err := i.pinset.Dump(ctx, func(uint64) error { return nil }, func(pin api.Pin) error {
-		key := cidKey(pin.Cid)
-		if _, listed := i.listed[key]; listed {
-			i.listed[key] = true
-		}
-		if _, named := i.lineOf[key]; !named && i.replaces {
-			i.others = append(i.others, api.Pin{Cid: pin.Cid, Revision: pin.Revision})
-			if pin.Protect {
-				i.protected++
-			}
-		}
-		return nil
-	})
-	return err
-}
-
-// store sends the pins in concurrent batches while it reads the file.
+// store sends the pins and claims in concurrent batches while it reads the file.
 func (i *importer) store(ctx context.Context) error {
-	var mu sync.Mutex
-	var sum admin.ImportResult
-	show := i.progress("imported")
-	sending, ctx := errgroup.WithContext(ctx)
-	sending.SetLimit(importConcurrency)
-	batch := &admin.Lines{}
-	flush := func() {
-		full := batch
-		sending.Go(func() error {
-			answer, err := i.sendWithRetry(ctx, full, i.pinset.Import)
-			mu.Lock()
-			defer mu.Unlock()
-			sum.Changed += answer.Changed
-			sum.Unchanged += answer.Unchanged
-			show(sum.Changed+sum.Unchanged, false)
-			return err
-		})
-		batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // probably about the size of the previous batch
-	}
+	out := newSender(ctx, i.pinset.Import, importConcurrency, i.progress("imported"))
+	var present uint64
+	var replaced []backup.Record
 	summary, err := i.read(func(e backup.Entry) error {
-		if e.Listed && i.listed[cidKey(e.Pin.Cid)] { // storing it would erase the options that the list lacks
-			mu.Lock()
-			defer mu.Unlock()
-			sum.Unchanged++
+		switch {
+		case !i.scope.selects(namespaceOf(e)):
 			return nil
-		}
-		if e.Known {
-			batch.AddText(e.Text)
-		} else if err := batch.Add(e.Pin); err != nil {
-			return err
-		}
-		if batch.Pins() >= importBatch || batch.Bytes() >= importBytes {
-			flush()
-		}
-		return context.Cause(ctx) // set if a batch failed
-	})
-	if err == nil && batch.Pins() > 0 {
-		flush()
-	}
-	if failed := sending.Wait(); failed != nil {
-		err = failed
-	}
-	if err == nil && summary.Pins != i.total {
-		err = fmt.Errorf("the file changed during the import: it had %d pins and now has %d", i.total, summary.Pins)
-	}
-	show(0, true)
-	fmt.Fprintf(i.err, "imported %d of %d pins: %d stored, %d already present\n", sum.Changed+sum.Unchanged, i.total, sum.Changed, sum.Unchanged)
-	if err != nil {
-		return fmt.Errorf("the import is incomplete; run it again to continue: %w", err)
-	}
-	return nil
-}
-
-func (i *importer) removeOthers(ctx context.Context) error {
-	if len(i.others) == 0 {
-		return nil
-	}
-	var removed uint64
-	for others := range slices.Chunk(i.others, importBatch) {
-		batch := &admin.Lines{}
-		for _, pin := range others {
-			if err := batch.Add(pin); err != nil {
+		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // storing it would erase the options that the list lacks
+			present++
+			return nil
+		case e.Known && !i.scope.moves():
+			return out.addText(e.Text)
+		case e.Known:
+			if err := e.Pin.UnmarshalJSON(e.Text); err != nil {
 				return err
 			}
 		}
-		answer, err := i.sendWithRetry(ctx, batch, i.pinset.Remove)
-		removed += answer.Changed
-		if err != nil {
-			return fmt.Errorf("removed %d of %d pins that are not in the file; run the import again to continue: %w", removed, len(i.others), err)
+		record := i.scope.record(e)
+		if len(record.Claims) > 0 && record.Claims[0].ReplacedBy.Defined() {
+			replaced = append(replaced, record)
+			return nil
 		}
+		return out.add(record)
+	})
+	sum, err := out.finish(err)
+	if err == nil && summary.Pins != i.total {
+		err = fmt.Errorf("the file changed during the import: it had %d pins and now has %d", i.total, summary.Pins)
 	}
-	fmt.Fprintf(i.err, "removed %d pins that are not in the file\n", removed)
+	var last admin.ImportResult
+	if err == nil {
+		// The leader removes a claim whose replacement does not exist, so these go last, newest first.
+		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
+		last, err = sendInOrder(ctx, i.pinset.Import, replaced)
+	}
+	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
+	fmt.Fprintf(i.err, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+	if err != nil {
+		return errIncomplete(err)
+	}
 	return nil
 }
 
-// sendWithRetry calls do with the batch and retries the pins that failed transiently, such as for
-// lack of a leader. do must be idempotent.
-func (i *importer) sendWithRetry(ctx context.Context, batch *admin.Lines,
-	do func(context.Context, *admin.Lines) (admin.ImportResult, error)) (admin.ImportResult, error) {
-	var sum admin.ImportResult
-	for try := 1; ; try++ {
-		answer, err := do(ctx, batch)
-		if err != nil && !isTransient(err) {
-			return sum, err
-		}
-		if err == nil {
-			sum.Changed += answer.Changed
-			sum.Unchanged += answer.Unchanged
-			if len(answer.Failed) == 0 {
-				return sum, nil
-			}
-			first := answer.Failed[0]
-			err = fmt.Errorf("%d pins failed; the first is %s: %w", len(answer.Failed), first.Cid, first.Error)
-			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailure) bool { return isTransient(f.Error) }) {
-				return sum, err
-			}
-			var filterErr error
-			if batch, filterErr = batch.Only(failedCids(answer)); filterErr != nil {
-				return sum, filterErr
-			}
-		}
-		if try == importRetries {
-			return sum, err
-		}
-		if !backoff.Sleep(ctx, time.Duration(try)*time.Second) {
-			return sum, context.Cause(ctx)
-		}
-	}
-}
-
-// isTransient reports whether a retry may succeed.
-func isTransient(err error) bool {
-	switch api.CodeOf(err) {
-	case api.CodeNoLeader, api.CodeUnavailable, api.CodeUnknownOutcome, api.CodeConflict:
-		return true
-	}
-	return false
-}
-
-func failedCids(answer admin.ImportResult) map[api.Cid]bool {
-	names := map[api.Cid]bool{}
-	for _, f := range answer.Failed {
-		names[f.Cid] = true
-	}
-	return names
+func errIncomplete(cause error) error {
+	return fmt.Errorf("the import is incomplete; run it again to continue: %w", cause)
 }

@@ -24,7 +24,11 @@ type storedPins struct {
 
 func (s *storedPins) Import(_ context.Context, pins *admin.Lines) (answer admin.ImportResult, err error) {
 	s.calls++
-	for pin, err := range pins.All() {
+	for record, err := range pins.All() {
+		pin := record.Pin
+		if len(record.Claims) > 0 {
+			pin.Name = record.Claims[0].Options.Name
+		}
 		if err != nil {
 			return admin.ImportResult{}, err
 		}
@@ -62,7 +66,7 @@ func testStoresWhatItChecked(t *testing.T, line string) {
 			t.Fatal(err)
 		}
 		pinset := &storedPins{}
-		i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, lineOf: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
+		i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, rules: backup.Rules{Memory: backup.NewMemory()}}
 		if err := i.check(); err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +102,7 @@ func TestImportRetriesFailedPins(t *testing.T) {
 			}
 			defer file.Close()
 			pinset := &storedPins{busy: busy}
-			i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, lineOf: map[[16]byte]int{}, rules: backup.Rules{Memory: backup.NewMemory()}}
+			i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset, rules: backup.Rules{Memory: backup.NewMemory()}}
 			if err := i.check(); err != nil {
 				t.Fatal(err)
 			}

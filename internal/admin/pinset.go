@@ -3,9 +3,10 @@ package admin
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -13,12 +14,16 @@ import (
 // Pinset gives local commands access to the pinset of a running or stopped peer.
 type Pinset interface {
 	Running() bool
-	// Dump calls begin with a log index, and each with every pin as of that index, including its
-	// revision. notes are caveats for the user.
-	Dump(ctx context.Context, begin func(index uint64) error, each func(api.Pin) error) (notes []string, err error)
-	// Import stores exported pins. Identical ones are left unchanged.
+	// Dump calls begin with a log index, and each with every record as of that index, or with those of one
+	// namespace if that is not empty. Plain pins have their revision. notes are caveats for the user.
+	Dump(ctx context.Context, namespace string, begin func(index uint64) error, each func(backup.Record) error) (notes []string, err error)
+	// Tenants returns the namespaces and tokens.
+	Tenants(ctx context.Context) (TenantsResult, error)
+	// ImportTenants stores exported namespaces and tokens. A token's namespace must exist before the call.
+	ImportTenants(ctx context.Context, records *Lines) (ImportResult, error)
+	// Import stores exported pins and claims. Identical ones are left unchanged.
 	Import(ctx context.Context, pins *Lines) (ImportResult, error)
-	// Remove unpins the pins whose revision still matches.
+	// Remove removes the dumped pins and claims that have not been pinned again since.
 	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
@@ -34,10 +39,19 @@ type ImportResult struct {
 	Failed    []ImportFailure `json:"failed,omitempty"`
 }
 
-// ImportFailure is a pin that was rejected.
+// ImportFailure is a pin or a claim that was rejected.
 type ImportFailure struct {
-	Cid   api.Cid    `json:"cid"`
-	Error *api.Error `json:"error"`
+	Cid       api.Cid    `json:"cid"`
+	Namespace string     `json:"namespace,omitempty"` // empty for a plain pin
+	Key       string     `json:"key,omitempty"`
+	Error     *api.Error `json:"error"`
+}
+
+// TenantsResult is the outcome of Tenants.
+type TenantsResult struct {
+	backup.Tenants
+	Supported bool // the cluster's command version allows namespaces, tokens and claims
+	NeverRan  bool // the peer has never been started, so it has not revoked any token
 }
 
 // HashResult is a hash of the pinset at a log index.
@@ -97,48 +111,10 @@ func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error)
 	return out, err
 }
 
-// changeAll submits one bulk line per pin. A result with a log index above before counts as
-// changed. After an error, some pins may already have been changed.
-func changeAll(ctx context.Context, via *cluster.Cluster, before uint64, pins *Lines, toLine func(api.Pin) api.BulkLine) (ImportResult, error) {
-	var out ImportResult
-	var unread error
-	lines := func(yield func(api.BulkLine) bool) {
-		var line api.BulkLine // reused, because validation makes it escape
-		for pin, err := range pins.All() {
-			if err != nil {
-				unread = api.Errorf(api.CodeInvalid, "read the pins: %w", err)
-				return
-			}
-			number := line.Line + 1
-			line = toLine(pin)
-			line.Line = number
-			line.Err = api.AsError(line.Options.Validate())
-			if !yield(line) {
-				return
-			}
-		}
+// dumpPinset implements Pinset.Dump.
+func dumpPinset(ctx context.Context, pinset *state.Pinset, namespace string, begin func(uint64) error, each func(backup.Record) error) error {
+	if namespace == "" {
+		return backup.Dump(ctx, pinset, time.Now(), begin, each)
 	}
-	for result := range via.Bulk(ctx, lines) {
-		switch {
-		case result.Err != nil && result.Err.Code == api.CodeNotFound:
-			out.Unchanged++ // already unpinned
-		case result.Err != nil:
-			out.Failed = append(out.Failed, ImportFailure{Cid: result.Cid, Error: result.Err})
-		case result.Index > before:
-			out.Changed++
-		default:
-			out.Unchanged++
-		}
-	}
-	return out, errors.Join(unread, context.Cause(ctx)) // Bulk skips lines after cancellation
-}
-
-func importLine(pin api.Pin) api.BulkLine {
-	return api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations}}
-}
-
-// removeLine unpins a pin if its revision is unchanged, even a protected one: the user has already
-// seen how many of those there are.
-func removeLine(pin api.Pin) api.BulkLine {
-	return api.BulkLine{Cid: pin.Cid, Unpin: true, Revision: pin.Revision, Force: true}
+	return backup.DumpNamespace(ctx, pinset, namespace, time.Now(), begin, each)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -53,8 +54,8 @@ func openPinset(t *testing.T, peer datadir.Peer) Pinset {
 
 func dump(t *testing.T, p Pinset) (pins []api.Pin, index uint64) {
 	t.Helper()
-	notes, err := p.Dump(t.Context(), func(at uint64) error { index = at; return nil }, func(pin api.Pin) error {
-		pins = append(pins, pin)
+	notes, err := p.Dump(t.Context(), "", func(at uint64) error { index = at; return nil }, func(record backup.Record) error {
+		pins = append(pins, record.Pin)
 		return nil
 	})
 	if err != nil || len(notes) > 0 {

@@ -9,10 +9,12 @@ import (
 	"io"
 	"iter"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
 // Headers and trailers of a dump. trailerPins marks it as complete.
@@ -35,8 +37,12 @@ type runningPinset struct{ dir string }
 func (runningPinset) Running() bool { return true }
 func (runningPinset) Close() error  { return nil }
 
-func (p runningPinset) Dump(ctx context.Context, begin func(uint64) error, each func(api.Pin) error) ([]string, error) {
-	response, err := send(ctx, p.dir, http.MethodGet, "/pinset", nil)
+func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
+	path := "/pinset"
+	if namespace != "" {
+		path += "/namespaces/" + url.PathEscape(namespace)
+	}
+	response, err := send(ctx, p.dir, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +55,11 @@ func (p runningPinset) Dump(ctx context.Context, begin func(uint64) error, each 
 		return nil, err
 	}
 	pins := 0
-	for pin, err := range readPins(response.Body) {
+	for record, err := range readRecords(response.Body) {
 		if err != nil {
 			return nil, fmt.Errorf("the peer's response was cut off: %w", err)
 		}
-		if err := each(pin); err != nil {
+		if err := each(record); err != nil {
 			return nil, err
 		}
 		pins++
@@ -75,6 +81,15 @@ func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, e
 	return p.change(ctx, "/pinset/remove", pins)
 }
 
+func (p runningPinset) Tenants(ctx context.Context) (TenantsResult, error) {
+	var out TenantsResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/tenants", "", &out)
+}
+
+func (p runningPinset) ImportTenants(ctx context.Context, records *Lines) (ImportResult, error) {
+	return p.change(ctx, "/pinset/tenants", records)
+}
+
 func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportResult, error) {
 	var out ImportResult
 	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
@@ -84,12 +99,12 @@ func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (Im
 	return out, decodeResponse(response, &out)
 }
 
-// readPins yields one pin per line until EOF or an error.
-func readPins(body io.Reader) iter.Seq2[api.Pin, error] {
-	return func(yield func(api.Pin, error) bool) {
+// readRecords yields one record per line until EOF or an error.
+func readRecords(body io.Reader) iter.Seq2[backup.Record, error] {
+	return func(yield func(backup.Record, error) bool) {
 		in := bufio.NewReaderSize(body, 64<<10)
 		var reader api.PinReader
-		var pin api.Pin // reused, because decoding makes it escape
+		var record backup.Record // reused, because decoding makes it escape
 		for {
 			line, err := in.ReadSlice('\n')
 			if errors.Is(err, bufio.ErrBufferFull) {
@@ -104,9 +119,9 @@ func readPins(body io.Reader) iter.Seq2[api.Pin, error] {
 				return
 			}
 			if err == nil || errors.Is(err, io.EOF) {
-				err = reader.Read(line, &pin)
+				err = decodeRecord(line, &reader, &record)
 			}
-			if !yield(pin, err) || err != nil {
+			if !yield(record, err) || err != nil {
 				return
 			}
 		}

@@ -24,9 +24,9 @@ func TestReadPins(t *testing.T) {
 		}
 	}
 	read := func(in io.Reader) (got []string, failed error) {
-		for pin, err := range readPins(in) {
+		for record, err := range readRecords(in) {
 			if failed = err; err == nil {
-				got = append(got, pin.Name)
+				got = append(got, record.Pin.Name)
 			}
 		}
 		return got, failed

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
@@ -88,8 +89,11 @@ func (s server) mountRoutes(mux *http.ServeMux) {
 
 func (s server) pinsetRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /pinset", s.whenReady(s.serveDump))
-	mux.HandleFunc("POST /pinset/import", s.whenReady(func(w http.ResponseWriter, r *http.Request) { s.serveChange(w, r, importLine) }))
-	mux.HandleFunc("POST /pinset/remove", s.whenReady(func(w http.ResponseWriter, r *http.Request) { s.serveChange(w, r, removeLine) }))
+	mux.HandleFunc("GET /pinset/namespaces/{name}", s.whenReady(s.serveDump))
+	mux.HandleFunc("GET /pinset/tenants", s.whenReady(s.serveTenants))
+	mux.HandleFunc("POST /pinset/tenants", s.whenReady(s.serveChange((*changer).importTenants)))
+	mux.HandleFunc("POST /pinset/import", s.whenReady(s.serveChange((*changer).importPins)))
+	mux.HandleFunc("POST /pinset/remove", s.whenReady(s.serveChange((*changer).removePins)))
 	mux.HandleFunc("GET /pinset/hash", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
 		_ = s.barrier(r.Context()) // without a leader, use the local state
 		hash, index, err := s.Pinset().Hash()
@@ -128,7 +132,7 @@ func (s server) barrier(ctx context.Context) error {
 	return s.Cluster().Barrier(ctx)
 }
 
-// serveDump streams the pins as JSON lines.
+// serveDump streams the records as JSON lines.
 func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Trailer", trailerPins+", "+trailerError)
 	if err := s.barrier(r.Context()); err != nil {
@@ -138,13 +142,13 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	out := bufio.NewWriterSize(w, 64<<10)
 	lines, pins, begun := restapi.NewPinLines(), 0, false
 	var line []byte
-	err := s.Pinset().Dump(func(index uint64) error {
+	err := dumpPinset(r.Context(), s.Pinset(), r.PathValue("name"), func(index uint64) error {
 		begun = true
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
 		return nil
-	}, func(pin api.Pin) (err error) {
+	}, func(record backup.Record) (err error) {
 		pins++
-		if line, err = lines.Append(line[:0], pin); err != nil {
+		if line, err = appendRecord(line[:0], lines, record); err != nil {
 			return err
 		}
 		if _, err := out.Write(line); err != nil {
@@ -163,19 +167,32 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(trailerPins, strconv.Itoa(pins))
 }
 
-// serveChange applies toLine to each pin in the request.
-func (s server) serveChange(w http.ResponseWriter, r *http.Request, toLine func(api.Pin) api.BulkLine) {
-	// Read the entire body first, so that a slow client cannot block other writes.
-	body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxImportBytes)+bytes.MinRead))
-	if _, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, maxImportBytes)); err != nil {
-		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the pins: %w", err))
-		return
+// serveTenants fails without a leader, because a stale answer could hide that a token was revoked.
+func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
+	var out TenantsResult
+	err := s.barrier(r.Context())
+	if err == nil {
+		out.Supported = s.Pinset().Version() >= api.NamespacesSince
+		out.Tenants, err = backup.DumpTenants(r.Context(), s.Pinset(), time.Now())
 	}
-	before, err := s.Cluster().ReadAt(r.Context(), api.ReadPoint{Consistent: true})
-	if err != nil {
-		httpserver.DenyREST(w, api.AsError(err))
-		return
-	}
-	out, err := changeAll(r.Context(), s.Cluster(), before, &Lines{text: body.Bytes()}, toLine)
 	respond(w, out, err)
+}
+
+// serveChange returns a handler that applies the records in the request.
+func (s server) serveChange(do change) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		// Read the entire body first, so that a slow client cannot block other writes.
+		body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxImportBytes)+bytes.MinRead))
+		if _, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, maxImportBytes)); err != nil {
+			httpserver.DenyREST(w, api.AsError(errUnreadable(err)))
+			return
+		}
+		before, err := s.Cluster().ReadAt(r.Context(), api.ReadPoint{Consistent: true})
+		if err != nil {
+			httpserver.DenyREST(w, api.AsError(err))
+			return
+		}
+		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), before, &Lines{text: body.Bytes()})
+		respond(w, out, err)
+	}
 }

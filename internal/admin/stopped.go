@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -53,14 +54,26 @@ func (p *stoppedPinset) Close() error {
 	return errors.Join(err, p.state.Close(), p.unlock())
 }
 
-func (p *stoppedPinset) Dump(ctx context.Context, begin func(uint64) error, each func(api.Pin) error) ([]string, error) {
+func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
 	found, err := p.inspect(func(string) {})
 	if err != nil {
 		return nil, err
 	}
-	return unappliedNote(found), p.state.Dump(begin, func(pin api.Pin) error {
-		return errors.Join(ctx.Err(), each(pin))
-	})
+	return unappliedNote(found), dumpPinset(ctx, p.state, namespace, begin, each)
+}
+
+// Tenants is called before an import. A peer that has run may have log entries that are not applied
+// yet, so it applies them first.
+func (p *stoppedPinset) Tenants(ctx context.Context) (out TenantsResult, err error) {
+	if _, err := vfs.Default.Stat(filepath.Join(p.peer.Dir, "raft")); err == nil {
+		if err := p.lead(ctx); err != nil {
+			return out, err
+		}
+	}
+	out.Supported = !p.defaults.HoldVersion || p.state.Version() >= api.NamespacesSince
+	out.NeverRan = p.state.ClusterID() == ""
+	out.Tenants, err = backup.DumpTenants(ctx, p.state, time.Now())
+	return out, err
 }
 
 // unappliedNote returns a note if the Raft log is ahead of the pinset.
@@ -101,18 +114,23 @@ func (p *stoppedPinset) Check(ctx context.Context) (CheckResult, error) {
 	return out, err
 }
 
+func (p *stoppedPinset) ImportTenants(ctx context.Context, records *Lines) (ImportResult, error) {
+	return p.change(ctx, (*changer).importTenants, records)
+}
+
 func (p *stoppedPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
-	if err := p.lead(ctx); err != nil {
-		return ImportResult{}, err
-	}
-	return changeAll(ctx, p.solo.cluster, p.state.Applied(), pins, importLine)
+	return p.change(ctx, (*changer).importPins, pins)
 }
 
 func (p *stoppedPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
+	return p.change(ctx, (*changer).removePins, pins)
+}
+
+func (p *stoppedPinset) change(ctx context.Context, do change, lines *Lines) (ImportResult, error) {
 	if err := p.lead(ctx); err != nil {
 		return ImportResult{}, err
 	}
-	return changeAll(ctx, p.solo.cluster, p.state.Applied(), pins, removeLine)
+	return do.apply(ctx, p.solo.cluster, p.state, p.state.Applied(), lines)
 }
 
 // lead starts a single-peer Raft cluster, so that changes go through the log as usual. It fails if
@@ -168,7 +186,7 @@ func startSolo(ctx context.Context, of datadir.Peer, pinset *state.Pinset, spare
 	}
 	if err == nil {
 		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion},
-			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self}})
+			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self}, Remote: soloRemote{}})
 	}
 	if err != nil {
 		return nil, errors.Join(err, closeStores())
@@ -253,6 +271,9 @@ func (s *soloLog) stop() error {
 	err := <-s.done
 	return errors.Join(err, s.close())
 }
+
+// soloRemote stands in for the calls to other peers. None is made, because this peer is the leader.
+type soloRemote struct{ cluster.Remote }
 
 // soloPeers is the view of a single-peer cluster. Free space is irrelevant, as there is no other peer.
 type soloPeers struct{ self peer.ID }

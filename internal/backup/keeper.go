@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -23,9 +24,8 @@ import (
 
 // Source is the pinset that is backed up.
 type Source interface {
-	// Dump lists every pin as of one log index.
-	Dump(begin func(applied uint64) error, each func(api.Pin) error) error
-	// Changes returns the changes after a log index, or false if they are no longer known.
+	Snapshotter
+	// Changes returns the changes of pins and claims after a log index, or false if they are no longer known.
 	Changes(since uint64) ([]api.Change, bool)
 	// ClusterID returns "" until the cluster has been bootstrapped.
 	ClusterID() string
@@ -139,18 +139,16 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if len(files) > 0 {
-		if changes, known := k.source.Changes(files[0].index); known && len(changes) == 0 && k.verify(files[0]) == nil {
-			k.logger.Debug("no backup needed: the pinset has not changed", "since", files[0].name)
-			k.succeeded(now)
-			return nil
-		}
+	if len(files) > 0 && k.isCurrent(ctx, files[0], now) {
+		k.logger.Debug("no backup needed: the pinset has not changed", "since", files[0].name)
+		k.succeeded(now)
+		return nil
 	}
 	file, err := k.write(ctx, now)
 	if err != nil {
 		return err
 	}
-	if err := k.verify(file); err != nil {
+	if _, err := k.verify(file); err != nil {
 		return fmt.Errorf("verify backup %s: %w", file.name, err)
 	}
 	k.succeeded(now)
@@ -161,6 +159,25 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 	return nil
 }
 
+// isCurrent reports whether a backup is readable and nothing has changed since. Namespaces and tokens
+// are not in the change feed, so they are compared. The usage of a namespace covers its claims' sizes.
+func (k *Keeper) isCurrent(ctx context.Context, f backupFile, now time.Time) bool {
+	if changes, known := k.source.Changes(f.index); !known || len(changes) > 0 {
+		return false
+	}
+	saved, err := k.verify(f)
+	if err != nil {
+		return false
+	}
+	current, err := DumpTenants(ctx, k.source, now)
+	if err != nil {
+		return false
+	}
+	before, err1 := encode(saved)
+	after, err2 := encode(current)
+	return errors.Join(err1, err2) == nil && bytes.Equal(before, after)
+}
+
 // write writes a backup file. The final name includes the log index, which is unknown until the
 // dump starts, so the file is renamed at the end.
 func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
@@ -168,9 +185,7 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 	path := k.fs.PathJoin(k.config.Dir, tempName)
 	err := WriteFile(k.fs, path, func(to io.Writer) error {
 		w := NewWriter(to)
-		err := k.source.Dump(func(index uint64) error { out.index = index; return nil }, func(pin api.Pin) error {
-			return errors.Join(ctx.Err(), w.Write(pin))
-		})
+		err := Dump(ctx, k.source, now, func(index uint64) error { out.index = index; return nil }, w.WriteRecord)
 		out.pins = w.Pins
 		if err != nil {
 			return err
@@ -190,20 +205,20 @@ func (k *Keeper) write(ctx context.Context, now time.Time) (backupFile, error) {
 // tempName is the name of a backup while it is being written.
 const tempName = "unfinished.ndjson.gz"
 
-// verify reads a backup completely and checks its pin count.
-func (k *Keeper) verify(f backupFile) error {
+// verify reads a backup completely, checks its pin count and returns its namespaces and tokens.
+func (k *Keeper) verify(f backupFile) (Tenants, error) {
 	in, err := k.fs.Open(k.fs.PathJoin(k.config.Dir, f.name), vfs.SequentialReadsOption)
 	if err != nil {
-		return err
+		return Tenants{}, err
 	}
 	summary, err := Read(in, Rules{Unshard: true}, func(Entry) error { return nil })
 	if err = errors.Join(err, in.Close()); err != nil {
-		return err
+		return Tenants{}, err
 	}
 	if summary.Pins+summary.Shards != f.pins {
-		return fmt.Errorf("the file holds %d pins, want %d", summary.Pins, f.pins)
+		return Tenants{}, fmt.Errorf("the file holds %d pins, want %d", summary.Pins, f.pins)
 	}
-	return nil
+	return summary.Tenants, nil
 }
 
 // prune removes this cluster's oldest backups. It always keeps good, which was just verified, and

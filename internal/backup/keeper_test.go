@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // fakeSource is a pinset of test pins. Every change takes one log index.
@@ -29,6 +30,7 @@ type fakeSource struct {
 	index   uint64
 	changed uint64 // index of the last change
 	cluster string
+	tenants backup.Tenants
 	hold    chan struct{} // if set, Dump blocks until it is closed
 }
 
@@ -61,19 +63,30 @@ func (s *fakeSource) Changes(since uint64) ([]api.Change, bool) {
 	return nil, since <= s.index
 }
 
-func (s *fakeSource) Dump(begin func(uint64) error, each func(api.Pin) error) error {
+func (s *fakeSource) DumpAll(_ context.Context, _ time.Time, to state.Dumper) error {
 	if s.hold != nil {
 		<-s.hold
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := begin(s.index); err != nil {
+	if to.Begin != nil {
+		if err := to.Begin(s.index); err != nil {
+			return err
+		}
+	}
+	err := s.tenants.Each(func(record backup.Record) error {
+		if record.Token != nil {
+			return to.Token(*record.Token)
+		}
+		return to.Namespace(record.Namespace.Namespace, record.Namespace.Days)
+	})
+	if err != nil || to.Pin == nil {
 		return err
 	}
 	for i := range s.pins {
 		pin := testPins()[2]
 		pin.Cid = testCid(i)
-		if err := each(pin); err != nil {
+		if err := to.Pin(pin, nil); err != nil {
 			return err
 		}
 	}
@@ -457,4 +470,38 @@ func TestBackupOfAnOldPinset(t *testing.T) {
 		}
 		wantPins(t, fs, 10, 11, 12)
 	})
+}
+
+// Namespaces and tokens are not in the change feed, but each change of them causes a backup.
+func TestBackupNoticesTenants(t *testing.T) {
+	fs, source := vfs.NewMem(), &fakeSource{cluster: "0123456789abcdef"}
+	source.set(1)
+	k, err := backup.NewKeeper(backup.KeeperConfig{Dir: "backups", Interval: time.Hour, Keep: 100}, source, fs, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, tenants := time.Unix(1e9, 0), &source.tenants
+	for i, change := range []func(){
+		func() {},
+		func() { *tenants = testTenants() },
+		func() { tenants.Namespaces[0].Quota.MaxPins++ },
+		func() { tenants.Namespaces[0].Usage.Bytes++ },
+		func() { tenants.Namespaces[0].Days[0].ByteHours++ },
+		func() { tenants.Tokens = nil },
+		func() { tenants.Namespaces = nil },
+	} {
+		change()
+		for range 2 {
+			now = now.Add(time.Hour)
+			source.idle()
+			if err := k.Backup(t.Context(), now); err != nil {
+				t.Fatal(err)
+			}
+			if names, _ := readBackups(t, fs); len(names) != i+1 {
+				t.Fatalf("after change %d: %v", i, names)
+			}
+			// An upload URL is not backed up, so it is no change.
+			tenants.Tokens = append(tenants.Tokens, api.StoredToken{Upload: &api.UploadGrant{}})
+		}
+	}
 }

@@ -27,10 +27,10 @@ func (m *Memory) sum(text []byte, plain bool) textSum {
 
 // record stores the checksum of an accepted entry.
 func (m *Memory) record(number int, text []byte, plain bool) {
-	for len(m.sums) < number {
+	for len(m.sums) <= number {
 		m.sums = append(m.sums, 0)
 	}
-	m.sums = append(m.sums, m.sum(text, plain))
+	m.sums[number] = m.sum(text, plain)
 }
 
 // has reports whether the first read accepted an identical entry at this position.

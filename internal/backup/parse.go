@@ -2,6 +2,7 @@ package backup
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"runtime"
@@ -32,20 +33,26 @@ type entry struct {
 	fields    map[string]json.RawMessage
 	objectErr error // set if the text is not a JSON object
 	pin       api.Pin
-	pinErr    error // set if the object is not a valid pin
+	pinErr    error // set if the object is not a valid pin, namespace or token
+	tenant    tenantFields
+	record    Record // only its namespace or token, if the entry is one
 }
 
 func (e *entry) parse(pins *api.PinReader) {
 	if e.err != nil || e.end != nil {
 		return
 	}
-	if e.plain = pins.ReadPlain(e.text, &e.pin); e.plain {
+	if e.plain = pins.ReadPlain(e.text, &e.pin) && e.pin.Namespace == ""; e.plain {
 		return
 	}
 	if e.objectErr = json.Unmarshal(e.text, &e.fields); e.objectErr != nil {
 		return
 	}
-	e.pinErr = e.pin.UnmarshalJSON(e.text)
+	if e.pinErr = json.Unmarshal(e.text, &e.tenant); e.pinErr != nil {
+		e.pinErr = errors.New(`"type" and "namespace" must be strings`)
+	} else if !e.parseTenant() {
+		e.pinErr = e.pin.UnmarshalJSON(e.text)
+	}
 	if key, _, found := syntax.DuplicateKey(e.text); found {
 		e.pinErr = fmt.Errorf("duplicate key %q", key)
 	}

@@ -38,19 +38,24 @@ type Rules struct {
 
 // Summary counts the entries that Read has seen.
 type Summary struct {
-	Pins    uint64 // passed to the callback
+	Pins    uint64 // pins and claims passed to the callback
 	Expired uint64 // skipped because they have expired
 	Shards  uint64 // skipped because the pin of their root covers them
 	Skipped uint64 // not valid pins; skipped if Rules.Skip is set
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
+	// Tenants holds the namespaces, and the tokens that have not expired.
+	Tenants Tenants
 }
 
-// Entry is a pin read from the input.
+// Entry is a pin or a claim read from the input. A line can have several claims.
 type Entry struct {
-	Pin  api.Pin // unset if Known
-	Line int     // first line of the entry, counted from 1
-	Text []byte  // the entry's JSON text
+	// Pin is unset if Known. Its Namespace is empty for the default namespace.
+	Pin api.Pin
+	// Claim is set if the entry is a claim record. Pin then has its options.
+	Claim *api.Claim
+	Line  int    // first line of the entry, counted from 1
+	Text  []byte // the entry's JSON text
 	// Known reports that an earlier Read validated the entry and that Text is a single line that fully
 	// describes the pin.
 	Known bool
@@ -59,11 +64,19 @@ type Entry struct {
 	Listed bool
 }
 
+// Record returns the entry as a record with at most one claim. The entry must not be Known.
+func (e Entry) Record() Record {
+	if e.Claim == nil {
+		return Record{Pin: e.Pin}
+	}
+	return Record{Pin: e.Pin, Claims: []api.Claim{*e.Claim}}
+}
+
 // Read calls each with the pins of an export, or of any other list that package pinlist reads, in
 // constant memory. It continues past bad lines and a missing end marker, then returns an error with
 // code invalid that lists up to maxProblems of them. An error from each ends it immediately.
 func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
-	r := reader{rules: rules}
+	r := reader{rules: rules, tenantLines: map[string]int{}}
 	if rules.Memory != nil && !rules.Memory.complete {
 		rules.Memory.sums = nil // discard the checksums of a failed Read
 	}
@@ -100,6 +113,8 @@ type reader struct {
 	summary  Summary
 	problems []string
 	bad      int
+
+	tenantLines map[string]int // where each namespace and token was found
 }
 
 func (r *reader) problem(err error) {
@@ -139,7 +154,11 @@ func (r *reader) handle(e *entry, each func(Entry) error) error {
 		r.problem(fmt.Errorf("not a JSON object: %w", e.objectErr))
 		return nil
 	}
-	pin, err := r.decode(e)
+	if e.pinErr == nil && !e.record.IsPin() {
+		r.handleTenant(e.record)
+		return nil
+	}
+	pin, claims, err := r.decodeLine(e)
 	if err != nil {
 		r.summary.Skipped++
 		if r.rules.Skip != nil {
@@ -148,27 +167,43 @@ func (r *reader) handle(e *entry, each func(Entry) error) error {
 		r.problem(err)
 		return nil
 	}
-	switch {
-	case pin.Type == api.TypeShard || pin.Type == api.TypeClusterDAG:
+	if pin.Type == api.TypeShard || pin.Type == api.TypeClusterDAG {
 		r.summary.Shards++
-		return nil
-	case !r.rules.Now.IsZero() && pin.Expired(r.rules.Now):
-		r.summary.Expired++
 		return nil
 	}
 	pin.Type = api.TypeData
+	if len(claims) == 0 {
+		return r.deliver(e, pin, nil, each)
+	}
+	for i := range claims {
+		if err := r.deliver(e, claimPin(claims[i], pin), &claims[i], each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deliver applies the rules to a pin of an entry and passes it to each. claim may be nil.
+func (r *reader) deliver(e *entry, pin api.Pin, claim *api.Claim, each func(Entry) error) error {
+	if !r.rules.Now.IsZero() && pin.Expired(r.rules.Now) {
+		r.summary.Expired++
+		return nil
+	}
 	if r.rules.Change != nil {
 		r.rules.Change(&pin)
 		if err := pin.Validate(); err != nil {
 			r.problem(err)
 			return nil
 		}
+		if claim != nil {
+			claim.Options, claim.Inherited = pin.PinOptions, claim.Inherited.Still(claim.Options, pin.PinOptions)
+		}
 	}
 	if err := r.checkMemory(e); err != nil {
 		return err
 	}
 	r.summary.Pins++
-	return each(Entry{Pin: pin, Line: e.line, Text: e.text, Listed: e.listed})
+	return each(Entry{Pin: pin, Claim: claim, Line: e.line, Text: e.text, Listed: e.listed})
 }
 
 // checkMemory records an entry in the first read and compares it in the second.
@@ -188,20 +223,36 @@ func (r *reader) checkMemory(e *entry) error {
 // fields lists the known JSON fields other than pin options. Unknown fields, such as those of a
 // later release, are ignored with a warning.
 var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision",
-	pinlist.KeyExportBegins, pinlist.KeyExportEnds}
+	"namespace", "claim", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
 func isKnownField(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })
 }
 
-// decode validates a parsed entry and returns its pin.
+// decodeLine validates a parsed entry and returns its pin and its claim records.
+func (r *reader) decodeLine(e *entry) (api.Pin, []api.Claim, error) {
+	pin, err := r.decode(e)
+	if err != nil || e.plain {
+		return pin, nil, err
+	}
+	if pin.Namespace = e.tenant.Namespace; pin.Namespace == api.DefaultNamespace {
+		pin.Namespace = ""
+	}
+	claims, err := e.tenant.parseClaims(pin)
+	return pin, claims, err
+}
+
+// decode validates the fields of a pin.
 func (r *reader) decode(e *entry) (api.Pin, error) {
 	for name := range e.fields {
-		if !isKnownField(name) {
+		if !isKnownField(name) && e.tenant.Type != pinlist.TypeNamespace && e.tenant.Type != pinlist.TypeToken {
 			r.warn("ignoring the field %q, which this release does not know", name)
 		}
 	}
 	pin := e.pin
+	if e.tenant.Type == pinlist.TypeClaim {
+		pin.Type = api.TypeData
+	}
 	if e.pinErr != nil {
 		return pin, e.pinErr
 	}

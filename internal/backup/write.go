@@ -17,42 +17,125 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// Writer writes pins as one JSON object per line, the format of IPFS Cluster's "state export" and
-// "state import". The first and last pin carry marker fields, which other readers ignore, so that
+// maxClaimsBytes limits the claims in one line, well below the longest line that readers accept.
+const maxClaimsBytes = 512 << 10
+
+// Writer writes an export. For plain pins, that is the format of IPFS Cluster's "state export" and
+// "state import". The first and last line carry marker fields, which other readers ignore, so that
 // any truncation can be detected.
 type Writer struct {
-	out  io.Writer
-	last []byte // the latest pin, buffered in case it needs the end marker
-	Pins uint64 // number of pins written
+	out   io.Writer
+	last  []byte // the latest line without its closing brace, buffered in case it needs the end marker
+	lines uint64
+
+	// Pins counts the plain pins and claims written. Namespaces and Tokens count those.
+	Pins, Namespaces, Tokens uint64
 }
 
-// NewWriter returns a Writer to out. Call End after the last pin.
+// NewWriter returns a Writer to out. Call End after the last record.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Write writes one pin, without its revision, which is meaningless in another cluster.
-func (w *Writer) Write(pin api.Pin) error {
+// Write writes one plain pin.
+func (w *Writer) Write(pin api.Pin) error { return w.WriteRecord(Record{Pin: pin}) }
+
+// WriteRecord writes the lines of a record.
+func (w *Writer) WriteRecord(record Record) error {
+	switch {
+	case record.Namespace != nil:
+		w.Namespaces++
+		return w.writeLine(newNamespaceLine(record.Namespace))
+	case record.Token != nil:
+		w.Tokens++
+		return w.writeLine(newTokenLine(record.Token))
+	case len(record.Claims) == 0:
+		w.Pins++
+		return w.writePin(pinLine{Pin: record.Pin})
+	}
+	w.Pins += uint64(len(record.Claims))
+	own, separate := splitClaims(record.Claims)
+	if len(own) > 0 {
+		line, err := defaultLine(own, record.Pin)
+		if err != nil {
+			return err
+		}
+		if len(line.Claims) > maxClaimsBytes {
+			separate = record.Claims
+		} else if err := w.writePin(line); err != nil {
+			return err
+		}
+	}
+	for _, claim := range separate {
+		fields := newClaimFields(claim)
+		line := pinLine{Pin: claimPin(claim, record.Pin), Claim: &fields}
+		line.Type, line.Namespace = pinlist.TypeClaim, claim.Namespace
+		if err := w.writePin(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pinLine is the line of a pin or a claim.
+type pinLine struct {
+	api.Pin
+	Claim  *claimFields    `json:"claim,omitempty"`
+	Claims json.RawMessage `json:"claims,omitempty"`
+}
+
+// defaultLine returns one pin that satisfies the default namespace's claims on a CID and lists them.
+// Readers without claims accept each CID only once.
+func defaultLine(claims []api.Claim, placed api.Pin) (line pinLine, err error) {
+	merged := claims[len(claims)-1]
+	merged.Options, _ = api.MergeClaims(claims)
+	list := make([]claimFields, len(claims))
+	for i := range claims {
+		if list[i] = newClaimFields(claims[i]); len(claims) > 1 {
+			list[i].Options = &claims[i].Options
+		}
+	}
+	line.Pin = claimPin(merged, placed)
+	line.Claims, err = encode(list)
+	return line, err
+}
+
+// writePin writes a line without its revision, which is meaningless in another cluster.
+func (w *Writer) writePin(line pinLine) error {
+	line.Revision = 0
+	if line.Allocations == nil {
+		line.Allocations = []peer.ID{}
+	}
+	if err := w.writeLine(line); err != nil {
+		return fmt.Errorf("write pin %s: %w", line.Cid, err)
+	}
+	return nil
+}
+
+func (w *Writer) writeLine(object any) error {
 	if err := w.flush(""); err != nil {
 		return err
 	}
-	pin.Revision = 0
-	if pin.Allocations == nil {
-		pin.Allocations = []peer.ID{}
+	line, err := encode(object)
+	if err != nil {
+		return err
 	}
-	var line bytes.Buffer
-	encoder := json.NewEncoder(&line)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(pin); err != nil {
-		return fmt.Errorf("write pin %s: %w", pin.Cid, err)
-	}
-	w.Pins++
-	if w.last = bytes.TrimSuffix(bytes.TrimSpace(line.Bytes()), []byte("}")); w.Pins == 1 {
+	w.lines++
+	if w.last = bytes.TrimSuffix(line, []byte("}")); w.lines == 1 {
 		w.last = fmt.Appendf(w.last, ",%q:true", pinlist.KeyExportBegins)
 	}
 	return nil
 }
 
-// End writes the last pin with the end marker.
-func (w *Writer) End() error { return w.flush(fmt.Sprintf(",%q:%d", pinlist.KeyExportEnds, w.Pins)) }
+// encode is json.Marshal without HTML escapes.
+func encode(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSpace(text.Bytes()), err
+}
+
+// End writes the last line with the end marker.
+func (w *Writer) End() error { return w.flush(fmt.Sprintf(",%q:%d", pinlist.KeyExportEnds, w.lines)) }
 
 func (w *Writer) flush(more string) error {
 	if w.last == nil {

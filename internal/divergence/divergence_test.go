@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // fake is the pinset, the log and the reports of the peer "self".
@@ -30,6 +31,9 @@ type fake struct {
 	logEnd  uint64
 	leads   bool
 	offers  chan struct{}
+
+	namespaces, tokens []string
+	claims             map[api.Cid][]api.Claim
 }
 
 func (f *fake) Digests() []api.PinsetDigest       { return slices.Clone(f.digests) }
@@ -39,17 +43,34 @@ func (f *fake) IsLeader() bool                    { return f.leads }
 func (f *fake) OfferSnapshot() error              { f.offers <- struct{}{}; return nil }
 func (*fake) Applied() uint64                     { return 7 }
 
-func (f *fake) Dump(_ func(uint64) error, each func(api.Pin) error) error {
-	for _, pin := range f.pins {
-		if err := each(pin); err != nil {
-			return err
-		}
+func (f *fake) DumpAll(_ context.Context, _ time.Time, to state.Dumper) error {
+	var errs []error
+	for _, name := range f.namespaces {
+		errs = append(errs, to.Namespace(api.Namespace{Name: name}, nil))
 	}
-	return nil
+	for _, id := range f.tokens {
+		errs = append(errs, to.Token(api.StoredToken{Token: api.Token{ID: id, Namespace: api.DefaultNamespace, Scopes: 1}}))
+	}
+	for _, pin := range f.pins {
+		errs = append(errs, to.Pin(pin, f.claims[pin.Cid]))
+	}
+	return errors.Join(errs...)
 }
 
-func (f *fake) Get(c cid.Cid) (api.Pin, bool, error) {
-	return api.Pin{}, slices.ContainsFunc(f.pins, func(p api.Pin) bool { return p.Cid.Cid == c }), nil
+func (f *fake) Namespace(name string) (api.Namespace, bool) {
+	return api.Namespace{}, slices.Contains(f.namespaces, name)
+}
+
+func (f *fake) APIToken(id string) (api.StoredToken, bool, error) {
+	return api.StoredToken{}, slices.Contains(f.tokens, id), nil
+}
+
+func (f *fake) ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error) {
+	claims := slices.Clone(f.claims[api.NewCid(c)])
+	if i := slices.IndexFunc(f.pins, func(p api.Pin) bool { return p.Cid.Cid == c }); i >= 0 && claims == nil {
+		claims = []api.Claim{state.PlainClaim(f.pins[i])}
+	}
+	return slices.DeleteFunc(claims, func(claim api.Claim) bool { return claim.Namespace != namespace }), nil
 }
 
 // add adds a member. Its description has words such as "learner", "old" and "down".
@@ -290,4 +311,43 @@ func TestSavedPinsetsAreLimited(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 	})
+}
+
+// A claim is missing even if the cluster has its CID for another namespace or request.
+func TestRescueKeepsTheTenants(t *testing.T) {
+	f, fs := newFake(nil), vfs.NewMem()
+	f.pins, f.namespaces, f.tokens = testPins(t, "shared", "plain"), []string{"a", "b"}, []string{"t1", "t2"}
+	claim := func(pin int, namespace, key string) api.Claim {
+		return api.Claim{Namespace: namespace, ID: api.ClaimID{Cid: f.pins[pin].Cid, Key: key}, Created: time.Unix(1, 0),
+			Options: api.PinOptions{Name: namespace + "/" + key}}
+	}
+	f.claims = map[api.Cid][]api.Claim{f.pins[0].Cid: {claim(0, "a", ""), claim(0, "a", "k"), claim(0, "b", "")}}
+	_, rescue := f.open(t, fs)
+	if err := rescue.BeforeRestore(); err != nil {
+		t.Fatal(err)
+	}
+	f.namespaces, f.tokens = []string{"a"}, []string{"t1"}
+	f.claims = map[api.Cid][]api.Claim{f.pins[0].Cid: {claim(0, "a", "")}, f.pins[1].Cid: {claim(1, "a", "")}}
+	_, rescue = f.open(t, fs)
+	m, _ := rescue.current()
+	if err := rescue.Finish(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{m.Saved: "a/ a/k b/ plain a b t1 t2", missingName(m.Saved): "a/k b/ plain b t2"} {
+		file, err := fs.Open(rescue.path(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		summary, err := backup.Read(file, backup.Rules{}, func(e backup.Entry) error { got = append(got, e.Pin.Name); return nil })
+		for _, namespace := range summary.Tenants.Namespaces {
+			got = append(got, namespace.Name)
+		}
+		for _, token := range summary.Tenants.Tokens {
+			got = append(got, token.ID)
+		}
+		if err = errors.Join(err, file.Close()); err != nil || strings.Join(got, " ") != want {
+			t.Errorf("%s has %q, want %s; %v", name, got, want, err)
+		}
+	}
 }

@@ -26,7 +26,7 @@ const (
 	markerFile    = "resync.json"
 	savedDir      = "diverged"
 	savedPrefix   = "pinset-"  // the complete pinset
-	missingPrefix = "missing-" // the pins of it that the cluster did not have
+	missingPrefix = "missing-" // the records of it that the cluster did not have
 	savedSuffix   = ".ndjson.gz"
 )
 
@@ -35,8 +35,10 @@ const maxSaved = 5
 
 // Pinset is the pinset that a Rescue saves.
 type Pinset interface {
-	Dump(begin func(applied uint64) error, each func(api.Pin) error) error
-	Get(cid.Cid) (pin api.Pin, exists bool, err error)
+	backup.Snapshotter
+	Namespace(name string) (api.Namespace, bool)
+	APIToken(id string) (api.StoredToken, bool, error)
+	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	Applied() uint64
 }
 
@@ -200,7 +202,9 @@ func (r *Rescue) save() (string, error) {
 	}
 	name := fmt.Sprintf("%s%s-%d%s", savedPrefix, r.wall().UTC().Format("20060102T150405Z"), r.pinset.Applied(), savedSuffix)
 	if err == nil {
-		err = r.export(name, func(each func(api.Pin) error) error { return r.pinset.Dump(func(uint64) error { return nil }, each) })
+		err = r.export(name, func(each func(backup.Record) error) error {
+			return backup.Dump(context.Background(), r.pinset, r.wall(), func(uint64) error { return nil }, each)
+		})
 	}
 	if err != nil {
 		return "", fmt.Errorf("save this peer's diverged pinset: %w", err)
@@ -209,10 +213,10 @@ func (r *Rescue) save() (string, error) {
 	return name, nil
 }
 
-func (r *Rescue) export(name string, pins func(each func(api.Pin) error) error) error {
+func (r *Rescue) export(name string, records func(each func(backup.Record) error) error) error {
 	return backup.WriteFile(r.fs, r.path(name), func(out io.Writer) error {
 		lines := backup.NewWriter(out)
-		if err := pins(lines.Write); err != nil {
+		if err := records(lines.WriteRecord); err != nil {
 			return err
 		}
 		return lines.End()
@@ -242,42 +246,6 @@ func (r *Rescue) Finish(ctx context.Context) error {
 	defer r.mu.Unlock()
 	r.marker = nil
 	return nil
-}
-
-func missingName(saved string) string { return missingPrefix + strings.TrimPrefix(saved, savedPrefix) }
-
-// errNoneMissing keeps saveMissing from writing an empty file.
-var errNoneMissing = errors.New("no pin is missing")
-
-// saveMissing writes the pins of a saved pinset that the current pinset does not have.
-func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
-	file, err := r.fs.Open(r.path(saved))
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	missing := 0
-	err = r.export(missingName(saved), func(each func(api.Pin) error) error {
-		_, err := backup.Read(file, backup.Rules{}, func(entry backup.Entry) error {
-			if _, exists, err := r.pinset.Get(entry.Pin.Cid.Cid); exists || err != nil {
-				return errors.Join(err, ctx.Err())
-			}
-			missing++
-			return each(entry.Pin)
-		})
-		if err == nil && missing == 0 {
-			return errNoneMissing
-		}
-		return err
-	})
-	if errors.Is(err, errNoneMissing) {
-		return nil
-	}
-	if err == nil {
-		r.logger.Error("the diverged pinset had pins that the cluster lacks; restore them with 'cluster-service state import'",
-			"pins", missing, "file", r.path(missingName(saved)))
-	}
-	return err
 }
 
 // Conditions returns an alert for each saved pinset, until the operator removes its file.

@@ -44,10 +44,13 @@ func (r *Record) BulkLine() (api.BulkLine, error) {
 		return r.pin, r.Err
 	}
 	if len(r.JSON) > api.MaxBulkLine {
-		return api.BulkLine{}, api.Errorf(api.CodeTooLarge, "the line has more than %d bytes", api.MaxBulkLine)
+		return retryExportLine(r.JSON, api.Errorf(api.CodeTooLarge, "the line has more than %d bytes", api.MaxBulkLine))
 	}
 	var line api.BulkLine
 	err := line.UnmarshalJSON(r.JSON)
+	if err != nil && !line.Cid.Defined() {
+		return retryExportLine(r.JSON, err)
+	}
 	return line, err
 }
 

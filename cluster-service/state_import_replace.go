@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
+)
+
+// compare finds the listed pins that the cluster has, and with --replace the pins and claims of the
+// covered namespaces that the file does not name.
+func (i *importer) compare(ctx context.Context) error {
+	only := i.scope.into
+	if only == api.DefaultNamespace {
+		only = "" // as fast, and a peer of an earlier release can answer
+	} else if slices.Contains(i.created, only) {
+		return nil
+	}
+	_, err := i.pinset.Dump(ctx, only, func(uint64) error { return nil }, func(record backup.Record) error {
+		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
+		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}) {
+			i.remove(backup.Record{Pin: pin}, record.Pin.Protect)
+		}
+		for _, claim := range record.Claims {
+			if i.compareClaim(claim.Namespace, claim.ID) {
+				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
+				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// compareClaim notes that the cluster has a claim, and reports whether --replace removes it. An entry
+// that is not a claim record stands for all claims of its namespace on the CID.
+func (i *importer) compareClaim(namespace string, id api.ClaimID) (remove bool) {
+	source, covered := i.scope.sourceOf(namespace)
+	if !covered {
+		return false
+	}
+	key := pinKey(source, id.Cid)
+	if _, listed := i.listed[key]; listed {
+		i.listed[key] = true
+	}
+	return i.replaces && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0
+}
+
+// remove notes a pin or a claim for removal.
+func (i *importer) remove(record backup.Record, protected bool) {
+	i.others = append(i.others, record)
+	if protected {
+		i.protected++
+	}
+}
+
+// removalQuestion returns the prompt for --replace.
+func (i *importer) removalQuestion() string {
+	namespaces := map[string]bool{}
+	for _, record := range i.others {
+		if len(record.Claims) == 0 {
+			namespaces[api.DefaultNamespace] = true
+		} else {
+			namespaces[record.Claims[0].Namespace] = true
+		}
+	}
+	where := ""
+	if len(namespaces) > 1 || !namespaces[api.DefaultNamespace] {
+		where = " (namespaces: " + listNames(slices.Sorted(maps.Keys(namespaces))) + ")"
+	}
+	return fmt.Sprintf("%d pins that are not in the file will be removed%s, %d of them protected. Continue? [y/N] ",
+		len(i.others), where, i.protected)
+}
+
+func (i *importer) removeOthers(ctx context.Context) error {
+	if len(i.others) == 0 {
+		return nil
+	}
+	removed, err := sendInOrder(ctx, i.pinset.Remove, i.others)
+	if err != nil {
+		return fmt.Errorf("removed %d of %d pins that are not in the file; run the import again to continue: %w", removed.Changed, len(i.others), err)
+	}
+	fmt.Fprintf(i.err, "removed %d pins that are not in the file\n", removed.Changed)
+	return nil
+}

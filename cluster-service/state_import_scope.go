@@ -1,0 +1,144 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
+)
+
+// importScope says which namespaces of a file are imported, and into which. The zero value imports
+// every namespace into the one of the same name.
+type importScope struct {
+	from, into string
+	// pinsIn counts the pins and claims of each namespace that the file has a pin, a claim or the settings of.
+	pinsIn map[string]uint64
+}
+
+func parseImportScope(c *cli.Context) (importScope, error) {
+	for _, flag := range []string{"namespace", "from-namespace"} {
+		if err := api.ValidateNamespace(c.String(flag)); err != nil && c.IsSet(flag) {
+			return importScope{}, fmt.Errorf("--%s: %w", flag, err)
+		}
+	}
+	if c.IsSet("from-namespace") && !c.IsSet("namespace") {
+		return importScope{}, errors.New("--from-namespace needs --namespace, which names the namespace to import into")
+	}
+	return importScope{from: c.String("from-namespace"), into: c.String("namespace")}, nil
+}
+
+// resolve chooses the namespace to import from, once pinsIn is complete. It never moves pins out of
+// a namespace that the file names unless the user asked for that.
+func (s *importScope) resolve() error {
+	if s.into == "" {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(s.pinsIn))
+	if s.from == "" && !slices.ContainsFunc(names, func(name string) bool { return name != api.DefaultNamespace }) {
+		s.from = api.DefaultNamespace // a plain list
+		return nil
+	}
+	if s.from = cmp.Or(s.from, s.into); !slices.Contains(names, s.from) {
+		return fmt.Errorf("the file has nothing of namespace %s (it has: %s); use --from-namespace to choose the one whose pins go into %s",
+			s.from, listNames(names), s.into)
+	}
+	return nil
+}
+
+// selects reports whether a namespace of the file is imported.
+func (s importScope) selects(namespace string) bool { return s.from == "" || namespace == s.from }
+
+// moves reports whether pins go into another namespace than the file says.
+func (s importScope) moves() bool { return s.from != s.into }
+
+// targets returns the namespaces of the cluster that the import covers.
+func (s importScope) targets() []string {
+	if s.into != "" {
+		return []string{s.into}
+	}
+	return slices.Sorted(maps.Keys(s.pinsIn))
+}
+
+// sourceOf returns the namespace of the file that is imported into target, and false if none is.
+func (s importScope) sourceOf(target string) (string, bool) {
+	if s.into != "" {
+		return s.from, target == s.into
+	}
+	_, covered := s.pinsIn[target]
+	return target, covered
+}
+
+// total returns the number of pins and claims to import.
+func (s importScope) total() (n uint64) {
+	for namespace, pins := range s.pinsIn {
+		if s.selects(namespace) {
+			n += pins
+		}
+	}
+	return n
+}
+
+// tenants returns the namespaces and tokens to import. They never move, and an import of only the
+// default namespace leaves out its tokens, which may reach the entire cluster.
+func (s importScope) tenants(all backup.Tenants) backup.Tenants {
+	if s.moves() || s.into == api.DefaultNamespace {
+		return backup.Tenants{}
+	}
+	all.Namespaces = slices.DeleteFunc(all.Namespaces, func(n backup.Namespace) bool { return !s.selects(n.Name) })
+	all.Tokens = slices.DeleteFunc(all.Tokens, func(t api.StoredToken) bool { return !s.selects(t.Namespace) })
+	return all
+}
+
+// record returns what is stored for a selected entry that is not Known.
+func (s importScope) record(e backup.Entry) backup.Record {
+	from := namespaceOf(e)
+	into := cmp.Or(s.into, from)
+	e.Pin.Namespace = ""
+	if e.Claim == nil && into == api.DefaultNamespace || e.Claim != nil && from == into {
+		return e.Record()
+	}
+	// The pin is new to the namespace, so its size is measured there.
+	claim := api.Claim{Namespace: into, ID: api.ClaimID{Cid: e.Pin.Cid}, Options: e.Pin.PinOptions, Created: e.Pin.Timestamp,
+		Pending: into != api.DefaultNamespace}
+	if e.Claim != nil {
+		claim.ID, claim.Creator, claim.Inherited = e.Claim.ID, e.Claim.Creator, e.Claim.Inherited
+	}
+	e.Claim = &claim
+	return e.Record()
+}
+
+// namespaceOf returns the namespace that an entry has in the file.
+func namespaceOf(e backup.Entry) string { return cmp.Or(e.Pin.Namespace, api.DefaultNamespace) }
+
+// entryKey identifies a pin or a claim of the file. It is a hash, to save memory.
+type entryKey [16]byte
+
+// pinKey returns the key of an entry that is not a claim record.
+func pinKey(namespace string, c api.Cid) entryKey { return hashKey(namespace + " " + c.KeyString()) }
+
+// claimKey returns the key of a claim record.
+func claimKey(namespace string, id api.ClaimID) entryKey {
+	return hashKey(namespace + "." + id.Key + " " + id.Cid.KeyString())
+}
+
+func hashKey(text string) entryKey {
+	sum := sha256.Sum256([]byte(text))
+	return entryKey(sum[:16])
+}
+
+// listNames joins the first few names for a message.
+func listNames(names []string) string {
+	const maxNames = 10
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
+}

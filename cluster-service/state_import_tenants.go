@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/backup"
+)
+
+// planTenants checks that the cluster can take the import, and reduces i.tenants to what it lacks.
+func (i *importer) planTenants(ctx context.Context) error {
+	needed := slices.DeleteFunc(i.scope.targets(), func(name string) bool { return name == api.DefaultNamespace })
+	if i.skipTokens {
+		i.tenants.Tokens = nil
+	}
+	if len(needed) == 0 && len(i.tenants.Tokens) == 0 && !i.hasClaims {
+		return nil
+	}
+	current, err := i.pinset.Tenants(ctx)
+	if err != nil {
+		return fmt.Errorf("read the cluster's namespaces: %w", err)
+	}
+	if !current.Supported {
+		return api.Errorf(api.CodeUnsupported, "namespaces, tokens and claims need command version %d; "+
+			"upgrade all peers and turn off cluster.hold_version", api.NamespacesSince)
+	}
+	for _, token := range i.tenants.Tokens {
+		needed = append(needed, token.Namespace)
+	}
+	if err := i.planNamespaces(current.Namespaces, needed); err != nil {
+		return err
+	}
+	return i.planTokens(current)
+}
+
+// planNamespaces keeps the namespaces that differ from the current ones, and checks that the needed
+// ones will exist.
+func (i *importer) planNamespaces(current []backup.Namespace, needed []string) error {
+	existing := map[string]backup.Namespace{}
+	known := map[string]bool{api.DefaultNamespace: true}
+	for _, namespace := range current {
+		existing[namespace.Name], known[namespace.Name] = namespace, true
+	}
+	i.tenants.Namespaces = slices.DeleteFunc(i.tenants.Namespaces, func(saved backup.Namespace) bool {
+		known[saved.Name] = true
+		now, exists := existing[saved.Name]
+		switch {
+		case !exists:
+			i.created = append(i.created, saved.Name)
+		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days):
+			i.updated = append(i.updated, saved.Name)
+		default:
+			return true
+		}
+		return false
+	})
+	missing := slices.DeleteFunc(needed, func(name string) bool { return known[name] })
+	if slices.Sort(missing); len(missing) > 0 {
+		return api.Errorf(api.CodeNotFound, "the cluster lacks these namespaces, and the import does not define them: %s; "+
+			"create them with 'cluster-ctl namespace create'", listNames(slices.Compact(missing)))
+	}
+	return nil
+}
+
+// coversUsage reports whether have is at least saved on every day.
+func coversUsage(have, saved []api.DailyUsage) bool {
+	byDay := map[string]uint64{}
+	for _, usage := range have {
+		byDay[usage.Day] = usage.ByteHours
+	}
+	return !slices.ContainsFunc(saved, func(usage api.DailyUsage) bool { return usage.ByteHours > byDay[usage.Day] })
+}
+
+// planTokens keeps and lists the tokens that the cluster lacks. A revocation leaves no trace, so any
+// of them may have been revoked, and adding them needs consent.
+func (i *importer) planTokens(current admin.TenantsResult) error {
+	existing := map[string]api.StoredToken{}
+	for _, token := range current.Tokens {
+		existing[token.ID] = token
+	}
+	var added []api.StoredToken
+	for _, token := range i.tenants.Tokens {
+		if now, exists := existing[token.ID]; !exists {
+			added = append(added, token)
+		} else if now.Hash != token.Hash || now.Namespace != token.Namespace {
+			return api.Errorf(api.CodeConflict, "the cluster has another token with the ID %s; revoke it, or use --skip-tokens", token.ID)
+		}
+	}
+	if i.tenants.Tokens = added; len(added) == 0 || current.NeverRan {
+		return nil
+	}
+	fmt.Fprintln(i.err, "The file has tokens that the cluster lacks:")
+	for _, token := range added {
+		fmt.Fprintf(i.err, "  %s  namespace %s, scopes %s, name %q, created %s\n",
+			token.ID, token.Namespace, token.Scopes, token.Name, token.Created.UTC().Format(time.RFC3339))
+	}
+	if !i.restoreTokens {
+		return errors.New("these tokens may have been revoked since the export; " +
+			"use --restore-tokens to make them valid again, or --skip-tokens to import without them")
+	}
+	return nil
+}
+
+// storeTenants stores the namespaces and then the tokens, which need them.
+func (i *importer) storeTenants(ctx context.Context) error {
+	for _, step := range []backup.Tenants{{Namespaces: i.tenants.Namespaces}, {Tokens: i.tenants.Tokens}} {
+		out := newSender(ctx, i.pinset.ImportTenants, 1, noProgress)
+		if _, err := out.finish(step.Each(out.add)); err != nil {
+			return errIncomplete(err)
+		}
+	}
+	if len(i.created) > 0 {
+		fmt.Fprintf(i.err, "created %d namespaces: %s\n", len(i.created), listNames(i.created))
+	}
+	if len(i.updated) > 0 {
+		fmt.Fprintf(i.err, "restored the settings and usage of %d namespaces: %s\n", len(i.updated), listNames(i.updated))
+	}
+	if len(i.tenants.Tokens) > 0 {
+		fmt.Fprintf(i.err, "added %d tokens; revoke again any that were revoked after the export\n", len(i.tenants.Tokens))
+	}
+	return nil
+}

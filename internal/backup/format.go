@@ -1,0 +1,167 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+)
+
+// notAPin is the "reference" of a line that is not a pin. IPFS Cluster accepts any "type", but
+// stops at a reference that is not a CID.
+const notAPin = "needs namespaces"
+
+// lineHead holds the fields that the lines of namespaces and tokens share.
+type lineHead struct {
+	Type      api.PinType `json:"type"`
+	Namespace string      `json:"namespace"`
+	Reference any         `json:"reference"`
+	Created   time.Time   `json:"created"`
+
+	ExportBegins any `json:"export_begins,omitempty"`
+	ExportEnds   any `json:"export_ends,omitempty"`
+}
+
+// namespaceLine is the line of a namespace.
+type namespaceLine struct {
+	lineHead
+	Quota      api.Quota          `json:"quota"`
+	UnpinGuard bool               `json:"unpin_guard"`
+	Usage      api.NamespaceUsage `json:"usage"` // not imported: it follows from the claims
+	Days       []api.DailyUsage   `json:"days,omitempty"`
+}
+
+func newNamespaceLine(n *Namespace) namespaceLine {
+	return namespaceLine{
+		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: n.Created},
+		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days,
+	}
+}
+
+func parseNamespace(text []byte) (*Namespace, error) {
+	var line namespaceLine
+	if err := decodeStrictly(text, &line); err != nil {
+		return nil, fmt.Errorf("invalid namespace: %w", err)
+	}
+	if err := api.ValidateNamespace(line.Namespace); err != nil {
+		return nil, err
+	}
+	if line.Namespace == api.DefaultNamespace {
+		return nil, errors.New("the default namespace has no settings; remove this line")
+	}
+	for _, usage := range line.Days {
+		if day, err := time.Parse(time.DateOnly, usage.Day); err != nil || day.Unix() < 0 {
+			return nil, fmt.Errorf("namespace %s has usage on the invalid day %.20q; a day looks like 2030-01-31", line.Namespace, usage.Day)
+		}
+	}
+	return &Namespace{Days: line.Days, Namespace: api.Namespace{
+		Name: line.Namespace, Created: line.Created, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
+}
+
+// tokenLine is the line of an API token.
+type tokenLine struct {
+	lineHead
+	ID        string     `json:"id"`
+	Name      string     `json:"name,omitempty"`
+	Scopes    api.Scopes `json:"scopes"`
+	Creator   string     `json:"creator,omitempty"`
+	ExpiresAt time.Time  `json:"expires_at,omitzero"`
+	Hash      string     `json:"sha256"` // of the secret, in hexadecimal
+}
+
+const maxTokenID = 64
+
+func newTokenLine(t *api.StoredToken) tokenLine {
+	return tokenLine{
+		lineHead: lineHead{Type: pinlist.TypeToken, Namespace: t.Namespace, Reference: notAPin, Created: t.Created},
+		ID:       t.ID, Name: t.Name, Scopes: t.Scopes, Creator: t.Creator, ExpiresAt: t.ExpiresAt, Hash: hex.EncodeToString(t.Hash[:]),
+	}
+}
+
+func parseToken(text []byte) (*api.StoredToken, error) {
+	var line tokenLine
+	if err := decodeStrictly(text, &line); err != nil {
+		return nil, fmt.Errorf("invalid token: %w", err)
+	}
+	if line.ID == "" || len(line.ID) > maxTokenID || strings.ContainsFunc(line.ID, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) {
+		return nil, fmt.Errorf(`a token needs an "id" of 1 to %d printable ASCII characters`, maxTokenID)
+	}
+	token := &api.StoredToken{Token: api.Token{ID: line.ID, Name: line.Name, Namespace: line.Namespace, Scopes: line.Scopes,
+		Created: line.Created, Creator: line.Creator, ExpiresAt: line.ExpiresAt}}
+	hash, err := hex.DecodeString(line.Hash)
+	switch {
+	case err != nil || len(hash) != len(token.Hash):
+		return nil, fmt.Errorf(`the "sha256" of token %s is not 64 hexadecimal digits`, line.ID)
+	case line.Scopes == 0:
+		return nil, fmt.Errorf(`token %s has no "scopes"`, line.ID)
+	case line.Scopes.ClusterWide() && line.Namespace != api.DefaultNamespace:
+		return nil, fmt.Errorf("token %s has the scopes %s, but metrics, node and admin exist only in the default namespace", line.ID, line.Scopes)
+	}
+	copy(token.Hash[:], hash)
+	return token, api.ValidateNamespace(line.Namespace)
+}
+
+// claimFields holds what a claim has beyond the fields of a pin. It is the "claim" of a line of type
+// claim, or an item of the "claims" of a pin in the default namespace.
+type claimFields struct {
+	Key        string          `json:"key"`
+	Created    time.Time       `json:"created"`
+	Creator    string          `json:"creator,omitempty"`
+	Bytes      uint64          `json:"bytes"`
+	Pending    bool            `json:"pending,omitempty"`
+	Limit      uint64          `json:"limit,omitempty"`
+	ReplacedBy string          `json:"replaced_by,omitempty"`
+	Inherited  inheritedFields `json:"inherited,omitzero"`
+	Options    *api.PinOptions `json:"options,omitempty"` // absent if they are those of the line
+}
+
+// inheritedFields is api.Inherited with JSON names.
+type inheritedFields struct {
+	Replication bool `json:"replication,omitempty"`
+	Require     bool `json:"require,omitempty"`
+	Avoid       bool `json:"avoid,omitempty"`
+}
+
+func newClaimFields(c api.Claim) claimFields {
+	out := claimFields{Key: c.ID.Key, Created: c.Created, Creator: c.Creator, Bytes: c.Bytes, Pending: c.Pending, Limit: c.Limit,
+		Inherited: inheritedFields(c.Inherited)}
+	if c.ReplacedBy.Defined() {
+		out.ReplacedBy = c.ReplacedBy.String()
+	}
+	return out
+}
+
+// claimOn returns the claim that the fields describe on the given line.
+func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, err error) {
+	claim = api.Claim{Namespace: namespace, ID: api.ClaimID{Cid: line.Cid, Key: f.Key}, Options: line.PinOptions,
+		Inherited: api.Inherited(f.Inherited), Created: f.Created, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit}
+	if _, err := api.ParseClaimID(claim.ID.String()); err != nil {
+		return claim, err
+	}
+	if f.Created.IsZero() {
+		return claim, fmt.Errorf(`claim %s has no "created"`, claim.ID)
+	}
+	if f.ReplacedBy != "" {
+		if claim.ReplacedBy, err = api.ParseClaimID(f.ReplacedBy); err != nil {
+			return claim, fmt.Errorf(`"replaced_by": %w`, err)
+		}
+	}
+	if f.Options != nil {
+		claim.Options = *f.Options
+	}
+	return claim, claim.Options.Validate()
+}
+
+// decodeStrictly rejects unknown fields. Ignoring a misspelt or newer one could lift a limit.
+func decodeStrictly(text []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(into)
+}

@@ -1,0 +1,41 @@
+package pinlist
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Types of the lines of an export that are not pins of the default namespace.
+const (
+	TypeNamespace api.PinType = "namespace"
+	TypeToken     api.PinType = "token"
+	TypeClaim     api.PinType = "claim"
+)
+
+// KeyClaims is the key under which an exported pin of the default namespace lists its claim records.
+const KeyClaims = "claims"
+
+// retryExportLine handles an object that is not a valid bulk line for the reason cause. A pin with
+// claim records is read without them. The other lines that only an import can restore get an error
+// that says so.
+func retryExportLine(text []byte, cause error) (line api.BulkLine, err error) {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(text, &fields) != nil {
+		return line, cause
+	}
+	switch kind := api.PinType(bytes.Trim(fields["type"], `"`)); {
+	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim:
+		return line, api.Errorf(api.CodeInvalid,
+			"the line is a %s from an export with namespaces; restore it with 'cluster-service state import'", kind)
+	case fields[KeyClaims] == nil:
+		return line, cause
+	}
+	delete(fields, KeyClaims)
+	if text, err = json.Marshal(fields); err != nil {
+		return line, cause
+	}
+	err = line.UnmarshalJSON(text)
+	return line, err
+}
