@@ -42,7 +42,13 @@ func TestUsers(t *testing.T) {
 		{name: "empty", file: "\n", problem: "no user"},
 		{name: "empty object", file: "{}", want: map[string]string{}},
 		{name: "UTF-16", file: "\xff\xfea\x00:\x00b\x00", want: map[string]string{"a": "b"}},
-		{name: "hashed", file: "ann:$2y$10$abcdefghijklmnopqrstuv" + p, problem: "hash"},
+		{name: "bcrypt", file: "ann:$2y$05$" + salted + "\n\nbob:$2b$12$" + salted + "\n",
+			want: map[string]string{"ann": "$2y$05$" + salted, "bob": "$2b$12$" + salted}},
+		{name: "truncated bcrypt", file: "bob:x\nann:$2y$10$abcdefghijklmnopqrstuv" + p, problem: "line 2: malformed bcrypt hash"},
+		{name: "bcrypt that takes minutes", file: "ann:$2a$20$" + salted, problem: "line 1: malformed bcrypt hash"},
+		{name: "bcrypt in JSON", file: "{\n\"ann\": \"$2a$" + p + "\"}", problem: "line 2: malformed bcrypt hash"},
+		{name: "MD5", file: "ann:$apr1$abcdefgh$" + p, problem: "htpasswd -nB"},
+		{name: "API token", file: "ann:hf_" + strings.Repeat("a", 16) + "_" + strings.Repeat("b", 48), problem: "API token"},
 		{name: "JSON list", file: `["ann:` + p + `"]`, problem: "line 1"},
 		{name: "YAML", file: "ann: " + p, problem: "line 1: space next to the colon"},
 		{name: "JSON number", file: "{\n\"ann\": 7}", problem: "line 2: expected a quoted password"},
@@ -136,3 +142,6 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 }
+
+// salted has the form of the salt and checksum of a bcrypt hash.
+const salted = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUV./012"

@@ -205,11 +205,16 @@ func (e *encoder) pin(p api.Pin) {
 		e.raw(`,"revision":`)
 		e.unsigned(p.Revision)
 	}
-	if p.Namespace != "" {
-		e.raw(`,"namespace":`)
-		e.text(p.Namespace)
-	}
+	e.namespace(p.Namespace)
 	e.buf = append(e.buf, '}')
+}
+
+// namespace writes the field of that name, unless name is empty.
+func (e *encoder) namespace(name string) {
+	if name != "" {
+		e.raw(`,"namespace":`)
+		e.text(name)
+	}
 }
 
 // sizedPin writes a pin with its size fields.
@@ -282,7 +287,9 @@ func (e *encoder) status(g api.GlobalPinInfo) {
 		e.buf = append(e.buf, ':')
 		e.peerStatus(id, g.PeerMap[id])
 	}
-	e.raw("}}")
+	e.raw("}")
+	e.namespace(g.Namespace)
+	e.raw("}")
 }
 
 func (e *encoder) peerStatus(id string, p api.PinInfoShort) {

@@ -24,6 +24,8 @@ func TestEncoderMatchesEncodingJSON(t *testing.T) {
 	unseen, size := map[string]bool{}, uint64(7)
 	for range 5000 {
 		pin, status := g.pin(), g.status()
+		pin.Namespace, pin.Claimed = pick(g, "", "acme"), pick(g, false, true)
+		status.Namespace, status.Claimed = pin.Namespace, pin.Claimed
 		note(unseen, pin)
 		note(unseen, status)
 		for _, short := range status.PeerMap {

@@ -84,7 +84,7 @@ func (s *server) storageOperations() []operation {
 			},
 			Responses: []any{[]api.Scrub{}}, Errors: scrubErrors}),
 		op("GET", "/pins/{cid}/proof", s.prove, route.Route{
-			Scope: api.ScopeAdmin,
+			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Challenges the holders of a pin and returns their signed storage proofs with the sampled blocks. " +
 				"Verify the result offline with `cluster-ctl proof verify`.",
 			Params: []route.Param{

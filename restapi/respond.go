@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
@@ -104,7 +103,7 @@ func (a *responder) logFault(w http.ResponseWriter, r *http.Request, e *api.Erro
 		return
 	}
 	a.log.Error("request failed", "request_id", w.Header().Get(headerRequestID), "method", r.Method,
-		"path", route.LogPath(r), "error", e.Message)
+		"path", api.RedactPath(r.URL.Path), "error", e.Message)
 }
 
 func writeError(w http.ResponseWriter, status int, e *api.Error) {

@@ -167,11 +167,11 @@ func (s *server) pinOperations() []operation {
 		// Routes are matched in order, so the most frequent come first, except where a more specific route
 		// must precede them.
 		op("POST", "/pins/recover", s.recoverAll, route.Route{
-			Scope:   api.ScopeAdmin,
+			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Retries all failed pins now and lists them.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
 		op("POST", "/pins/sync", s.recoverAll, route.Route{
-			Scope:   api.ScopeAdmin,
+			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Former IPFS Cluster name of `POST /pins/recover`.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
 		op("POST", pin, s.pin, route.Route{
@@ -262,7 +262,7 @@ func (s *server) listOperations() []operation {
 			Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}})),
 		s.withReadPoint(op("GET", "/pins/{cid}/explain", s.explain, route.Route{
-			Scope:     api.ScopeAdmin,
+			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary:   "Explains a pin's placement and, for each peer, its current activity, last error and next retry.",
 			Responses: []any{api.Explanation{}}})),
 		s.withReadPoint(op("GET", "/changes", s.changes, route.Route{

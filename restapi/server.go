@@ -93,7 +93,7 @@ func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 		if !s.log.Enabled(r.Context(), slog.LevelDebug) {
 			return
 		}
-		s.log.Debug("request", "request_id", id, "method", r.Method, "path", route.LogPath(r), "status", rec.Status,
+		s.log.Debug("request", "request_id", id, "method", r.Method, "path", api.RedactPath(r.URL.Path), "status", rec.Status,
 			"bytes", rec.Bytes, "took", time.Since(began))
 	}()
 	if at := r.URL.EscapedPath(); at != "/" && strings.HasSuffix(at, "/") {

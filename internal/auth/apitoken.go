@@ -7,11 +7,12 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // An API token is "hf_ID_SECRET", both parts in lowercase hexadecimal.
 const (
-	tokenPrefix = "hf_"
 	idBytes     = 8
 	secretBytes = 24
 )
@@ -22,13 +23,13 @@ func NewToken() (id, secret string, hash [32]byte) {
 	var random [idBytes + secretBytes]byte
 	_, _ = rand.Read(random[:]) // never fails (crypto/rand)
 	id = hex.EncodeToString(random[:idBytes])
-	secret = tokenPrefix + id + "_" + hex.EncodeToString(random[idBytes:])
+	secret = api.TokenPrefix + id + "_" + hex.EncodeToString(random[idBytes:])
 	return id, secret, sha256.Sum256([]byte(secret))
 }
 
 // ParseToken returns the ID and hash of an API token, and false if secret is not well formed.
 func ParseToken(secret string) (id string, hash [32]byte, ok bool) {
-	rest, ok := strings.CutPrefix(secret, tokenPrefix)
+	rest, ok := strings.CutPrefix(secret, api.TokenPrefix)
 	id, random, _ := strings.Cut(rest, "_")
 	if !ok || !isHex(id, idBytes) || !isHex(random, secretBytes) {
 		return "", hash, false
@@ -49,7 +50,7 @@ func secretOf(r *http.Request) string {
 }
 
 // tokenStart matches a word that starts like an API token.
-var tokenStart = regexp.MustCompile(`(?i)(^|[^\w.-])` + tokenPrefix)
+var tokenStart = regexp.MustCompile(`(?i)(^|[^\w.-])` + api.TokenPrefix)
 
 // mentionsAPIToken reports whether r seems meant to present an API token, even if that is cut off,
 // quoted or in the wrong place. Such a mistake must not result in more rights.

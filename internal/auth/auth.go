@@ -83,7 +83,7 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 	// Certificates and tokens cannot be guessed, so they are not throttled.
 	now, tokenLike := time.Now(), mentionsAPIToken(r)
 	switch {
-	case tokenLike && len(p.Users) == 0: // with users, it could be a password
+	case tokenLike && !p.couldBeLogin(r): // not a failed login, which would throttle others at the address
 		return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: malformed API token; "+
 			"send all of it as a bearer token, or as the password of basic authentication")
 	case !p.Required():

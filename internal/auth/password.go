@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // checkPassword returns the user whose password r carries, with basic authentication or as a bearer
@@ -37,7 +36,7 @@ func (p *Policy) checkPassword(r *http.Request) (string, *Refusal) {
 	}
 	delay, attempts := throttle.recordFailure(from, time.Now())
 	if attempts > 0 {
-		p.shared.logger.Warn("wrong credentials", "from", from, "attempts", attempts, "method", r.Method, "path", route.LogPath(r))
+		p.shared.logger.Warn("wrong credentials", "from", from, "attempts", attempts, "method", r.Method, "path", api.RedactPath(r.URL.Path))
 	}
 	return "", &Refusal{Wait: delay,
 		Err: api.Errorf(api.CodeUnauthorized, "unauthorized: the password or bearer token matches no user in this peer's http.users")}
@@ -72,6 +71,20 @@ func (p *Policy) matchPassword(r *http.Request) (user string, ok bool, err error
 	}
 	ok, err = p.isPasswordOf(r.Context(), name, password)
 	return name, ok, err
+}
+
+// couldBeLogin reports whether credentials that look like an API token could be those of a user.
+func (p *Policy) couldBeLogin(r *http.Request) bool {
+	name, _, named := r.BasicAuth()
+	if !named {
+		name, _, _ = strings.Cut(bearer(r), ":")
+	}
+	for user, stored := range p.Users {
+		if tokenStart.MatchString(user+" "+stored) || user == name && isHash(stored) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *Policy) isPasswordOf(ctx context.Context, user, password string) (bool, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -138,9 +137,3 @@ func ReportCaller(ctx context.Context, caller api.Caller) {
 		gate.Identified(caller)
 	}
 }
-
-// tokenSecret matches an API token in a path, as in an upload URL. The group is its public part.
-var tokenSecret = regexp.MustCompile(`(hf_[0-9a-f]+_)[^/]+`)
-
-// LogPath returns the path of r without the secret of any token in it.
-func LogPath(r *http.Request) string { return tokenSecret.ReplaceAllString(r.URL.Path, "${1}REDACTED") }
