@@ -89,6 +89,7 @@ func exampleService() *fake.Service {
 	result := api.PinResult{Pin: pin, Index: 12}
 	left, planned, seconds := uint64(120), uint64(680), 10.0
 	return &fake.Service{
+		Tenancy: exampleTenancy(),
 		Copies: fake.Copies{
 			OnRepair: func() (api.Repair, error) {
 				return api.Repair{Leader: peerA, LeaderName: "a", PinsPerSecond: 1000, QueuedPins: 7, Sources: []api.RepairSource{
@@ -205,6 +206,40 @@ func exampleService() *fake.Service {
 		OnRecoverAll: func(bool) iter.Seq2[api.GlobalPinInfo, error] { return fake.Yields(nil, status) },
 		OnAdd: func(_ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
 			return emit(api.AddedOutput{Name: "hello.txt", Cid: cidB, Size: 13, Allocations: []peer.ID{peerA}})
+		},
+	}
+}
+
+// exampleTenancy returns realistic responses for the management routes.
+func exampleTenancy() fake.Tenancy {
+	acme := api.Namespace{Name: "acme", Created: then, Quota: api.Quota{MaxBytes: 10 << 30, MaxPending: 100},
+		Usage: api.NamespaceUsage{Pins: 1, Bytes: 4096}}
+	token := api.Token{ID: "3f9a1c0b7d2e4856", Name: "ci", Namespace: acme.Name, Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd),
+		Created: then, Creator: "user:ann"}
+	write := func(string, api.NamespaceChange) (api.Namespace, error) { return acme, nil }
+	return fake.Tenancy{
+		OnCreateNamespace: write,
+		OnUpdateNamespace: write,
+		OnRemoveNamespace: func(string, bool) error { return nil },
+		OnNamespace:       func(string) (api.Namespace, error) { return acme, nil },
+		OnNamespaces:      func() ([]api.Namespace, error) { return []api.Namespace{acme}, nil },
+		OnCreateToken: func(api.Token) (api.Token, error) {
+			created := token
+			created.Secret = api.TokenPrefix + token.ID + "_SECRET"
+			return created, nil
+		},
+		OnTokens: func(string) iter.Seq2[api.Token, error] {
+			return func(yield func(api.Token, error) bool) { yield(token, nil) }
+		},
+		OnRevokeToken: func(string) error { return nil },
+		OnUsageReport: func(string, time.Time) (api.UsageReport, error) {
+			return api.UsageReport{Namespace: acme.Name, Usage: acme.Usage, Quota: acme.Quota,
+				Days: []api.DailyUsage{{Day: "2026-11-01", ByteHours: 24 * 4096}}}, nil
+		},
+		OnAudit: func(api.AuditQuery) iter.Seq2[api.AuditRecord, error] {
+			return func(yield func(api.AuditRecord, error) bool) {
+				yield(api.AuditRecord{Index: 12, Time: then, Action: "pin", Namespace: acme.Name, Cid: cidA, Token: token.ID, From: "192.0.2.1"}, nil)
+			}
 		},
 	}
 }
