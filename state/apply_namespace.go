@@ -144,7 +144,8 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 		return Result{Err: unknownNamespace(name)}, nil
 	}
 	if namespace.Claims > 0 {
-		return reject(api.CodeConflict, "namespace %s still has %d pins; unpin them first, or remove it with --force", name, namespace.Claims), nil
+		return reject(api.CodeConflict, "namespace %s still has %d pins; unpin them first, or remove it with --force",
+			name, namespace.Claims), nil
 	}
 	if err := t.removeAPITokensOf(name); err != nil {
 		return Result{}, err

@@ -113,9 +113,10 @@ func lastAuditBefore(r pebble.Reader, floor uint64, before int64) (uint64, error
 	for low, high := floor, uint64(math.MaxUint64); low < high; {
 		middle := low + (high-low)/2 + 1
 		if !it.SeekGE(layout.LogKey(layout.PrefixAudit, middle)) {
-			if high = middle - 1; it.Error() != nil { // the next seek clears the error
-				break
+			if err := it.Error(); err != nil { // the next seek clears the error
+				return 0, errors.Join(err, it.Close())
 			}
+			high = middle - 1
 			continue
 		}
 		index, entry, err := decodeAudit(it)

@@ -222,7 +222,8 @@ func (r *Result) Namespace() api.Namespace {
 // Encode returns the command as stored in the log.
 func (c PinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Pin{Pin: &statepb.PinOp{
-		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(), By: auditedBy(c.Action, c.By)}}})
+		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
+		By: auditedBy(c.Action, c.By)}}})
 }
 
 // Encode returns the command as stored in the log.

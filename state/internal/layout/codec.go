@@ -150,17 +150,22 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		}
 		out.Allocations = append(out.Allocations, peers[number-1])
 	}
-	if len(in.Metadata) > 0 {
-		out.Metadata = make(map[string]string, len(in.Metadata))
-		for _, kv := range in.Metadata {
-			out.Metadata[string(kv.Key)] = string(kv.Value)
-		}
-	}
-	out.Origins = addrsFromProto(in.Origins)
+	out.Metadata, out.Origins = metadataFromProto(in.Metadata), addrsFromProto(in.Origins)
 	if err := out.PinUpdate.UnmarshalBinary(in.PinUpdate); err != nil {
 		return api.Pin{}, fmt.Errorf("pin %s: pin-update CID: %w", c, err)
 	}
 	return out, nil
+}
+
+func metadataFromProto(in []*statepb.KeyValue) map[string]string {
+	if len(in) == 0 {
+		return nil
+	}
+	out := make(map[string]string, len(in))
+	for _, kv := range in {
+		out[string(kv.Key)] = string(kv.Value)
+	}
+	return out
 }
 
 // MemberToProto converts a member for use in a command. It omits Draining and Maintenance, which
