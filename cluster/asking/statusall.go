@@ -139,11 +139,11 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 		defer cancel()
 		m := c.newMerge(ctx, q)
 		defer m.stop()
-		doubts := c.peers.Doubts()
+		doubts, alone := c.peers.Doubts(), c.hasAllPins(ctx, q.Pins.Namespace)
 		for sent := 0; q.Limit == 0 || sent < q.Limit; {
 			info, ok, err := m.next(ctx)
 			if ok && isScoped(q.Pins.Namespace) {
-				info, err = c.inDefault(info, q.Filter)
+				info, err = c.inDefault(info, q.Filter, alone)
 			}
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)

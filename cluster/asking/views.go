@@ -88,8 +88,8 @@ func (c *Statuses) callHoldersIn(ctx context.Context, namespace string, id api.C
 	if !isScoped(namespace) {
 		return call(ctx, id, local)
 	}
-	if !c.hasAllPins(ctx, namespace) {
-		c.agreement.CatchUp(ctx)
+	c.agreement.CatchUp(ctx)
+	if namespace != api.DefaultNamespace || c.state.HasClaims() {
 		if _, exists, err := c.state.View(namespace, id.Cid); err != nil || !exists {
 			return c.unpinnedStatus(id, local), err
 		}
@@ -132,12 +132,12 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 }
 
 // inDefault converts a merged status for the default namespace. The PeerMap of the result is empty if
-// there is nothing to show.
-func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus) (api.GlobalPinInfo, error) {
+// there is nothing to show. alone says that no other namespace has pins.
+func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus, alone bool) (api.GlobalPinInfo, error) {
 	switch {
 	case info.Namespace != "":
 		return api.GlobalPinInfo{}, nil
-	case info.Created.IsZero() && c.state.HasClaims(): // being unpinned, and it is not known for whom
+	case info.Created.IsZero() && !alone: // being unpinned, and it is not known for whom
 		return api.GlobalPinInfo{}, nil
 	case !info.Claimed:
 		return info, nil

@@ -1,0 +1,47 @@
+package asking
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// A status never shows the options, sizes or history that are due to other claims.
+func TestRestriction(t *testing.T) {
+	created := time.Unix(1000, 0)
+	claim := func(mode api.PinMode, maxSize api.Bytes, pending bool, limit, bytes uint64) api.Claim {
+		return api.Claim{Options: api.PinOptions{Mode: mode, MaxSize: maxSize}, Created: created, Pending: pending, Limit: limit, Bytes: bytes}
+	}
+	const all, root = api.ModeRecursive, api.ModeDirect
+	pinned := api.PinInfoShort{Status: api.StatusPinned, Blocks: 9, Bytes: 900, Timestamp: created.Add(-time.Hour)}
+	refused := api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonTooLarge, Error: "pin exceeds its max-size of 777 B"}
+	for _, c := range []struct {
+		name     string
+		claims   []api.Claim
+		reported api.PinInfoShort
+		status   api.TrackerStatus
+		bytes    uint64
+		message  string
+	}{
+		{"no limit", []api.Claim{claim(all, 0, true, 0, 0)}, pinned, api.StatusPinned, 900, ""},
+		{"exactly at the limit", []api.Claim{claim(all, 900, true, 0, 0)}, pinned, api.StatusPinned, 900, ""},
+		{"over max-size", []api.Claim{claim(all, 100, true, 500, 0)}, pinned, api.StatusPinError, 0, "max-size of 100"},
+		{"over the quota", []api.Claim{claim(all, 0, true, 500, 0)}, pinned, api.StatusPinError, 0, "quota"},
+		{"already charged", []api.Claim{claim(all, 100, false, 0, 900)}, pinned, api.StatusPinned, 900, ""},
+		{"one claim without a limit", []api.Claim{claim(all, 100, true, 0, 0), claim(all, 0, true, 0, 0), claim(all, 5, true, 0, 0)},
+			pinned, api.StatusPinned, 900, ""},
+		{"only the root", []api.Claim{claim(root, 100, false, 0, 50)}, pinned, api.StatusPinned, 50, ""},
+		{"refused under a larger limit", []api.Claim{claim(all, 100, true, 0, 0)}, refused, api.StatusPinError, 0, "max-size of 100"},
+		{"refused before this claim", []api.Claim{claim(all, 0, true, 0, 0)}, refused, api.StatusPinQueued, 0, ""},
+	} {
+		got := restrictionOf(c.claims, all).apply(c.reported)
+		if got.Status != c.status || got.Bytes != c.bytes || !strings.Contains(got.Error, c.message) || strings.Contains(got.Error, "777") {
+			t.Errorf("%s: got %s, %d bytes, %q", c.name, got.Status, got.Bytes, got.Error)
+		}
+		if got.Timestamp.Before(created) {
+			t.Errorf("%s: the status is older than the claim", c.name)
+		}
+	}
+}
