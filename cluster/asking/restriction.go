@@ -67,8 +67,8 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 		short.Blocks, short.Bytes, short.LastBlockAt = 0, 0, nil
 		short.Error = fmt.Sprintf("pin exceeds its max-size of %s", api.Bytes(r.limit))
 		if r.byQuota {
-			short.Error = fmt.Sprintf("pin exceeds the %s that the namespace's quota had left; "+
-				"free some space or have the quota raised, and pin it again", api.Bytes(r.limit))
+			short.Error = fmt.Sprintf("pin exceeds the %s that the namespace's quota has left; "+
+				"it resumes if other pins are removed or the quota is raised", api.Bytes(r.limit))
 		}
 	}
 	return short

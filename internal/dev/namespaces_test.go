@@ -11,10 +11,20 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
+
+// TestNamespacesOnOnePeer runs the main cases of TestNamespaces quickly.
+func TestNamespacesOnOnePeer(t *testing.T) {
+	p := startPeers(t, 1, freeShift(t, 1))[0]
+	for _, run := range []func(*testing.T, []Peer){testSharedCid, testForeignCid, testManagement, testRequests} {
+		run(t, []Peer{p, p})
+	}
+}
 
 // TestNamespaces runs its cases on one cluster, in order. Each has namespaces of its own.
 func TestNamespaces(t *testing.T) {
+	slow.Test(t)
 	peers := startPeers(t, 2, freeShift(t, 2))
 	for _, c := range []struct {
 		name string
@@ -52,7 +62,7 @@ func testSharedCid(t *testing.T, peers []Peer) {
 	amber, birch, usual := callers["amber"], callers["birch"], callers["usual"]
 	id := amber.store("content that three namespaces pin")
 	for name, c := range callers {
-		origins := must(api.ParseOrigins([]string{"/unix/" + name + "/p2p/" + peers[0].ID}))
+		origins := must(api.ParseOrigins([]string{"/ip4/127.0.0.1/tcp/1/tls/sni/" + name + "/ws/p2p/" + peers[0].ID}))
 		c.pinAndWait(id, api.PinOptions{Name: name, Metadata: map[string]string{name: name}, Avoid: []string{"rack=" + name}, Origins: origins(t)})
 	}
 	for name, c := range callers {
@@ -109,7 +119,8 @@ func testForeignCid(t *testing.T, peers []Peer) {
 		}
 	}
 	admin := connectAs(t, peers[1], api.Token{})
-	if status := must(admin.Status(t.Context(), foreign, false))(t); status.Namespace != "owner" {
+	must(admin.WaitFor(t.Context(), foreign, api.StatusUnpinned, 0, time.Millisecond))(t) // as after 'pin rm --wait'
+	if status := must(admin.In(api.AllNamespaces).Status(t.Context(), foreign, false))(t); status.Namespace != "owner" {
 		t.Errorf("an administrator sees %+v", status)
 	}
 	must(admin.Explain(t.Context(), foreign))(t)
@@ -124,24 +135,25 @@ func testOwnLimits(t *testing.T, peers []Peer) {
 	rich, poor := newTenant(t, peers[0], "rich", api.NamespaceChange{}), newTenant(t, peers[1], "poor", api.NamespaceChange{MaxBytes: &little})
 	shallow := newTenant(t, peers[1], "shallow", api.NamespaceChange{})
 	id := rich.store("more content than the quota of one namespace allows")
+	must(poor.Pin(ctx, id, api.PinOptions{}))(t)
+	eventually(t, "the request has failed", func() bool { return poor.pinning(200, "GET", "?status=failed", "").Count == 1 })
+	failed := must(collect(poor.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinError})))(t)
+	if len(failed) != 1 || !strings.Contains(failed[0].PeerMap[peers[0].ID].Error, "quota") {
+		t.Errorf("over the quota: %+v", failed)
+	}
+	if retried := must(collect(rich.RecoverAll(ctx, false)))(t); len(retried) != 0 {
+		t.Errorf("another namespace recovered %+v", retried)
+	}
+	if retried := must(collect(poor.RecoverAll(ctx, false)))(t); len(retried) != 1 {
+		t.Errorf("recovered %+v", retried)
+	}
 	rich.pinAndWait(id, api.PinOptions{ReplicationFactorMin: api.Everywhere, ReplicationFactorMax: api.Everywhere})
 	shallow.pinAndWait(id, api.PinOptions{Mode: api.ModeDirect})
 	if sized := must(collect(shallow.Sizes(ctx, api.PinFilter{})))(t); len(sized) != 1 || sized[0].Blocks == nil || *sized[0].Blocks != 1 {
 		t.Errorf("a direct pin has the sizes %+v", sized)
 	}
-	must(poor.Pin(ctx, id, api.PinOptions{}))(t)
-	failed := must(collect(poor.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinError})))(t)
-	if len(failed) != 1 || !strings.Contains(failed[0].PeerMap[peers[0].ID].Error, "quota") {
-		t.Errorf("over the quota: %+v", failed)
-	}
-	if list := poor.pinning(200, "GET", "?status=failed", ""); list.Count != 1 {
-		t.Errorf("failed requests: %+v", list)
-	}
-	if retried := must(collect(poor.RecoverAll(ctx, false)))(t); len(retried) != 1 {
-		t.Errorf("recovered %+v", retried)
-	}
-	if retried := must(collect(rich.RecoverAll(ctx, false)))(t); len(retried) != 0 {
-		t.Errorf("another namespace recovered %+v", retried)
+	if pinned := must(collect(poor.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinned})))(t); len(pinned) > 0 {
+		t.Errorf("pinned only because of another namespace: %+v", pinned)
 	}
 }
 
@@ -222,19 +234,19 @@ func testManagement(t *testing.T, peers []Peer) {
 	for code, tokens := range map[api.Code][]api.Token{
 		api.CodeNotFound: {{Namespace: "nowhere", Scopes: read}},
 		api.CodeInvalid: {{Namespace: "customer"}, {Namespace: "customer", Scopes: all}, {Namespace: "*", Scopes: read},
-			{Scopes: read, Name: "a\nb"}, {Scopes: read, ExpiresAt: time.Unix(1, 0)}},
+			{Namespace: "customer", Scopes: read, Name: "a\nb"}, {Namespace: "customer", Scopes: read, ExpiresAt: time.Unix(1, 0)}},
 	} {
 		for _, token := range tokens {
 			_, err := admin.CreateToken(ctx, token)
 			wantCode(t, fmt.Sprintf("%+v", token), err, code)
 		}
 	}
-	deputy := connectAs(t, peers[1], must(admin.CreateToken(ctx, api.Token{Scopes: all, ExpiresAt: time.Now().Add(time.Hour)}))(t))
+	deputy := connectAs(t, peers[1], must(admin.CreateToken(ctx, api.Token{Namespace: "default", Scopes: all, ExpiresAt: time.Now().Add(time.Hour)}))(t))
 	for _, expiry := range []time.Time{{}, time.Now().Add(2 * time.Hour)} {
-		_, err := deputy.CreateToken(ctx, api.Token{Scopes: read, ExpiresAt: expiry})
+		_, err := deputy.CreateToken(ctx, api.Token{Namespace: "default", Scopes: read, ExpiresAt: expiry})
 		wantCode(t, "a token that outlives its creator", err, api.CodeForbidden)
 	}
-	if child := must(deputy.CreateToken(ctx, api.Token{Scopes: read, ExpiresAt: deputy.token.ExpiresAt}))(t); child.Creator != "token:"+deputy.token.ID {
+	if child := must(deputy.CreateToken(ctx, api.Token{Namespace: "default", Scopes: read, ExpiresAt: deputy.token.ExpiresAt}))(t); child.Creator != "token:"+deputy.token.ID {
 		t.Errorf("created by %q", child.Creator)
 	}
 	must(customer.CreateUploadURL(ctx, api.NewAddParams(), time.Hour))(t)

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -70,13 +68,7 @@ func (s *Service) Namespaces(ctx context.Context) ([]api.Namespace, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	all := slices.Clone(s.pinset.Namespaces())
-	if !slices.ContainsFunc(all, func(n api.Namespace) bool { return n.Name == api.DefaultNamespace }) {
-		standard, _ := s.pinset.Namespace(api.DefaultNamespace)
-		all = append(all, standard)
-	}
-	slices.SortFunc(all, func(a, b api.Namespace) int { return strings.Compare(a.Name, b.Name) })
-	return all, nil
+	return s.pinset.Namespaces(), nil
 }
 
 // UsageReport returns the counters of a namespace and its daily usage from the day of since on.

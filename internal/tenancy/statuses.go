@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -27,9 +29,24 @@ func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
 	return namespace, err
 }
 
+// statusScope is inspectScope for a CID that an alert names, and readScope for any other. Clients wait
+// for the status unpinned after an unpin, which must not depend on other namespaces.
+func (s *Service) statusScope(ctx context.Context, c api.Cid) (string, error) {
+	namespace, err := s.inspectScope(ctx, c)
+	if err != nil || namespace != api.AllNamespaces {
+		return namespace, err
+	}
+	text := c.String()
+	names := func(alert api.Alert) bool { return alert.Subject == text || strings.Contains(alert.Message, text) }
+	if slices.ContainsFunc(s.cluster.Alerts(), names) {
+		return namespace, nil
+	}
+	return s.readScope(ctx)
+}
+
 // Status returns the status of one of the caller's pins. Any other CID is reported as unpinned.
 func (s *Service) Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
-	namespace, err := s.inspectScope(ctx, c)
+	namespace, err := s.statusScope(ctx, c)
 	if err != nil {
 		return api.GlobalPinInfo{}, err
 	}
@@ -40,7 +57,7 @@ func (s *Service) Status(ctx context.Context, c api.Cid, local bool) (api.Global
 func (s *Service) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	var err error
 	if len(q.Cids) == 1 && q.Pins.SelectsAll() {
-		q.Pins.Namespace, err = s.inspectScope(ctx, q.Cids[0])
+		q.Pins.Namespace, err = s.statusScope(ctx, q.Cids[0])
 	} else {
 		q.Pins.Namespace, err = s.readScope(ctx)
 	}
