@@ -64,7 +64,9 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 		short.Status, short.Error, short.ErrorCode, short.Reason = api.StatusPinQueued, "", "", ""
 	case overPlaced, r.limit > 0 && short.Bytes > r.limit:
 		short.Status, short.ErrorCode, short.Reason = api.StatusPinError, api.CodeTooLarge, api.ReasonTooLarge
-		short.Blocks, short.Bytes, short.LastBlockAt = 0, 0, nil
+		if !overPlaced { // the fetch went on for another claim
+			short.Blocks, short.Bytes, short.LastBlockAt = 0, 0, nil
+		}
 		short.Error = fmt.Sprintf("pin exceeds its max-size of %s", api.Bytes(r.limit))
 		if r.byQuota {
 			short.Error = fmt.Sprintf("pin exceeds the %s that the namespace's quota has left; "+

@@ -24,7 +24,8 @@ func (s *Service) CreateToken(ctx context.Context, wanted api.Token) (api.Token,
 	}
 	caller := api.CallerOf(ctx)
 	token := api.Token{Name: wanted.Name, Namespace: cmp.Or(wanted.Namespace, caller.In()), Scopes: wanted.Scopes,
-		Created: s.wall().UTC().Truncate(time.Second), Creator: caller.Principal(), ExpiresAt: wanted.ExpiresAt.UTC()}
+		Created: s.wall().UTC().Truncate(time.Second), Creator: caller.Principal(),
+		ExpiresAt: wanted.ExpiresAt.UTC().Truncate(time.Second)} // as it is stored
 	if err := validateToken(token, s.wall()); err != nil {
 		return api.Token{}, err
 	}
