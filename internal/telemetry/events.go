@@ -84,14 +84,14 @@ func newHTTP(m *Metrics) httpMetrics {
 			return &g
 		}},
 		refused: m.counterVec("holdfast_http_refused_total", "Requests and connections refused, by reason: credentials, throttle, "+
-			"host (foreign Host or Origin) or connections (limit reached).", "listener", "reason"),
+			"host (foreign Host or Origin), connections (limit reached) or rate (max-rate of a namespace).", "listener", "reason"),
 	}
 }
 
 // HTTPListens initializes a listener's metrics to zero.
 func (m *Metrics) HTTPListens(listener string) {
 	m.http.inFlight.get(listener)
-	for _, reason := range []string{"credentials", "throttle", "host", "connections"} {
+	for _, reason := range []string{"credentials", "throttle", "host", "connections", "rate"} {
 		m.http.refused.WithLabelValues(listener, reason)
 	}
 }
