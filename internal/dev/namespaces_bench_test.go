@@ -20,6 +20,7 @@ var (
 	benchNamespaces = flag.Uint64("namespaces", 20, "namespaces in BenchmarkNamespaces")
 	benchClaims     = flag.Uint64("claims", 10_000, "complete claims in BenchmarkNamespaces, spread evenly over the namespaces")
 	benchQueued     = flag.Uint64("queued", 10_000, "unfetchable pins of the heavy namespace in BenchmarkNamespaces")
+	benchSamples    = flag.Int("samples", 51, "requests per median in BenchmarkNamespaces")
 )
 
 // BenchmarkNamespaces measures one peer with many namespaces. Run it alone, with -benchtime 1x:
@@ -42,6 +43,7 @@ func BenchmarkNamespaces(b *testing.B) {
 	}
 	b.ReportMetric(time.Since(begun).Seconds(), "load-s")
 
+	small.Client = small.Reading(api.ReadPoint{}) // the default, without a round through the log
 	b.ReportMetric(medianMillis(func(int) { must(small.UsageReport(b.Context(), small.token.Namespace, time.Time{}))(b) }), "usage-ms")
 	b.ReportMetric(medianMillis(func(int) { must(collect(small.Allocations(b.Context(), api.PinFilter{Limit: 100})))(b) }), "page-ms")
 	b.ReportMetric(medianMillis(func(int) { must(collect(small.StatusAll(b.Context(), api.StatusQuery{Limit: 100})))(b) }), "status-page-ms")
@@ -76,23 +78,21 @@ func (c tenant) pinMany(hash, first, n uint64) {
 // timeToPinned returns the median time from pinning a small file that the node has until it is pinned.
 func (c tenant) timeToPinned(label string) float64 {
 	var ids []api.Cid
-	for i := range samples {
+	for i := range *benchSamples {
 		ids = append(ids, c.store(fmt.Sprintf("%d: a file of a few blocks, pinned %s", i, label)))
 	}
 	return medianMillis(func(i int) { c.pinAndWait(ids[i], api.PinOptions{}) })
 }
 
-const samples = 101
-
 func medianMillis(run func(sample int)) float64 {
-	took := make([]time.Duration, samples)
+	took := make([]time.Duration, *benchSamples)
 	for i := range took {
 		begun := time.Now()
 		run(i)
 		took[i] = time.Since(begun)
 	}
 	slices.Sort(took)
-	return took[samples/2].Seconds() * 1000
+	return took[len(took)/2].Seconds() * 1000
 }
 
 // residentMiB reads a field of the process's memory statistics. It returns 0 except on Linux.
