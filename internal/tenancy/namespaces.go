@@ -105,8 +105,8 @@ func (s *Service) Audit(ctx context.Context, query api.AuditQuery) iter.Seq2[api
 	if err != nil {
 		return failed[api.AuditRecord](err)
 	}
-	if query.Namespace = own.Name; query.Since.Before(own.Created) {
-		query.Since = own.Created // older records belong to a removed namespace of the same name
+	if query, err = s.sinceCreation(ctx, own, query); err != nil {
+		return failed[api.AuditRecord](err)
 	}
 	return func(yield func(api.AuditRecord, error) bool) {
 		isOwn := map[string]bool{"": false} // by token ID
@@ -123,4 +123,23 @@ func (s *Service) Audit(ctx context.Context, query api.AuditQuery) iter.Seq2[api
 			}
 		}
 	}
+}
+
+// sinceCreation limits query to the records of a namespace, without those of a removed one that had its name.
+func (s *Service) sinceCreation(ctx context.Context, namespace api.Namespace, query api.AuditQuery) (api.AuditQuery, error) {
+	query.Namespace = namespace.Name
+	if namespace.Name == api.DefaultNamespace || query.Since.Truncate(time.Second).After(namespace.Created) {
+		return query, nil
+	}
+	query.Since = namespace.Created
+	// Times are stored in seconds, so the removal may share the second of the creation.
+	for record, err := range s.pinset.Audit(ctx, api.AuditQuery{Namespace: namespace.Name, Since: namespace.Created}) {
+		if err != nil || record.Time.After(namespace.Created) {
+			return query, err
+		}
+		if record.Action == "namespace_remove" {
+			query.After = max(query.After, record.Index)
+		}
+	}
+	return query, nil
 }
