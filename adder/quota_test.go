@@ -24,6 +24,8 @@ type tenant struct {
 	namespace api.Namespace
 	reserved  uint64
 	current   *api.Namespace // replaces namespace at the next consistent read
+
+	allocatedFor api.Caller // the caller of the last Allocate
 }
 
 func newTenant(quota api.Quota, usage api.NamespaceUsage) *tenant {
@@ -40,6 +42,11 @@ func (w *tenant) ReadAt(context.Context, api.ReadPoint) (uint64, error) {
 func (w *tenant) Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error) {
 	request.By = api.CallerOf(ctx)
 	return w.world.Pin(ctx, request)
+}
+
+func (w *tenant) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
+	w.allocatedFor = api.CallerOf(ctx)
+	return w.world.Allocate(ctx, options)
 }
 
 func (w *tenant) adder() *Adder {
@@ -196,6 +203,19 @@ func TestAddsThatAFullNamespaceAllows(t *testing.T) {
 	w.current = &api.Namespace{Name: "acme"}
 	if err := w.add(actingIn(t, "acme"), body(1000), api.NewAddParams()); err != nil {
 		t.Errorf("after a change that this peer had not applied: %v", err)
+	}
+}
+
+// The preference for this peer is a user allocation, which the leader refuses from a token.
+func TestTokenCanAddNearThisPeer(t *testing.T) {
+	w, params := newTenant(api.Quota{}, api.NamespaceUsage{}), api.NewAddParams()
+	params.Near = true
+	caller := api.Caller{Namespace: "acme", Token: "id", Scopes: api.NewScopes(api.ScopeAdd)}
+	if err := w.add(api.WithCaller(t.Context(), caller), parts(t, part{"f", strings.NewReader("x")}), params); err != nil {
+		t.Fatal(err)
+	}
+	if !w.allocatedFor.May(api.ScopeAdmin) || w.allocatedFor.In() != "acme" || w.pins[0].By != caller {
+		t.Errorf("allocated for %+v, pinned by %+v", w.allocatedFor, w.pins[0].By)
 	}
 }
 

@@ -110,13 +110,14 @@ func (s *sink) place(ctx context.Context) error {
 		return nil
 	}
 	deps := s.adder.deps
-	options := s.plan.options()
+	options, caller := s.plan.options(), api.CallerOf(ctx)
 	if (s.plan.params.Local || s.plan.params.Near) && len(options.UserAllocations) == 0 {
 		// Prefer this peer if it is eligible. The preference is not stored in the pin, where it would
 		// displace holders that already have the content.
 		options.UserAllocations = []peer.ID{deps.Self}
+		caller.Token = "" // a token may not name holders, but this choice is the peer's
 	}
-	placement, err := deps.Cluster.Allocate(ctx, options)
+	placement, err := deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
 	if err != nil {
 		return api.Errorf(api.CodeOf(err), "allocate peers for the blocks: %w", err)
 	}

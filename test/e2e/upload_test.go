@@ -56,7 +56,7 @@ func postUploadForm(t *testing.T, port int, target, token string, content []byte
 // Every way of adding is charged to the namespace and stops at its quota, and an upload URL works on one peer only.
 func TestUploadsInANamespace(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, map[string]string{"CLUSTER_LOG_LEVEL": "debug"})
+	c := newCluster(t, 3, map[string]string{"CLUSTER_LOG_LEVEL": "debug", "CLUSTER_HTTP_ACCESS_LOG": "true"})
 	p, ctx := c.peers[0], t.Context()
 	p.mustCtl(time.Minute, "namespace", "create", "acme", "--max-bytes", "3MiB")
 	token := p.mustCtl(time.Minute, "token", "create", "--namespace", "acme", "--scope", "add,read", "-Q")
@@ -96,6 +96,10 @@ func TestUploadsInANamespace(t *testing.T) {
 		if status, _, text := postUploadForm(t, port, target, token, large); status != http.StatusForbidden || !strings.Contains(text, "max-bytes") {
 			t.Errorf("%s: %d %s", target, status, text)
 		}
+	}
+	if status, _, text := postUploadForm(t, p.ports.proxy, "/api/v0/add", token, small); status != http.StatusOK ||
+		!strings.Contains(text, root.Cid.String()) { // the same claim again, which counts once
+		t.Errorf("add through the proxy: %d %s", status, text)
 	}
 	if _, err := tenant.UploadTo(ctx, createURL().URL, "", io.MultiReader(bytes.NewReader(large))); !errors.Is(err, api.ErrOverQuota) {
 		t.Errorf("upload URL: %v", err)
