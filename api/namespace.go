@@ -30,7 +30,7 @@ func ValidateNamespace(name string) error {
 // Namespace is a separate set of pins with its own tokens, quota and usage.
 type Namespace struct {
 	Name       string         `json:"name"`
-	Created    time.Time      `json:"created"`
+	Created    time.Time      `json:"created,omitzero"` // absent for the default namespace
 	Quota      Quota          `json:"quota"`
 	UnpinGuard bool           `json:"unpin_guard"` // whether mass unpins need confirmation
 	Usage      NamespaceUsage `json:"usage"`

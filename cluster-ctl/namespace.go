@@ -140,6 +140,9 @@ func namespaceRmCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			if name == api.DefaultNamespace {
+				return usagef("the default namespace cannot be removed")
+			}
 			if c.Bool("force") && !c.Bool("yes") {
 				if err := p.confirmNamespaceRemoval(c, name); err != nil {
 					return err

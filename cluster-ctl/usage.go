@@ -14,7 +14,7 @@ func usageCommand(p *program) *cli.Command {
 	isPaging := func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }
 	return &cli.Command{
 		Name:  "usage",
-		Usage: "Show storage usage: of the cluster by peer, or of a namespace by day",
+		Usage: "Show storage usage: by peer, or of a namespace by day",
 		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
 			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
 			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
@@ -24,9 +24,10 @@ func usageCommand(p *program) *cli.Command {
 			"(UTC) its byte-hours: the size of its pins multiplied by the hours for which they were stored. Replicas are not " +
 			"counted. The default namespace has no such report.\n\n" +
 			"Examples:\n  cluster-ctl usage --name-prefix backups/\n  cluster-ctl usage --namespace acme --since 30d\n" +
-			"  cluster-ctl usage --all-namespaces --since 2030-01-01 --csv",
+			"  cluster-ctl usage --all-namespaces --since 2030-01-01 --csv\n  cluster-ctl usage --all-namespaces --by-peer",
 		Flags: append(slices.DeleteFunc(filterFlags(), isPaging),
-			allNamespacesFlag("report on every namespace but the default one"),
+			allNamespacesFlag("report on every namespace but the default one; with --by-peer, count the pins of all"),
+			&cli.BoolFlag{Name: "by-peer", Usage: "show the totals per peer instead of the daily report"},
 			&cli.StringFlag{Name: "since", Usage: "start the report with the day of `TIME`: a date, or a duration before now such as 30d"},
 			&cli.BoolFlag{Name: "csv", Usage: "print the report as CSV with the columns namespace, day and byte_hours"}),
 		Action: p.usage,
@@ -38,8 +39,11 @@ func (p *program) usage(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	wantsReport := c.Bool("all-namespaces") || c.Bool("csv") || c.IsSet("since")
-	if filter.SelectsAll() {
+	if _, err := p.applyAllNamespaces(c); err != nil {
+		return err
+	}
+	needsReport := c.Bool("csv") || c.IsSet("since")
+	if filter.SelectsAll() && !c.Bool("by-peer") {
 		namespace, err := p.reportedNamespace(c)
 		if err != nil {
 			return err
@@ -47,11 +51,11 @@ func (p *program) usage(c *cli.Context) error {
 		if namespace != api.DefaultNamespace {
 			return p.printUsageReports(c, namespace)
 		}
-		if wantsReport {
+		if needsReport {
 			return usagef("the default namespace has no daily report; use --csv and --since with --namespace NAME or --all-namespaces")
 		}
-	} else if wantsReport {
-		return usagef("a daily report covers an entire namespace; remove the filter flags, or --all-namespaces, --csv and --since")
+	} else if needsReport {
+		return usagef("--csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
 	}
 	usage, err := p.cluster.Usage(c.Context, filter)
 	return printResult(&p.Screen, usage, err, show.Usage)
@@ -59,8 +63,8 @@ func (p *program) usage(c *cli.Context) error {
 
 // reportedNamespace returns the namespace that the flags name, or else that of the API token.
 func (p *program) reportedNamespace(c *cli.Context) (string, error) {
-	if all, err := p.applyAllNamespaces(c); all || err != nil {
-		return api.AllNamespaces, err
+	if c.Bool("all-namespaces") {
+		return api.AllNamespaces, nil
 	}
 	if name := c.String("namespace"); name != "" {
 		return name, nil
