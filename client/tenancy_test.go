@@ -213,3 +213,19 @@ func TestInvalidNamesAreNotSent(t *testing.T) {
 		t.Errorf("sent %v", seen)
 	}
 }
+
+func TestResultsKeepTheirNamespace(t *testing.T) {
+	pin := api.Pin{Cid: cidA, Namespace: "acme"}
+	service := &fake.Service{OnAllocations: yieldPins(nil, pin), OnStatusAll: yieldStatus(nil, pin.GlobalInfo())}
+	service.OnSizes = func(api.PinFilter) iter.Seq2[api.SizedPin, error] { return fake.Yields(nil, api.SizedPin{Pin: pin}) }
+	c := clientOfHandler(t, restapi.New(service, service, restapi.Config{Tenancy: &fake.Tenancy{}})).In(api.AllNamespaces)
+	if got, err := first(c.Allocations(t.Context(), api.PinFilter{})); got.Namespace != "acme" {
+		t.Errorf("pin: %+v, %v", got, err)
+	}
+	if got, err := first(c.Sizes(t.Context(), api.PinFilter{})); got.Namespace != "acme" {
+		t.Errorf("sized pin: %+v, %v", got, err)
+	}
+	if got, err := first(c.StatusAll(t.Context(), api.StatusQuery{})); got.Namespace != "acme" {
+		t.Errorf("status: %+v, %v", got, err)
+	}
+}

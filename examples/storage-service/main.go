@@ -1,8 +1,9 @@
 package main
 
 import (
+	"errors"
 	"flag"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -16,17 +17,23 @@ func main() {
 	peers := flag.String("peers", "http://127.0.0.1:9094", "comma-separated URLs of the peers' REST API")
 	flag.Parse()
 
-	adminToken := os.Getenv("CLUSTER_TOKEN")
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
+	log.Error("stopped", "error", run(*listen, strings.Split(*peers, ","), os.Getenv("CLUSTER_TOKEN"), log))
+	os.Exit(1)
+}
+
+// run serves customers until it fails.
+func run(listen string, peers []string, adminToken string, log *slog.Logger) error {
 	if adminToken == "" {
-		log.Fatal("set CLUSTER_TOKEN to the result of: cluster-ctl token create --namespace default --scope admin -Q")
+		return errors.New("set CLUSTER_TOKEN to the result of: cluster-ctl token create --namespace default --scope admin -Q")
 	}
-	s, err := newService(strings.Split(*peers, ","), adminToken, starterPlan())
+	s, err := newService(peers, adminToken, starterPlan(), log)
 	if err != nil {
-		log.Fatal(err)
+		return err
 	}
-	log.Printf("listening on http://%s", *listen)
-	server := &http.Server{Addr: *listen, Handler: s.handler(), ReadHeaderTimeout: 10 * time.Second}
-	log.Fatal(server.ListenAndServe())
+	log.Info("starting", "address", listen)
+	server := &http.Server{Addr: listen, Handler: s.handler(), ReadHeaderTimeout: 10 * time.Second}
+	return server.ListenAndServe()
 }
 
 // plan is what a customer gets and pays.

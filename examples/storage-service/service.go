@@ -4,7 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"log"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -19,11 +19,12 @@ type service struct {
 	config client.Config // without credentials
 	admin  *client.Client
 	plan   plan
+	log    *slog.Logger
 }
 
-func newService(peers []string, adminToken string, p plan) (*service, error) {
+func newService(peers []string, adminToken string, p plan, log *slog.Logger) (*service, error) {
 	// One HTTP client lets the clients of all customers share connections.
-	s := &service{config: client.Config{Addrs: peers, Timeout: 30 * time.Second, HTTPClient: &http.Client{}}, plan: p}
+	s := &service{config: client.Config{Addrs: peers, Timeout: 30 * time.Second, HTTPClient: &http.Client{}}, plan: p, log: log}
 	var err error
 	s.admin, err = s.connect(adminToken)
 	return s, err
@@ -48,9 +49,9 @@ func (s *service) customer(r *http.Request) (*client.Client, error) {
 
 func (s *service) handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("POST /signup", endpoint(s.signUp))
-	mux.Handle("POST /uploads", endpoint(s.createUpload))
-	mux.Handle("GET /invoices", endpoint(s.invoices))
+	mux.Handle("POST /signup", endpoint(s.log, s.signUp))
+	mux.Handle("POST /uploads", endpoint(s.log, s.createUpload))
+	mux.Handle("GET /invoices", endpoint(s.log, s.invoices))
 	return mux
 }
 
@@ -72,7 +73,7 @@ func (s *service) signUp(r *http.Request) (account, error) {
 	if err != nil {
 		// This also removes a token whose response was lost.
 		if err := s.admin.RemoveNamespace(context.WithoutCancel(r.Context()), name, false); err != nil {
-			log.Printf("remove the unused namespace %s: %v", name, err)
+			s.log.Error("cannot remove an unused namespace", "namespace", name, "error", err)
 		}
 		return account{}, err
 	}
@@ -91,13 +92,13 @@ func (s *service) createUpload(r *http.Request) (api.UploadURL, error) {
 }
 
 // endpoint serves the result of a function as JSON. Errors keep the status that the cluster gave them.
-func endpoint[T any](serve func(*http.Request) (T, error)) http.HandlerFunc {
+func endpoint[T any](log *slog.Logger, serve func(*http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := serve(r)
 		if err != nil {
 			status, message := api.CodeOf(err).HTTPStatus(), err.Error()
 			if status >= http.StatusInternalServerError { // the details are for the operator
-				log.Printf("%s: %v", r.Pattern, err)
+				log.Error("request failed", "route", r.Pattern, "error", err)
 				message = "the service is unavailable; try again later"
 			}
 			http.Error(w, message, status)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -68,7 +69,7 @@ func TestSignUpUploadAndBill(t *testing.T) {
 	addr, adminToken := startPeer(t)
 	p := starterPlan()
 	p.maxBytes = 3 << 20
-	s := must(newService([]string{addr}, adminToken, p))
+	s := must(newService([]string{addr}, adminToken, p, slog.New(slog.NewTextHandler(t.Output(), nil))))
 	ann := request[account](t, s, "POST", "/signup", "", http.StatusOK)
 	bob := request[account](t, s, "POST", "/signup", "", http.StatusOK)
 
@@ -96,7 +97,9 @@ func TestSignUpUploadAndBill(t *testing.T) {
 
 	// 2 MiB accrue about 580 byte-hours a second.
 	var own []invoice
-	for deadline := time.Now().Add(time.Minute); len(own) == 0 || own[0].ByteHours.Sign() == 0; time.Sleep(50 * time.Millisecond) {
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(time.Minute); len(own) == 0 || own[0].ByteHours.Sign() == 0; <-tick.C {
 		if time.Now().After(deadline) {
 			t.Fatalf("no byte-hours: %+v", own)
 		}
