@@ -35,8 +35,27 @@ func startPeer(t *testing.T) (addr, adminToken string) {
 			t.Error(err)
 		}
 	})
-	token := must(peer.Client().CreateToken(t.Context(), api.Token{Namespace: api.DefaultNamespace, Scopes: api.NewScopes(api.ScopeAdmin)}))
+	var token api.Token
+	eventually(t, "the new cluster raises its command version", func() bool {
+		var err error
+		token, err = peer.Client().CreateToken(t.Context(), api.Token{Namespace: api.DefaultNamespace, Scopes: api.NewScopes(api.ScopeAdmin)})
+		if err != nil && api.CodeOf(err) != api.CodeUnsupported {
+			t.Fatal(err)
+		}
+		return err == nil
+	})
 	return peer.Addresses()["restapi.listen"][0], token.Secret
+}
+
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(time.Minute); !done(); <-tick.C {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
 }
 
 func must[T any](v T, err error) T {
@@ -97,14 +116,10 @@ func TestSignUpUploadAndBill(t *testing.T) {
 
 	// 2 MiB accrue about 580 byte-hours a second.
 	var own []invoice
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); len(own) == 0 || own[0].ByteHours.Sign() == 0; <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("no byte-hours: %+v", own)
-		}
+	eventually(t, "the customer has byte-hours", func() bool {
 		own = request[[]invoice](t, s, "GET", "/invoices", ann.Token, http.StatusOK)
-	}
+		return len(own) == 0 || own[0].ByteHours.Sign() > 0
+	})
 	if len(own) != 1 || own[0].Customer != ann.Customer || own[0].Cents.Int64() != 1 {
 		t.Errorf("the customer's invoices: %+v", own)
 	}
