@@ -136,9 +136,16 @@ func BenchmarkCat(b *testing.B) {
 }
 
 // startPeers runs peers until the test ends.
-func startPeers(t testing.TB, peers, shift int) (running []Peer) {
+func startPeers(t testing.TB, peers, shift int) []Peer {
 	t.Helper()
-	cluster, err := New(Options{Peers: peers, Dir: t.TempDir(), Shift: shift, Environment: func(string) (string, bool) { return "", false }})
+	return startPeersWith(t, peers, shift, nil)
+}
+
+// startPeersWith is startPeers with settings, given as environment variables.
+func startPeersWith(t testing.TB, peers, shift int, settings map[string]string) (running []Peer) {
+	t.Helper()
+	lookUp := func(name string) (string, bool) { value, ok := settings[name]; return value, ok }
+	cluster, err := New(Options{Peers: peers, Dir: t.TempDir(), Shift: shift, Environment: lookUp})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -188,3 +188,21 @@ func testDefaultRequests(t *testing.T, peers []Peer) {
 		t.Errorf("statuses: %+v", statuses)
 	}
 }
+
+// Below the command version of claims, the request ID is the CID and namespaces are unsupported.
+func TestRequestsOnHeldVersion(t *testing.T) {
+	c := connectAs(t, startPeersWith(t, 1, freeShift(t, 1), map[string]string{"CLUSTER_CLUSTER_HOLD_VERSION": "true"})[0], api.Token{})
+	id, next := rawCid(t, multihash.IDENTITY, 1), rawCid(t, multihash.IDENTITY, 2)
+	c.pinning(202, "POST", "", pinBody(id, "first"))
+	c.pinning(202, "POST", "", pinBody(id, "second"))
+	c.wantRequests(anyStatus, id.String())
+	c.pinning(404, "GET", "/"+id.String()+".key", "")
+	c.pinning(202, "POST", "/"+id.String(), pinBody(next, ""))
+	c.wantRequests(anyStatus, next.String())
+	c.pinning(202, "DELETE", "/"+next.String(), "")
+	c.wantRequests(anyStatus)
+	_, err := c.CreateToken(t.Context(), api.Token{Namespace: api.DefaultNamespace, Scopes: api.NewScopes(api.ScopeRead)})
+	wantCode(t, "creating a token", err, api.CodeUnsupported)
+	_, err = collect(c.Audit(t.Context(), api.AuditQuery{}))
+	wantCode(t, "reading the audit log", err, api.CodeUnsupported)
+}
