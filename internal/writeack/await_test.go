@@ -233,6 +233,17 @@ func TestStoppedByQuota(t *testing.T) {
 	}
 }
 
+// A holder that is still unpinning the CID when it is pinned again does not end the wait.
+func TestPinnedAgainWhileUnpinning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pin := api.Pin{Allocations: []peer.ID{a}, Timestamp: time.Now()}
+		cluster := &fakeCluster{members: map[peer.ID]member{a: until(time.Second, always(api.StatusUnpinning), complete)}, pin: pin, begun: time.Now()}
+		if result, err := Await(t.Context(), cluster, Write{Pin: pin}); err != nil || result.Copies != 1 {
+			t.Errorf("%+v, %v", result, err)
+		}
+	})
+}
+
 func TestWaitWithoutStallTimeoutReportsProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pin := api.Pin{Allocations: []peer.ID{a}}

@@ -36,9 +36,11 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name),
 				cmp.Or(holder.Error, "failed a storage proof")))
 		}
-		switch {
-		case status.Match(api.StatusUnpinned | api.StatusUnpinning | api.StatusUnpinQueued):
+		switch unpins := status.Match(api.StatusUnpinned | api.StatusUnpinning | api.StatusUnpinQueued); {
+		case unpins && info.Created.IsZero():
 			released = true
+		case unpins: // the pin exists, and the holder is still busy with an unpin that preceded it
+			h.fetching++
 		case status == api.StatusRemote, status == api.StatusClusterError:
 		case status == api.StatusPinned, w.stored[name]:
 			h.complete++
