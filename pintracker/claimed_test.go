@@ -42,3 +42,32 @@ func TestLiftedLimit(t *testing.T) {
 		})
 	}
 }
+
+// A namespace's pin starts at once although another's unavailable content fills the probe slots.
+func TestNamespaceBesideUnavailableContent(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.cfg.Workers = 4
+		r.node.small = func(api.Pin) bool { return true }
+		r.node.fetch = func(ctx context.Context, pin api.Pin, _ func(blocks, bytes uint64)) error {
+			if pin.Namespace == "heavy" {
+				return takeTime(ctx, time.Hour)
+			}
+			return nil
+		}
+		in := func(namespace string, n int) api.Pin {
+			return api.Pin{Cid: api.NewCid(nthCid(n)), Allocations: []peer.ID{self}, Timestamp: time.Now(), Claimed: true, Namespace: namespace}
+		}
+		const backlog = 500
+		for n := range backlog {
+			r.source.set(in("heavy", n))
+		}
+		r.start()
+		defer r.stop()
+		for n := backlog; n < backlog+20; n++ {
+			time.Sleep(700 * time.Millisecond)
+			r.source.set(in("light", n))
+			time.Sleep(200 * time.Millisecond)
+			r.want(nthCid(n), api.StatusPinned)
+		}
+	})
+}

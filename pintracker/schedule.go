@@ -82,14 +82,16 @@ func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 
 // laneLoad returns the number of probing fetches in a fresh lane, and whether the lane may start
 // another, provided that startable allows fresh pins. When waiting fetches fill all slots, lanes
-// with few of them may use extra slots.
+// with few of them may use extra slots; when probes do, so may a lane without one.
 func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	probing, _ := w.active[stageProbing].sum()
 	waiting, _ := w.active[stageWaiting].sum()
 	s := w.usage(record.Fresh, lane)
-	return s.active[stageProbing], probing+waiting < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots()
+	n = s.active[stageProbing]
+	slots, _ := w.probeSlots(time.Now())
+	return n, (probing < slots || n == 0) && (probing+waiting < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots())
 }
 
 // takeNewest reports whether the next fetch of a lane should take its newest pin.

@@ -156,10 +156,8 @@ func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, 
 	if now.Before(w.pausedUntil) {
 		return allowed, false
 	}
-	slots, limit := w.limit, slotsPerWorker*w.limit
-	if now.Sub(w.pausedUntil) > diskFullPause { // otherwise the disk was full a moment ago
-		slots = max(slots, probesPerWorker*w.limit-w.parked)
-	}
+	slots, ceiling := w.probeSlots(now)
+	limit := slotsPerWorker * w.limit
 	probing, probingBackground := w.active[stageProbing].sum()
 	waiting, waitingBackground := w.active[stageWaiting].sum()
 	all := probing < slots && probing+waiting < limit
@@ -169,10 +167,21 @@ func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, 
 		unfinished := w.active[stageProbing][c] + w.active[stageWaiting][c]
 		allowed[c] = all && (background || urgent(class)) && unfinished+w.active[stageWorking][c] < w.classLimit(class) ||
 			class == record.High && unfinished < w.extraSlots() || // a few slots are always available
-			class == record.Fresh && probing < slots && probing+waiting < limit+reserved(limit) // subject to laneLoad
+			class == record.Fresh && probing < ceiling && probing+waiting < limit+reserved(limit) // subject to laneLoad
 		some = some || allowed[c]
 	}
 	return allowed, some
+}
+
+// probeSlots returns how many fetches may probe, and the ceiling up to which a fresh lane without a
+// probe may start one anyway. Unavailable content holds a slot for seconds, and another group must not
+// wait for that. w.mu must be held.
+func (w *workerPool) probeSlots(now time.Time) (slots, ceiling int) {
+	if now.Sub(w.pausedUntil) <= diskFullPause { // the disk was full a moment ago
+		return w.limit, w.limit
+	}
+	all := probesPerWorker * w.limit
+	return max(w.limit, all-w.parked), all + reserved(all)
 }
 
 // extraSlots returns how many fetches may start even though the waiting limit is reached.

@@ -19,6 +19,13 @@ func startProbe(w *workerPool, class record.Class) (*fetch, context.Context) {
 	return f, ctx
 }
 
+// mayStart reports whether a fetch of a class may start in lane 0.
+func mayStart(w *workerPool, class record.Class) bool {
+	allowed, _ := w.startable(time.Now())
+	_, inLane := w.laneLoad(0)
+	return allowed[class] && (class != record.Fresh || inLane)
+}
+
 // hasWorker requests a worker for f and reports whether it got one.
 func hasWorker(w *workerPool, f *fetch) bool {
 	select {
@@ -77,8 +84,8 @@ func TestIdleFetchesAreParked(t *testing.T) {
 			t.Fatalf("%d of %d are parked", w.parkedCount(), len(w.running))
 		}
 		for i := range 2 { // otherwise unavailable content would be retried more often
-			if allowed, _ := w.startable(time.Now()); allowed[record.Fresh] != (i == 0) {
-				t.Fatalf("beside as many silent ones as there may be, and %d others: another may begin: %v", i, allowed[record.Fresh])
+			if allowed := mayStart(w, record.Fresh); allowed != (i == 0) {
+				t.Fatalf("beside as many silent ones as there may be, and %d others: another may begin: %v", i, allowed)
 			}
 			startProbe(w, record.Fresh)
 		}
@@ -101,7 +108,7 @@ func TestClassLimits(t *testing.T) {
 		var all []*fetch
 		for _, c := range shares {
 			got := 0
-			for allowed, _ := w.startable(time.Now()); allowed[c.class]; allowed, _ = w.startable(time.Now()) {
+			for mayStart(w, c.class) {
 				f, _ := startProbe(w, c.class)
 				all = append(all, f)
 				got++
