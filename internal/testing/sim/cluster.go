@@ -29,6 +29,7 @@ type Cluster struct {
 	*world
 	*clients
 	*checker
+	tenants *Tenants // the running workload of namespaces, or nil
 }
 
 // New bootstraps a cluster and joins the other peers to it. New and Close must be called in the
@@ -59,6 +60,9 @@ func (c *Cluster) InjectFaults(steps int) {
 func (c *Cluster) Close() {
 	if c.workload != nil {
 		c.workload.End() // the scenario ended early
+	}
+	if c.tenants != nil {
+		c.tenants.halt()
 	}
 	close(c.stop)
 	c.watching.Wait()

@@ -16,13 +16,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
-// blockBytes is the size of every block of test content.
+// blockBytes is the size of a block of test content.
 const blockBytes = 1000
+
+// contentBytes returns the size of the numbered content. Those with negative numbers are larger, each
+// by another amount, so that a size charged to the wrong claim shows.
+func contentBytes(number int) uint64 { return uint64(blockBytes + min(number, 0)*min(number, 0)*7) }
 
 // block returns the numbered content, which is one raw block.
 func block(number int) blocks.Block {
 	text := fmt.Sprintf("content %d ", number)
-	data := []byte(text + strings.Repeat(".", blockBytes-len(text)))
+	data := []byte(text + strings.Repeat(".", int(contentBytes(number))-len(text)))
 	sum := sha256.Sum256(data)
 	digest, err := multihash.Encode(sum[:], multihash.SHA2_256)
 	if err != nil {

@@ -114,8 +114,8 @@ func smallSnapshots(cfg *consensus.Config) {
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 16, 4, time.Second
 }
 
-// TestSeeds runs a workload under random faults. SIM_SEED is the first seed and SIM_RUNS the number of
-// seeds.
+// TestSeeds runs a workload under random faults, for half of the seeds also one of several namespaces.
+// SIM_SEED is the first seed and SIM_RUNS the number of seeds.
 func TestSeeds(t *testing.T) {
 	runs := uint64(20)
 	switch {
@@ -134,8 +134,14 @@ func TestSeeds(t *testing.T) {
 			simulate(t, o, func(c *Cluster) {
 				w := &Workload{Clients: 5, Keys: 6, Each: 1000, Think: time.Second}
 				w.Begin(c)
+				var tenants *Tenants
+				if seed%4 < 2 { // with both cluster sizes
+					tenants = c.BeginTenants()
+				}
 				c.InjectFaults(8)
-				w.End()
+				if w.End(); tenants != nil {
+					tenants.End()
+				}
 			})
 		})
 	}
