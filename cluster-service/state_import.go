@@ -33,7 +33,7 @@ func stateImportCommand(p program) *cli.Command {
 			"An existing pin keeps its holders. A JSON object updates its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
 			"An export restores its namespaces, tokens and claims. With --namespace, only that namespace of the export is imported, " +
-			"and a list that names no namespace goes into it. Quotas do not limit an import.\n\n" +
+			"and a list that names no namespace goes into it. An import may exceed quotas.\n\n" +
 			"A running peer imports into the whole cluster. A stopped peer can import only if it is the only member, for example " +
 			"right after 'init'.\n\nExample:\n  cluster-service state import pins.json.gz",
 		Flags: []cli.Flag{dirFlag(), setFlag(),

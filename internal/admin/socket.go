@@ -173,6 +173,9 @@ func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.
 		Reason  api.Code `json:"reason"`
 	}
 	if err := json.NewDecoder(response.Body).Decode(&refused); err != nil {
+		if response.StatusCode == http.StatusNotFound {
+			return nil, api.Errorf(api.CodeUnsupported, "the running peer is of an earlier release that cannot do this; restart it with this release")
+		}
 		return nil, fmt.Errorf("the peer responded with %s", response.Status)
 	}
 	return nil, &api.Error{Code: refused.Reason, Message: refused.Message}

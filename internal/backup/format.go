@@ -12,18 +12,26 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // notAPin is the "reference" of a line that is not a pin. IPFS Cluster accepts any "type", but
 // stops at a reference that is not a CID.
 const notAPin = "needs namespaces"
 
+// jsonTime is a time that is read in the same formats as those of a pin.
+type jsonTime struct{ time.Time }
+
+func (t *jsonTime) UnmarshalJSON(data []byte) error {
+	return (*syntax.JSONTime)(&t.Time).UnmarshalJSON(data)
+}
+
 // lineHead holds the fields that the lines of namespaces and tokens share.
 type lineHead struct {
 	Type      api.PinType `json:"type"`
 	Namespace string      `json:"namespace"`
 	Reference any         `json:"reference"`
-	Created   time.Time   `json:"created"`
+	Created   jsonTime    `json:"created"`
 
 	ExportBegins any `json:"export_begins,omitempty"`
 	ExportEnds   any `json:"export_ends,omitempty"`
@@ -40,7 +48,7 @@ type namespaceLine struct {
 
 func newNamespaceLine(n *Namespace) namespaceLine {
 	return namespaceLine{
-		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: n.Created},
+		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: jsonTime{n.Created}},
 		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days,
 	}
 }
@@ -62,7 +70,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 		}
 	}
 	return &Namespace{Days: line.Days, Namespace: api.Namespace{
-		Name: line.Namespace, Created: line.Created, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
+		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 
 // tokenLine is the line of an API token.
@@ -72,7 +80,7 @@ type tokenLine struct {
 	Name      string     `json:"name,omitempty"`
 	Scopes    api.Scopes `json:"scopes"`
 	Creator   string     `json:"creator,omitempty"`
-	ExpiresAt time.Time  `json:"expires_at,omitzero"`
+	ExpiresAt jsonTime   `json:"expires_at,omitzero"`
 	Hash      string     `json:"sha256"` // of the secret, in hexadecimal
 }
 
@@ -80,8 +88,8 @@ const maxTokenID = 64
 
 func newTokenLine(t *api.StoredToken) tokenLine {
 	return tokenLine{
-		lineHead: lineHead{Type: pinlist.TypeToken, Namespace: t.Namespace, Reference: notAPin, Created: t.Created},
-		ID:       t.ID, Name: t.Name, Scopes: t.Scopes, Creator: t.Creator, ExpiresAt: t.ExpiresAt, Hash: hex.EncodeToString(t.Hash[:]),
+		lineHead: lineHead{Type: pinlist.TypeToken, Namespace: t.Namespace, Reference: notAPin, Created: jsonTime{t.Created}},
+		ID:       t.ID, Name: t.Name, Scopes: t.Scopes, Creator: t.Creator, ExpiresAt: jsonTime{t.ExpiresAt}, Hash: hex.EncodeToString(t.Hash[:]),
 	}
 }
 
@@ -94,7 +102,7 @@ func parseToken(text []byte) (*api.StoredToken, error) {
 		return nil, fmt.Errorf(`a token needs an "id" of 1 to %d printable ASCII characters`, maxTokenID)
 	}
 	token := &api.StoredToken{Token: api.Token{ID: line.ID, Name: line.Name, Namespace: line.Namespace, Scopes: line.Scopes,
-		Created: line.Created, Creator: line.Creator, ExpiresAt: line.ExpiresAt}}
+		Created: line.Created.Time, Creator: line.Creator, ExpiresAt: line.ExpiresAt.Time}}
 	hash, err := hex.DecodeString(line.Hash)
 	switch {
 	case err != nil || len(hash) != len(token.Hash):
@@ -112,7 +120,7 @@ func parseToken(text []byte) (*api.StoredToken, error) {
 // claim, or an item of the "claims" of a pin in the default namespace.
 type claimFields struct {
 	Key        string          `json:"key"`
-	Created    time.Time       `json:"created"`
+	Created    jsonTime        `json:"created"`
 	Creator    string          `json:"creator,omitempty"`
 	Bytes      uint64          `json:"bytes"`
 	Pending    bool            `json:"pending,omitempty"`
@@ -130,7 +138,7 @@ type inheritedFields struct {
 }
 
 func newClaimFields(c api.Claim) claimFields {
-	out := claimFields{Key: c.ID.Key, Created: c.Created, Creator: c.Creator, Bytes: c.Bytes, Pending: c.Pending, Limit: c.Limit,
+	out := claimFields{Key: c.ID.Key, Created: jsonTime{c.Created}, Creator: c.Creator, Bytes: c.Bytes, Pending: c.Pending, Limit: c.Limit,
 		Inherited: inheritedFields(c.Inherited)}
 	if c.ReplacedBy.Defined() {
 		out.ReplacedBy = c.ReplacedBy.String()
@@ -141,7 +149,7 @@ func newClaimFields(c api.Claim) claimFields {
 // claimOn returns the claim that the fields describe on the given line.
 func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, err error) {
 	claim = api.Claim{Namespace: namespace, ID: api.ClaimID{Cid: line.Cid, Key: f.Key}, Options: line.PinOptions,
-		Inherited: api.Inherited(f.Inherited), Created: f.Created, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit}
+		Inherited: api.Inherited(f.Inherited), Created: f.Created.Time, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit}
 	if _, err := api.ParseClaimID(claim.ID.String()); err != nil {
 		return claim, err
 	}

@@ -97,6 +97,14 @@ func TestTenantsRoundTrip(t *testing.T) {
 	}
 }
 
+func TestTimesOfTenantsInOtherFormats(t *testing.T) {
+	text := strings.NewReplacer("31T00", "31 01", `000001Z"`, `000001+0100"`).Replace(exportRecords(t, testTenants(), testClaims()...))
+	claims, summary, err := readClaims(text, backup.Rules{})
+	if err != nil || !claims[0].Created.Equal(at(2)) || !summary.Tenants.Tokens[0].ExpiresAt.Equal(at(50)) {
+		t.Errorf("%+v, %+v, %v", claims, summary, err)
+	}
+}
+
 func TestExpiredClaimsAndTokensAreSkipped(t *testing.T) {
 	claims, summary, err := readClaims(exportRecords(t, testTenants(), testClaims()...), backup.Rules{Now: at(59)})
 	if err != nil || len(claims) != 4 || summary.Expired != 1 || len(summary.Tenants.Tokens) != 0 {
