@@ -19,15 +19,15 @@ func withoutCredentials(r *http.Request) *http.Request {
 
 // authorize checks the scopes of a call, and returns r with the caller in the namespace that r names.
 func authorize(r *http.Request, call kuborpc.Call, found route) (*http.Request, *api.Error) {
-	for _, scope := range call.Scopes[1:] {
+	for _, scope := range call.Scopes {
 		if err := httproute.Permit(api.CallerOf(r.Context()), scope); err != nil {
 			return r, err
 		}
 	}
 	if found.listing {
-		return httproute.Admit(r, call.Scopes[0], httproute.AnyNamespace)
+		return httproute.Admit(r, httproute.AnyCredential, httproute.AnyNamespace)
 	}
-	return httproute.Admit(r, call.Scopes[0], httproute.OneNamespace)
+	return httproute.Admit(r, httproute.AnyCredential, httproute.OneNamespace)
 }
 
 func deny(w http.ResponseWriter, err *api.Error) { writeError(w, err.Code.HTTPStatus(), err.Message) }

@@ -176,6 +176,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	call, ok := kuborpc.Resolve(r)
+	call.Options.Del(httproute.NamespaceParam) // authorize reads it from r; the node must not see it
 	found, routed := routes[call.Name]
 	if ok {
 		httproute.Report(w, kuborpc.Root+"/"+call.Name)

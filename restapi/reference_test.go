@@ -264,7 +264,7 @@ func parameters(list []route.Param) string {
 
 // anchor is the link to a heading of the page.
 func anchor(heading string) string {
-	return "#" + strings.ReplaceAll(regexp.MustCompile(`[^a-z ]`).ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
+	return "#" + strings.ReplaceAll(regexp.MustCompile(`[^a-z -]`).ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }
 
 // displayPath formats a path for the page: {space:ipfs|ipns} becomes (ipfs|ipns).

@@ -41,9 +41,9 @@ var (
 func withCodes(codes []api.Code, more ...api.Code) []api.Code { return slices.Concat(codes, more) }
 
 func (s *server) operations() []operation {
-	return slices.Concat(s.pinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(), s.repairOperations(),
-		s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(), s.tenancyOperations(),
-		s.uploadOperations())
+	return slices.Concat(s.pinOperations(), s.unpinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(),
+		s.repairOperations(), s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(),
+		s.tenancyOperations(), s.uploadOperations())
 }
 
 func (s *server) healthOperations() []operation {
@@ -161,8 +161,13 @@ func (s *server) nodeOperations() []operation {
 	}
 }
 
+// The two ways to name what is pinned or unpinned.
+const (
+	byCid  = "/pins/{cid}"
+	byPath = "/pins/{space:ipfs|ipns|ipld}/{path:.+}"
+)
+
 func (s *server) pinOperations() []operation {
-	pin, path := "/pins/{cid}", "/pins/{space:ipfs|ipns|ipld}/{path:.+}"
 	return []operation{
 		// Routes are matched in order, so the most frequent come first, except where a more specific route
 		// must precede them.
@@ -174,7 +179,7 @@ func (s *server) pinOperations() []operation {
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Former IPFS Cluster name of `POST /pins/recover`.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
-		op("POST", pin, s.pin, route.Route{
+		op("POST", byCid, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.",
 			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
@@ -198,7 +203,7 @@ func (s *server) pinOperations() []operation {
 			Responses: []any{api.AddedOutput{}, []api.AddedOutput{}}, Stream: true,
 			Errors: withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}),
 		// Everything after the namespace is a content path.
-		op("POST", path, s.pin, route.Route{
+		op("POST", byPath, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and pins the resulting CID.",
 			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
@@ -211,12 +216,17 @@ func (s *server) pinOperations() []operation {
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Former IPFS Cluster name of `POST /pins/{cid}/recover`.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
-		op("DELETE", pin, s.unpin, route.Route{
+	}
+}
+
+func (s *server) unpinOperations() []operation {
+	return []operation{
+		op("DELETE", byCid, s.unpin, route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Unpins a CID and returns the removed pin.",
 			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},
 			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
-		op("DELETE", path, s.unpin, route.Route{
+		op("DELETE", byPath, s.unpin, route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and unpins the resulting CID.",
 			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},

@@ -197,9 +197,10 @@ func newAccessFixture(t *testing.T) *accessFixture {
 		t.FailNow()
 	}
 	for _, name := range []string{victimNamespace, "other"} {
-		// A new cluster takes a moment to raise its command version.
-		for status := http.StatusNotImplemented; status == http.StatusNotImplemented; time.Sleep(10 * time.Millisecond) {
-			status, _ = f.send(administrator, probe{method: "POST", url: f.rest + "/namespaces/" + name})
+		for range time.Tick(10 * time.Millisecond) { // a new cluster takes a moment to raise its command version
+			if status, _ := f.send(administrator, probe{method: "POST", url: f.rest + "/namespaces/" + name}); status != http.StatusNotImplemented {
+				break
+			}
 		}
 	}
 	f.victim = f.token(victimNamespace, "read", "pin", "unpin", "add")

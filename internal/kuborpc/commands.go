@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // By identifies the handler of a command.
@@ -23,11 +22,12 @@ const (
 
 // command is an entry in the command table.
 type command struct {
-	by     By
-	scopes []api.Scope // a caller needs all of them; if there are none, every caller is denied
-	why    string
-	group  bool // has only subcommands; Kubo sends an empty response
-	locks  bool // takes Kubo's pin lock
+	by       By
+	scopes   []api.Scope // a caller needs all of them; if there are none, every caller is denied
+	anyScope bool        // every authenticated caller may run it
+	why      string
+	group    bool // has only subcommands; Kubo sends an empty response
+	locks    bool // takes Kubo's pin lock
 	// classify, if set, overrides by and why depending on the options and arguments.
 	classify func(Call) (By, string)
 }
@@ -294,7 +294,7 @@ var commands = map[string]command{
 	"update/install":  refused(noUpdate),
 	"update/revert":   refused(noUpdate),
 	"update/versions": refused(noUpdate),
-	"version":         {by: Node, scopes: []api.Scope{route.AnyCredential}},
+	"version":         {by: Node, anyScope: true},
 	"version/check":   toNode,
 	"version/deps":    toNode,
 }

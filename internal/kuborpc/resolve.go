@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // Root is the path prefix of Kubo's RPC API.
@@ -20,11 +19,11 @@ const Root = "/api/v0"
 type Call struct {
 	Name    string // canonical name, such as "pin/ls"
 	By      By
-	Scopes  []api.Scope // a caller needs all of them; never empty
+	Scopes  []api.Scope // an authenticated caller needs all of them
 	Why     string      // the reason, if By is Refused
 	Locks   bool        // takes Kubo's pin lock
 	Args    []string
-	Options url.Values // query parameters other than "arg" and "namespace"
+	Options url.Values // query parameters other than "arg"
 }
 
 // Resolve finds the command of a request as Kubo does, and reports whether there is one. All path
@@ -55,7 +54,6 @@ func Resolve(r *http.Request) (Call, bool) {
 	c.Options, queryErr = url.ParseQuery(r.URL.RawQuery)
 	c.Args = append(c.Args, c.Options["arg"]...)
 	c.Options.Del("arg")
-	c.Options.Del(route.NamespaceParam)
 	for _, name := range cliOnlyOptions {
 		c.Options.Del(name)
 	}
@@ -74,6 +72,8 @@ func Resolve(r *http.Request) (Call, bool) {
 // scopesFor returns the scopes that a call of the command needs.
 func (m command) scopesFor(c Call) []api.Scope {
 	switch {
+	case m.anyScope:
+		return nil
 	case len(m.scopes) == 0:
 		return []api.Scope{""} // admits nobody
 	case c.Options.Has("to-files"): // add then writes to MFS
