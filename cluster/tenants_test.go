@@ -193,3 +193,13 @@ func TestNamespacesNeedTheirVersion(t *testing.T) {
 		}
 	})
 }
+
+// A request to a new cluster waits until its leader has raised the command version.
+func TestNamespaceInANewCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1, nil)
+		time.AfterFunc(time.Second, func() { w.cluster.agreement.RaiseVersion(t.Context()) })
+		_, err := w.cluster.CreateNamespace(t.Context(), "a", api.NamespaceChange{})
+		wantCode(t, "create", err, "")
+	})
+}

@@ -3,8 +3,10 @@ package agreement
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -42,8 +44,18 @@ func (c *Agreement) AllowsVersion(ctx context.Context, version uint32) error {
 	if _, err := c.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil { // the version may just have been raised
 		return err
 	}
+	// The first leader of a cluster raises the version just after it starts to serve requests.
+	for start := time.Now(); version >= api.NamespacesSince && c.allows(version) != nil && time.Since(start) < raiseWait; {
+		if offered, err := c.MinVersion(); err != nil || offered < version && c.deps.State.ClusterID() != "" ||
+			!backoff.Sleep(ctx, raiseWait/100) {
+			break
+		}
+	}
 	return c.allows(version)
 }
+
+// raiseWait is how long a request waits for a command version that all members offer.
+const raiseWait = 3 * time.Second
 
 // Offered returns the highest command version that this peer allows. With HoldVersion it is the
 // current version, so that no leader of any release raises it.
