@@ -213,3 +213,22 @@ func TestMeteringIsFair(t *testing.T) {
 		}
 	})
 }
+
+// A claim stays if the quota removes its replacement, before or after it is marked.
+func TestReplacementOverQuota(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		defer w.lead()()
+		w.maxBytes("a", 1000)
+		wantCode(t, "add", w.add("a", 1, 100), "")
+		w.pin("a", 2, api.PinOptions{})
+		replace := api.UnpinRequest{Cid: testCid(1), After: &api.ClaimID{Cid: testCid(2)}}
+		w.remove("a", replace)
+		wantCode(t, "add", w.add("b", 2, 5000), "")
+		time.Sleep(time.Minute)
+		_, err := w.cluster.Unpin(w.as("a"), replace)
+		wantCode(t, "replaced by a removed claim", err, api.CodeConflict)
+		if old := w.claim("a", 1); old.ReplacedBy.Defined() || len(w.claims("a", 2)) > 0 {
+			t.Errorf("old claim %+v, new claims %+v", old, w.claims("a", 2))
+		}
+	})
+}

@@ -79,6 +79,9 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	case len(selected) == 0:
 		selected = []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}
 	case req.After != nil:
+		if err := c.checkReplacement(selected, *req.After); err != nil {
+			return nil, err
+		}
 		put, selected, action = selected, nil, actionReplace
 		for i := range put {
 			put[i].ReplacedBy = *req.After
@@ -108,6 +111,11 @@ func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, l
 // RemoveClaim removes a claim for one of the leader's loops and records action in the audit log. It
 // does nothing, and returns false, if the claim is gone or its owner has changed it since it was read.
 func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error) {
+	if claim.Pending {
+		if err := c.releasePredecessors(ctx, claim); err != nil {
+			return false, err
+		}
+	}
 	_, err = c.Decide(ctx, claim.ID.Cid, func(context.Context) (agreement.Command, error) {
 		set, err := claims.Read(c.deps.State, claim.ID.Cid)
 		if err != nil {
@@ -126,4 +134,49 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// releasePredecessors is called before the leader removes an incomplete claim. The claims that it was to
+// replace then wait for its own replacement, or stay if it has none. Otherwise they would go too, and the
+// namespace would have neither version.
+func (c *Decider) releasePredecessors(ctx context.Context, claim api.Claim) error {
+	var waiting []api.ClaimID
+	for other, err := range c.deps.State.ReplacedClaims() {
+		if err != nil {
+			return err
+		}
+		if other.Namespace == claim.Namespace && other.ReplacedBy == claim.ID {
+			waiting = append(waiting, other.ID)
+		}
+	}
+	for _, id := range waiting {
+		_, err := c.Decide(ctx, id.Cid, func(context.Context) (agreement.Command, error) {
+			set, err := claims.Read(c.deps.State, id.Cid)
+			if err != nil {
+				return nil, err
+			}
+			old, exists := set.Find(claim.Namespace, id.Key)
+			if !exists || old.ReplacedBy != claim.ID {
+				return nil, agreement.ErrNothingToDo
+			}
+			if old.ReplacedBy = claim.ReplacedBy; old.ReplacedBy == id {
+				old.ReplacedBy = api.ClaimID{}
+			}
+			return set.Change([]api.Claim{old}, nil, c.members, c.deps.Wall()), nil
+		})
+		if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkReplacement rejects marking claims as replaced by one that does not exist, for example because the
+// quota has just removed it. A retry, which finds the mark, passes.
+func (c *Decider) checkReplacement(selected []api.Claim, next api.ClaimID) error {
+	set, err := claims.Read(c.deps.State, next.Cid)
+	if _, exists := set.Find(selected[0].Namespace, next.Key); err != nil || exists || selected[0].ReplacedBy == next {
+		return err
+	}
+	return api.Errorf(api.CodeConflict, "%s stays pinned because its replacement %s is not pinned", selected[0].ID, next)
 }
