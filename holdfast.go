@@ -22,7 +22,8 @@ type Options struct {
 	// Dir is the peer's data directory. If it holds no peer, Run creates one.
 	Dir string
 	// Join is a token from Peer.CreateToken or `cluster-service token create`. A new peer uses it to
-	// join a cluster, or bootstraps its own if it is empty. It is ignored if Dir already belongs to a cluster.
+	// join that cluster; without a token, it bootstraps a new cluster. It is ignored if Dir already
+	// belongs to a cluster.
 	Join string
 	// Settings override service.json in Dir, with the names and syntax that `cluster-service config
 	// show` prints, such as "restapi.listen": "/ip4/127.0.0.1/tcp/9094". The environment is not read.
@@ -36,7 +37,7 @@ type Peer struct {
 	opts     Options
 	config   config.Config
 	client   *client.Client
-	listener *pipeListener // serves client
+	listener *pipeListener // accepts the in-process connections of client
 	started  atomic.Bool
 
 	ready chan struct{}  // closed once inner serves requests
@@ -84,7 +85,7 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The peer outlives ctx until the last in-process request has returned.
+	// Keep the peer running after ctx ends, until the last in-process request has returned.
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	ended := make(chan error, 1)

@@ -25,12 +25,12 @@ type Destination interface {
 	// Flush ends the stream. It returns nil only if every block is verified and on the peer's disk.
 	Flush() error
 	// Close releases the destination, which protects the blocks from GC until then. It reports whether
-	// that protection was lost early.
+	// the protection ended earlier, as when the peer restarted or disconnected.
 	Close() (broke bool)
 }
 
-// Cluster is the part of the cluster that an add uses. A failed destination is replaced, and its
-// replacement waited for, only if the value also has the methods Allocation and Status of
+// Cluster is the part of the cluster that an add uses. An add replaces a failed destination and
+// waits for the replacement only if the value also has the methods Allocation and Status of
 // cluster.Cluster.
 type Cluster interface {
 	// Allocate chooses the holders for a pin with the given options.
@@ -177,7 +177,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	for i := range roots {
 		root, pin := &roots[i], pinned[roots[i].Cid.Cid].Pin
 		if !waits || s.plan.params.Local {
-			if len(stored) == 0 { // INV-KEPT
+			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+
 					"restarted or disconnected before the pin was made; add the content again", roots[len(roots)-1].Cid)
 			}

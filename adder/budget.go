@@ -14,7 +14,7 @@ const (
 	bytesPerMissing = 128 // a CAR link whose block has not arrived, with its CID
 	bytesPerEntry   = 320 // a directory entry, which may become part of a HAMT
 	bytesPerRoot    = 512 // a root with its output and its pin
-	bytesPerOutput  = 192 // an output held back behind a root
+	bytesPerOutput  = 192 // an output that waits for an earlier root to be pinned
 	bytesPerSent    = 96  // a recently sent CID
 
 	// decodeFactor is the memory of a decoded node as a multiple of its block size.

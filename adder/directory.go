@@ -23,7 +23,8 @@ const (
 	defaultShardFanout    = 256
 )
 
-// Values of ShardBy other than the default, which counts names and CIDs.
+// Values of AddParams.ShardBy. The default, not listed here, measures a directory by its link names and
+// CIDs.
 const (
 	shardByBlock  = "block"
 	shardDisabled = "disabled"

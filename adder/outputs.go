@@ -11,7 +11,7 @@ type outputs struct {
 	held   []heldOutput
 }
 
-// heldOutput is an output that follows the given number of roots.
+// heldOutput is a delayed output, with the number of roots that must be emitted before it.
 type heldOutput struct {
 	api.AddedOutput
 	roots int
@@ -22,7 +22,8 @@ func (o *outputs) root(root api.AddedOutput) error {
 	return o.memory.acquire(bytesPerRoot + len(root.Name))
 }
 
-// entry emits the output of a file or directory below a root, or holds it.
+// entry emits the output of a file or directory below a root, or delays it if an earlier root is
+// still waiting.
 func (o *outputs) entry(entry api.AddedOutput) error {
 	if len(o.roots) == 0 {
 		return o.emit(entry)

@@ -31,8 +31,8 @@ func newPlan(params api.AddParams) (plan, error) {
 	if err := params.Validate(); err != nil {
 		return plan{}, err
 	}
-	if params.MaxSize > 0 { // it could only reject the pin after all blocks were stored
-		return plan{}, api.Errorf(api.CodeInvalid, "max-size cannot be used with add; it is for pins of unknown size")
+	if params.MaxSize > 0 { // the limit could only take effect after all blocks were stored
+		return plan{}, api.Errorf(api.CodeInvalid, "max-size cannot be used when adding files; it applies only when pinning an existing CID")
 	}
 	switch params.Format {
 	case "", "unixfs":

@@ -148,7 +148,7 @@ func (s *sink) flush(ctx context.Context) error {
 }
 
 // check drops failed destinations. It fails if the remaining ones and their possible replacements
-// are fewer than the minimum.
+// are fewer than the pin's minimum replicas.
 func (s *sink) check(ctx context.Context) error {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
 		select {
@@ -172,8 +172,8 @@ func (s *sink) check(ctx context.Context) error {
 }
 
 // replaceable reports whether enough other peers can fetch the content from the remaining
-// destinations once it is pinned. A full disk is not worked around: the size of the upload is
-// unknown, and an add that fits nowhere must fail before it is pinned.
+// destinations once it is pinned. It is false if a destination ran out of space: the size of the
+// upload is unknown, and an add that fits nowhere must fail before it is pinned.
 func (s *sink) replaceable(ctx context.Context) bool {
 	cluster := s.adder.deps.Cluster
 	if _, waits := cluster.(writeack.Cluster); !waits || len(s.targets) == 0 || s.plan.params.NoPin || s.diskFull() {

@@ -36,7 +36,8 @@ func NewBalance(p *Peers) *Balance {
 	return b
 }
 
-// Holds caps a peer's usage at the bytes of its pins, since GC will free the rest.
+// Holds records that a peer's pins total this many bytes, and lowers its usage to that, since GC
+// will free the rest.
 func (b *Balance) Holds(id peer.ID, bytes uint64) {
 	if i, known := b.peers.at[id]; known {
 		b.used[i] = min(b.used[i], float64(bytes))

@@ -135,7 +135,7 @@ func (s *placement) verdictText(c choice) string {
 	case keptDoubted:
 		return "kept: it failed storage proofs, so other peers are chosen as if it had no copy"
 	case keptMisplaced:
-		return "kept: the pin is moving off it, and stays until other peers have a copy"
+		return "kept: the pin is moving off it, and it stays a holder until other peers have a copy"
 	case keptViolating:
 		return "kept: its tags do not meet the pin's constraints, but too few peers do"
 	case chosenViolating:

@@ -14,8 +14,9 @@ import (
 type Candidate struct {
 	ID     peer.ID
 	Free   uint64 // bytes available for new replicas
-	Coming uint64 // estimated bytes allocated but not yet fetched; they reduce Free
-	// Garbage is the bytes that GC could free. It does not make a peer with no free space eligible.
+	Coming uint64 // estimated bytes allocated but not yet fetched; not yet subtracted from Free
+	// Garbage is the bytes that GC could free. A peer whose Free is 0 is ineligible however much
+	// garbage it has.
 	Garbage uint64
 	Used    uint64 // bytes stored plus Coming; 0 if unknown
 	Usable  bool   // may get new replicas: up, healthy and not excluded
@@ -69,8 +70,8 @@ func NewPeers(candidates []Candidate, spread []string) *Peers {
 }
 
 const (
-	// fillGain scales the weight correction: a peer that is 1% of its capacity below the common fill
-	// gets 50% more than its share.
+	// fillGain is how strongly weights favor emptier peers: a peer that is one percentage point less
+	// full than the others gets 50% more than its share.
 	fillGain = 50
 	// maxWeightFactor keeps a new, empty peer from getting all new pins.
 	maxWeightFactor = 2
@@ -79,8 +80,8 @@ const (
 )
 
 // computeWeights returns each peer's free space, scaled up for emptier peers and down for fuller
-// ones. Free space alone converges too slowly: while all disks are mostly empty, a peer that got
-// large pins would keep getting as many as the others.
+// ones. Weighting by free space alone evens out usage too slowly: while all disks are mostly empty,
+// a peer that got large pins would keep getting as many as the others.
 //
 // The weights sum to the total free space. So no peer gets more than maxWeightFactor times its
 // share, and the fuller peers still differ in weight while a new one fills up.
@@ -92,7 +93,7 @@ func computeWeights(all []Candidate) []float64 {
 			free += float64(c.Free)
 		}
 	}
-	for low, high := 0.0, 1.0; high-low > 1e-5; { // bisect for the fill at which the factor is 1
+	for low, high := 0.0, 1.0; high-low > 1e-5; { // bisect for the fill level at which a peer's weight equals its free space
 		level, sum := (low+high)/2, 0.0
 		for i := range all {
 			if c := &all[i]; !c.ineligible() {

@@ -17,7 +17,7 @@ type Request struct {
 	Near     peer.ID   // the peer that content is added through; preferred if Prefer is empty and it has space
 	Have     []peer.ID // current allocations
 	Bytes    uint64    // the pin's size; 0 if unknown
-	More     bool      // Bytes is only a lower bound
+	More     bool      // the pin may be larger: Bytes is only a lower bound
 	Levels   bool      // the pin is depth-limited
 	// Copied is true if a live holder has a complete copy. Otherwise holders that are not live, even
 	// removed ones, stay allocated because they may have the last copy.
@@ -232,8 +232,8 @@ func (s *placement) keepLive() {
 	}
 }
 
-// canSpreadBetter reports whether the pin has its own SpreadBy and some free peer overlaps less
-// with the chosen ones than peer i.
+// canSpreadBetter reports whether the pin has its own SpreadBy and some unchosen peer shares fewer
+// failure domains with the chosen ones than peer i does.
 func (s *placement) canSpreadBetter(i int) bool {
 	if len(s.SpreadBy) == 0 {
 		return false

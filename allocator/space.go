@@ -69,9 +69,9 @@ func (p *Peers) weightsFor(r *Request) []float64 {
 	return out
 }
 
-// mayNotFit reports whether a pin of unknown size might not fit on peer i. The pin is no larger
-// than the usage of its fullest holder, so sizes rarely need fetching while peers are under half
-// full, or for a single raw block.
+// mayNotFit reports whether a pin of unknown size might not fit on peer i, in which case the caller
+// should look up its size. A pin is no larger than the disk usage of its fullest holder, so this is
+// rare while peers are under half full.
 func (s *placement) mayNotFit(i int) bool {
 	if s.Cid.Prefix().Codec == cid.Raw && s.all[i].maxAccepted() > maxBlockSize {
 		return false
@@ -121,12 +121,13 @@ func (s *placement) canPrefer(i int) bool {
 	return s.weights[i] > 0 || s.Peers.weights[i] > 0 && len(s.Prefer) > 0 && s.all[i].supports(&s.Request)
 }
 
-// minLocalShare is the fraction of its normal weight, and of the mean free space, that a peer needs
-// to be preferred for content added through it.
+// minLocalShare decides whether the peer that receives an add is preferred as a holder: its weight
+// must be at least this fraction of its free space, and its free space at least this fraction of the mean.
 const minLocalShare = 0.5
 
-// canKeepLocal reports whether peer i should hold content added through it. A peer that receives
-// all adds must not fill up first, and a small peer must not fail an add that fits elsewhere.
+// canKeepLocal reports whether peer i should hold content added through it. It is false for a
+// comparatively full or small peer, which would otherwise fill up first, or fail an add that fits
+// elsewhere.
 func (s *placement) canKeepLocal(i int) bool {
 	free, peers := 0.0, 0.0
 	for j := range s.all {

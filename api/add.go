@@ -74,7 +74,7 @@ type AddedOutput struct {
 	Allocations []peer.ID `json:"allocations,omitempty"`
 	Copies      int       `json:"copies,omitempty"` // for a root, the number of peers known to have a complete copy when the add returned
 
-	// Reported only through the Kubo RPC API.
+	// The remaining fields are reported only through the Kubo RPC API.
 	Blocks uint64      `json:"-"` // number of blocks in a CAR
 	Mode   os.FileMode `json:"-"` // mode of the upload's top entry; 0 if not sent
 	Mtime  time.Time   `json:"-"` // modification time of the upload's top entry; zero if not sent

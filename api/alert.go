@@ -19,7 +19,7 @@ type Alert struct {
 	Partitionable bool      `json:"partitionable"` // always false
 	ReceivedAt    int64     `json:"received_at"`   // when the peer last reported, in Unix nanoseconds; 0 if never
 	TriggeredAt   time.Time `json:"triggered_at"`  // when the alert began
-	// Not in IPFS Cluster.
+	// The remaining fields do not exist in IPFS Cluster.
 	PeerName string     `json:"peername,omitempty"`  // name of the peer
 	Message  string     `json:"message"`             // description of the problem and how to fix it
 	LastGood *time.Time `json:"last_good,omitempty"` // time of the last successful backup, in backup alerts; nil if there was none
@@ -68,7 +68,7 @@ const (
 	AlertPlacement   = "placement"     // pins are on peers that violate their placement constraints
 	AlertLastCopy    = "last_copy"     // no live peer has a complete copy of some pins
 	AlertStuck       = "stuck"         // some pins have no complete copy and cannot be fetched
-	AlertMaintenance = "maintenance"   // a maintenance window may have been forgotten
+	AlertMaintenance = "maintenance"   // a maintenance window was left on, or expired while its peer was still down
 	AlertIsolated    = "node_isolated" // the IPFS node cannot reach any other peer's node
 	AlertDamage      = "damage"        // blocks on the peer's disk are corrupt
 	AlertRead        = "read"          // the peer's disk has read errors
@@ -78,7 +78,7 @@ const (
 	AlertDiverged    = "diverged"      // the pinset differs from other peers', or did and was saved to a file
 	AlertSnapshot    = "snapshot"      // a Raft snapshot is corrupt
 	AlertElections   = "elections"     // the leader changes often
-	AlertUnpins      = "unpins"        // the unpin guard is refusing unpins until they are confirmed
+	AlertUnpins      = "unpins"        // a user's unpins exceeded the mass-unpin limit and are refused until confirmed
 
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 

@@ -43,19 +43,19 @@ type BulkLine struct {
 	Revision uint64 `codec:",omitempty"`
 	// RequestID makes the line idempotent; see PinRequest.
 	RequestID string `codec:",omitempty"`
-	// Confirm is the token from an unconfirmed error, set when retrying that unpin.
+	// Confirm is the token from an error with CodeUnconfirmed, set when retrying that unpin.
 	Confirm string `codec:",omitempty"`
-	// By identifies the caller. Only the first line of a batch has it.
+	// By identifies the caller. It is set only on the first line of a batch and applies to all of them.
 	By *Caller `codec:",omitempty"`
 	// Err, if set, is why the line is invalid. The line is not executed, and Err is returned as its result.
 	Err *Error `codec:",omitempty"`
 }
 
-// Import holds the exported fields of a pin other than its options. For an imported pin, the
+// Import holds what an export records about a pin besides its options. For an imported pin, the
 // PinUpdate option is stored but not acted on.
 type Import struct {
-	Timestamp   time.Time // zero means now
-	Allocations []peer.ID `codec:",omitempty"` // kept for those peers that are members
+	Timestamp   time.Time // the pin's creation time; zero means now
+	Allocations []peer.ID `codec:",omitempty"` // holders in the export; only those that are members of this cluster are kept
 }
 
 // bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the

@@ -19,7 +19,7 @@ const (
 	CodeNotEnoughPeers Code = "not_enough_peers" // fewer peers can hold the pin than its minimum replication factor
 	CodeConflict       Code = "conflict"         // the pin was changed concurrently; read it again before retrying
 	CodeProtected      Code = "protected"        // the pin is protected; use force to unpin it
-	CodeUnconfirmed    Code = "unconfirmed"      // the unpin guard requires confirmation; retry with the token in the error
+	CodeUnconfirmed    Code = "unconfirmed"      // an unpin was refused as a possible accidental mass unpin; retry with the token in Error.Confirm
 	CodeTooLarge       Code = "too_large"        // the request exceeds a size limit
 	CodeRateLimited    Code = "rate_limited"     // too many requests; retry later
 	CodeInternal       Code = "internal"         // an unexpected failure inside the peer
@@ -97,7 +97,7 @@ type Error struct {
 	// Reason is why a pin failed, if that is more specific than Code. It is not sent with the error;
 	// pin statuses report it.
 	Reason PinReason `json:"-"`
-	// Confirm is the token with which to retry a request that failed as unconfirmed.
+	// Confirm is the token with which to retry a request that failed with CodeUnconfirmed.
 	Confirm string `json:"confirm,omitempty"`
 }
 

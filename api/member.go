@@ -71,7 +71,7 @@ const (
 // RemoveRequest is a request to the leader to remove a member.
 type RemoveRequest struct {
 	Peer peer.ID
-	// Force removes the member even if the remaining live voters are not a quorum.
+	// Force skips the checks that the remaining live voters are a quorum and that no pin loses its last copy.
 	Force bool `json:",omitempty"`
 }
 

@@ -21,7 +21,7 @@ type Metric struct {
 	Value         string  `json:"value"`         // a number, a string or JSON, encoded as a string
 	Expire        int64   `json:"expire"`        // when the metric expires, in Unix nanoseconds
 	Valid         bool    `json:"valid"`         // always true; invalid metrics are omitted
-	Weight        int64   `json:"weight"`        // larger is better
+	Weight        int64   `json:"weight"`        // how good the value is for placing pins; larger is better
 	Partitionable bool    `json:"partitionable"` // true for tags
 	ReceivedAt    int64   `json:"received_at"`   // when the peer reported it, in Unix nanoseconds
 }

@@ -18,8 +18,8 @@ type NodePin struct {
 
 // Handover is the result of transferring pre-existing pins from an IPFS node to the cluster.
 type Handover struct {
-	Taken uint64 `json:"taken"`          // pins now managed only by the cluster
-	Left  uint64 `json:"left"`           // pins left with the node, because the cluster does not cover them, or not yet
+	Taken uint64 `json:"taken"`          // pins removed from the node because the cluster now keeps their content
+	Left  uint64 `json:"left"`           // pins still owned by the node, because the cluster does not keep their content yet
 	More  bool   `json:"more,omitempty"` // whether pins remain to be examined; if so, repeat the request
 }
 

@@ -20,13 +20,13 @@ type Option struct {
 	// set it through metadata.
 	InMeta bool
 
-	// Open reports whether the option is left to a default. It defaults to the negation of Given.
+	// Open reports whether the option is unset, so that a default applies. If nil, it is the negation of Given.
 	Open  func(*PinOptions) bool
 	Check func(*PinOptions) error       // validates the value; nil if every value is valid
 	Write func(*PinOptions, url.Values) // encodes an option that is set as query parameters
 	Given func(*PinOptions) bool        // reports whether the option is set; defaults to comparing with the zero value
 
-	// Accessors derived from the field by newOption.
+	// These accessors are set by newOption from the PinOptions field.
 	Value func(*PinOptions) any
 	Copy  func(to, from *PinOptions)
 	Equal func(a, b *PinOptions) bool
@@ -54,7 +54,7 @@ type Param struct {
 	Flag    string   // empty if cluster-ctl has no such flag
 	Short   []string // flag aliases
 	Default string   // default shown in the help
-	Help    string   // flag help, with the `PLACEHOLDER` in backquotes
+	Help    string   // flag help; the word in backquotes is the placeholder for the value
 }
 
 // Keyed reports whether p is a family of parameters, one per key. Its flag takes KEY=VALUE.
@@ -78,8 +78,8 @@ const (
 
 // Given is the value supplied for a parameter.
 type Given struct {
-	Text string // can be empty only for metadata
-	Key  string // metadata key
+	Text string // the value; can be empty only for metadata
+	Key  string // the KEY of a meta-KEY parameter
 	Now  time.Time
 }
 
@@ -190,7 +190,7 @@ func (o PinOptions) Same(other PinOptions) bool {
 	return !slices.ContainsFunc(Options, func(option *Option) bool { return !option.Equal(&o, &other) })
 }
 
-// Under returns options, using o as the default for every option that is not set.
+// Under returns options with every unset option taken from o.
 func (o PinOptions) Under(options PinOptions) PinOptions {
 	out := options
 	for _, option := range Options {
@@ -201,8 +201,8 @@ func (o PinOptions) Under(options PinOptions) PinOptions {
 	return out
 }
 
-// Updating returns the options of a pin that is requested with o and inherits from a pin whose
-// options are other.
+// Updating returns the options of a pin update: o holds the requested options, and other those of
+// the pin being updated.
 func (o PinOptions) Updating(other PinOptions) PinOptions {
 	for _, option := range Options {
 		if option.Update == OfRequest || option.Update == Asked && option.Given(&o) {
@@ -230,8 +230,8 @@ const (
 	maxSizeSince = 7
 )
 
-// AsksNew reports whether o sets an option that log command version 1 lacks. It lets most pins skip
-// the Options table, which would force a heap copy of o.
+// AsksNew reports whether o sets an option that log command version 1 lacks. It is a cheap test to
+// run before Since, which walks the Options table and forces a heap copy of o.
 func (o *PinOptions) AsksNew() bool {
 	return o.Priority != "" || o.Protect || o.MaxSize > 0 || o.Places()
 }

@@ -62,7 +62,7 @@ func readMaxSize(o *PinOptions, in Given) error {
 }
 
 // Most returns the effective size limit of the pin in bytes: the smaller of MaxSize and the peer's
-// limit per pin. In all three, 0 means no limit.
+// limit per pin. A limit of 0, given or returned, means none.
 func (o *PinOptions) Most(peerLimit uint64) uint64 {
 	if own := uint64(o.MaxSize); own > 0 && (peerLimit == 0 || own < peerLimit) {
 		return own
@@ -70,7 +70,8 @@ func (o *PinOptions) Most(peerLimit uint64) uint64 {
 	return peerLimit
 }
 
-// Exceeded reports whether a pin that is still incomplete after this many bytes is larger than MaxSize.
+// Exceeded reports whether bytes has reached MaxSize, so that a pin that is still incomplete at
+// that size is too large.
 func (o *PinOptions) Exceeded(bytes uint64) bool {
 	return o.MaxSize > 0 && bytes >= uint64(o.MaxSize)
 }

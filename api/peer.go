@@ -27,7 +27,7 @@ type ID struct {
 	Error                 string                `json:"error"` // why the peer could not be queried
 	IPFS                  IPFSID                `json:"ipfs"`
 	PeerName              string                `json:"peername"`
-	// Not in IPFS Cluster.
+	// The remaining fields do not exist in IPFS Cluster.
 	Role  string    `json:"role,omitempty"`  // leader, voter or learner
 	State PeerState `json:"state,omitempty"` // health as seen by the leader: up, suspect, down, node_down or unknown
 	Lag   *Lag      `json:"lag,omitempty"`   // how far the peer is behind the leader; nil if unknown

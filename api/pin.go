@@ -96,8 +96,9 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 // IsEverywhere reports whether the pin is allocated to every peer.
 func (p Pin) IsEverywhere() bool { return p.ReplicationFactorMin == Everywhere }
 
-// Needed returns the number of complete copies at which the pin counts as safely stored. It is 1
-// for a pin allocated to every peer, since a peer that has just joined has no copy yet.
+// Needed returns the number of complete copies at which the pin counts as safely stored: its
+// minimum replication factor, capped at its number of allocations. It is 1 for a pin on every peer,
+// since a peer that has just joined has no copy yet.
 func (p Pin) Needed() int { return max(1, min(p.ReplicationFactorMin, len(p.Allocations))) }
 
 // MetaFilesOf is the metadata key that marks an MFS pin. Its value is the ID of the peer that owns

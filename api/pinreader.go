@@ -31,7 +31,7 @@ func (r *PinReader) ReadPlain(data []byte, pin *Pin) bool {
 	return plain
 }
 
-// decodeFast implements ReadPlain. seen has bit i set if fastFields[i] was present.
+// readPlain implements ReadPlain. seen has bit i set if fastFields[i] was present.
 func (r *PinReader) readPlain(data []byte, pin *Pin) (seen uint32, plain bool) {
 	*pin = Pin{}
 	in := jsonScanner{data}

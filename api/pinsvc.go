@@ -41,9 +41,9 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	}
 	need := pin.ReplicationFactorMin
 	if n := len(pin.Allocations); n > 0 {
-		need = min(need, n) // the cluster could not allocate more holders
+		need = min(need, n) // the pin has fewer holders than its minimum, so those suffice
 	}
-	if need <= 0 { // allocated to every peer: all that respond
+	if need <= 0 { // allocated to every peer: every peer that responds must have it
 		need = max(1, have+working+waiting+broken)
 	}
 	switch {
@@ -59,7 +59,7 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 
 // Requested returns when the pin was requested, in microsecond precision. Pinning Service clients
 // paginate with before=<created time of the last result>, which would skip pins with equal times.
-// So if Timestamp has no fractional second, as after an import, one is derived from the CID.
+// So if Timestamp is a whole second, as after an import, a fraction is derived from the CID.
 func (p Pin) Requested() time.Time {
 	at := p.Timestamp.UTC().Truncate(time.Microsecond)
 	if at.Nanosecond() > 0 {

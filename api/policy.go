@@ -54,7 +54,7 @@ func (o PolicyOrder) Adapt(pin Pin) (Pin, bool) {
 	if pin.Inherited.Replication || o.FromMin != 0 && pin.ReplicationFactorMin == o.FromMin && pin.ReplicationFactorMax == o.FromMax {
 		out.ReplicationFactorMin, out.ReplicationFactorMax, out.Inherited.Replication = o.ReplicationFactorMin, o.ReplicationFactorMax, true
 	}
-	if pin.Inherited.Require || len(pin.Require) == 0 { // a request cannot explicitly ask for no tags
+	if pin.Inherited.Require || len(pin.Require) == 0 { // a request cannot explicitly require no tags, so an empty list counts as inherited
 		out.Require, out.Inherited.Require = o.Require, len(o.Require) > 0
 	}
 	if pin.Inherited.Avoid || len(pin.Avoid) == 0 {

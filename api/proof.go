@@ -41,8 +41,8 @@ type Proven struct {
 	Nonce    string     `json:"nonce"` // nonce of the proof; a verifier must compare it with the nonce it sent
 	Peer     peer.ID    `json:"peer"`
 	PeerName string     `json:"peername"`
-	At       *time.Time `json:"at,omitempty"` // time of the proof on the peer's clock; nil if the peer proved nothing
-	// Partly is why the proof does not cover the entire DAG; empty if it does.
+	At       *time.Time `json:"at,omitempty"` // time of the proof on the peer's clock; nil if the peer gave no valid proof
+	// Partly explains why the proof covers only part of the DAG; empty if it covers all of it.
 	Partly string `json:"partly,omitempty"`
 	// Blocks and Bytes are the size of the pin as claimed by the peer, or 0 if unknown.
 	Blocks uint64 `json:"blocks,omitempty"`

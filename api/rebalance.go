@@ -23,8 +23,8 @@ type Share struct {
 // Running reports whether the order has started and not ended.
 func (r RebalanceOrder) Running() bool { return !r.Since.IsZero() && r.Ended.IsZero() }
 
-// Gives returns the holder that a pin should be moved off, if any holder is overfull. The choice is
-// deterministic, so it survives a leader change and the addition of the new holder.
+// Gives returns the holder that a pin should be moved off, if any holder is overfull. It picks the
+// same holder after a leader change and after the pin's new holder has been added.
 func (r RebalanceOrder) Gives(id Cid, holders []peer.ID) (from peer.ID, ok bool) {
 	if !r.Running() || !id.Defined() {
 		return "", false

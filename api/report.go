@@ -33,7 +33,8 @@ type PeerReport struct {
 	Backup *BackupReport
 	// Conditions lists the peer's other current problems.
 	Conditions []Condition `json:",omitempty"`
-	// Unpins is the state of the unpin guard. It is nil unless the peer is the leader.
+	// Unpins holds the per-user counts of the guard against mass unpins. It is nil unless the peer is the
+	// leader.
 	Unpins []UnpinAccount `json:",omitempty"`
 	// Doubts lists up to 30 replicas that failed a storage proof, which repair does not count. A former
 	// leader reports those of its last term.
@@ -45,8 +46,8 @@ type PeerReport struct {
 	Process, Seq uint64 `json:",omitempty"`
 	// Collecting is how long the current GC run has taken. It is 0 if none is running, and from older versions.
 	Collecting time.Duration `json:",omitempty"`
-	// Doubled lists peers with a duplicate identity: they told this peer that they have no leader,
-	// while the leader receives reports under the same ID.
+	// Doubled lists peers with a duplicate identity: a process with that ID reported to this peer that
+	// it has no leader, while the leader receives reports from the same ID.
 	Doubled []peer.ID `json:",omitempty"`
 	// Replica holds the digests of the peer's pinset. It is nil from older versions.
 	Replica *ReplicaReport `json:",omitempty"`

@@ -12,7 +12,7 @@ type ScrubState string
 // Scrub states.
 const (
 	ScrubRunning ScrubState = "running" // reading blocks
-	ScrubWaiting ScrubState = "waiting" // finished, and the next scrub has not started
+	ScrubWaiting ScrubState = "waiting" // no scrub is running or paused; the next one has not started
 	ScrubPaused  ScrubState = "paused"
 )
 
@@ -51,8 +51,8 @@ type Scrub struct {
 	State    ScrubState `json:"state,omitempty"` // running, waiting or paused; absent if the peer could not be queried
 	// Began is when the current or last scrub started; nil if none has run.
 	Began *time.Time `json:"began,omitempty"`
-	// Read is the amount verified so far, out of the amount held. The amount held includes pins that
-	// have since lost blocks.
+	// Read is the amount verified so far, and Held the total to verify. Held includes pins that have
+	// since lost blocks.
 	Read Amount `json:"read"`
 	Held Amount `json:"held"`
 	// PinsLost is the number of pins that the scrub found incomplete. Their missing blocks are fetched

@@ -246,11 +246,12 @@ type StatusQuery struct {
 	Local  bool          // report only the queried peer's own statuses
 	After  Cid           // if defined, start after this CID
 	Limit  int           // 0 means no limit
-	// Pins filters by pinset entry; with conditions, it excludes CIDs that are not in the pinset. Its
-	// After and Limit are ignored.
+	// Pins filters by pinset entry. If it has any condition, CIDs that are not in the pinset are
+	// excluded. Its After and Limit are ignored.
 	Pins PinFilter
-	// SignedOnce, set between peers, requests that only the first status carry the responding peer's
-	// identity. Older versions include it in every status.
+	// SignedOnce, used between peers, requests the responding peer's name and addresses in the first
+	// status only, to save space. Nothing is cryptographically signed. Older versions repeat them in
+	// every status.
 	SignedOnce bool
 }
 

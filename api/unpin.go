@@ -10,7 +10,7 @@ type UnpinRequest struct {
 	// Revision, if not 0, makes the request fail with a conflict unless the pin has this revision. Such
 	// a request is part of replacing a pin, so it bypasses the unpin guard.
 	Revision uint64 `json:",omitempty"`
-	// Confirm is the token from an unconfirmed error, set when retrying that request.
+	// Confirm is the token from an error with CodeUnconfirmed, set when retrying that request.
 	Confirm string `json:",omitempty"`
 	By      Caller // the caller
 }
@@ -30,8 +30,8 @@ type UnpinPreview struct {
 	Err  *Error `json:"-"` // why the unpin would fail
 }
 
-// UnpinAccount is the unpin guard's state for one user. The leader shares it with the other peers
-// so that it survives a leader change.
+// UnpinAccount is one user's recent unpins, as counted by the guard against accidental mass unpins.
+// The leader shares it with the other peers so that it survives a leader change.
 type UnpinAccount struct {
 	By  Caller    // caller of the last unpin
 	Net float64   // unpins minus the user's new pins; decays over time

@@ -21,7 +21,7 @@ func (a Amount) Plus(b Amount) Amount {
 
 // Held is the content that a peer has pinned, split so that cluster totals can count each pin once.
 type Held struct {
-	First      Amount // pins for which the peer is the first holder; each pin has exactly one
+	First      Amount // pins that list this peer first in their allocations, so that summing over peers counts each once
 	Everywhere Amount // pins allocated to every peer
 	Other      Amount
 }

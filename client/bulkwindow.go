@@ -31,7 +31,7 @@ type bulkWindow struct {
 // pendingLine is an encoded line that awaits its result.
 type pendingLine struct {
 	number int
-	data   []byte     // including preceding blank lines and the newline
+	data   []byte     // the encoded line, with preceding blank lines and the final newline
 	blanks int        // number of preceding blank lines
 	err    *api.Error // client-side error, which overrides the result
 }
@@ -168,7 +168,7 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 			}
 			sent := w.lines[w.next]
 			b.rest = sent.data
-			if !b.begun { // the first line's number is in the query
+			if !b.begun { // skip leading blank lines: the query string already gives the first line's number
 				b.rest, b.begun = b.rest[sent.blanks:], true
 			}
 			w.next++

@@ -38,8 +38,8 @@ func (c *Client) Capabilities(ctx context.Context) (api.Capabilities, error) {
 	return fetch[api.Capabilities](ctx, c.sender, call{method: http.MethodGet, path: "/capabilities"})
 }
 
-// checkSupported returns unsupported if the peer would ignore a parameter of the
-// call. It sends no request if every release that has the route reads them all.
+// checkSupported returns unsupported if the peer would ignore a parameter of the call. It skips the
+// query for capabilities if every release that has the route supports all the parameters.
 func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 	query := k.query
 	if len(k.optional) > 0 {
@@ -49,7 +49,8 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 		}
 	}
 	if k.method == http.MethodGet && s.config.Read != (api.ReadPoint{}) {
-		// do adds the read point to every GET, also where no pinset is read.
+		// sender.do adds these parameters to every GET, even where no pinset is read, so do not require
+		// support for them.
 		query = maps.Clone(query)
 		query.Del("consistent")
 		query.Del("wait-index")

@@ -380,7 +380,7 @@ func (f *formWriter) download(ctx context.Context, r root) error {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		// Wrapping a cause distinguishes this from a peer's error response.
+		// Wrap a cause, because an *api.Error without one is taken for a peer's error response.
 		return api.Errorf(api.CodeNotFound, "cannot add %s: %w", r.web.Redacted(), errors.New("the server responded with "+response.Status))
 	}
 	err = f.content(r.name, flushingReader{response.Body, f.out})

@@ -48,12 +48,12 @@ func (c *Client) Pin(ctx context.Context, id api.Cid, options api.PinOptions) (a
 	return c.write(ctx, call{method: http.MethodPost, path: "/pins/" + id.String(), query: options.Query()})
 }
 
-// overrides are the parameters that bypass a safeguard. They are optional, since a peer that lacks
-// one also lacks the safeguard.
+// overrides are the parameters that bypass a safeguard. An older peer may ignore them, since a peer
+// that lacks one also lacks the safeguard.
 var overrides = []string{"force", "confirm"}
 
 // PinPath is like Pin for any input of api.ParsePath. With force, the options may remove a pin's
-// protection or make a protected pin expire earlier.
+// protection, make a protected pin expire earlier, or reduce a pin's depth.
 func (c *Client) PinPath(ctx context.Context, path string, options api.PinOptions, force bool) (api.PinResult, error) {
 	at, err := pinURLPath(path)
 	if err != nil {
@@ -72,7 +72,7 @@ func (c *Client) Unpin(ctx context.Context, id api.Cid) (api.PinResult, error) {
 // UnpinOptions override the safeguards against accidental unpins.
 type UnpinOptions struct {
 	Force   bool   // unpin even if the pin is protected
-	Confirm string // the token (api.Error.Confirm) from an unconfirmed error
+	Confirm string // the token (api.Error.Confirm) from an error with api.CodeUnconfirmed
 }
 
 // UnpinPath is like Unpin for any input of api.ParsePath.

@@ -58,7 +58,7 @@ func (u *upload) Read(p []byte) (int, error) {
 // second or two.
 type retryPolicy struct {
 	attempts       int
-	maxElapsed     time.Duration // no attempt starts after this; each may itself wait for a leader
+	maxElapsed     time.Duration // no attempt starts after this much time; an attempt may itself wait for a leader
 	initialBackoff time.Duration // doubles up to maxBackoff
 	maxBackoff     time.Duration
 }
@@ -91,7 +91,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 	}
 	key := ""
 	if k.method != http.MethodGet && !k.removes {
-		key = rand.Text() // net/http silently retries requests that have a key
+		key = rand.Text() // with an Idempotency-Key, net/http resends the request if a reused connection turns out to be closed
 	}
 	uncertain := false // a peer may have executed the request without responding
 	delay := backoff.New(s.retry.initialBackoff, s.retry.maxBackoff)

@@ -119,7 +119,8 @@ func decodeStream[T any](ctx context.Context, k call, resp *http.Response, each 
 	}
 }
 
-// endHeader: true in a request asks for an end mark, and in a response announces one.
+// endHeader set to "true" in a request asks for a final line that marks the end of the stream (the
+// end mark); in a response it announces one.
 const endHeader = "X-Stream-End"
 
 // parseEndMark reports whether line is the end mark, and returns the error that it carries. No

@@ -14,13 +14,15 @@ import (
 // unreachableGrace is how long WaitFor tolerates unreachable peers that it needs.
 const unreachableGrace = 15 * time.Second
 
-// WaitFor polls the status of a CID until it is target on limit peers, and returns the last status.
-// It polls immediately and then every interval, or every second if interval is 0.
+// WaitFor polls the status of a CID until at least limit peers report the status target, and
+// returns the last status. It polls immediately and then every interval, or every second if
+// interval is 0.
 //
-// Peers with status remote do not count. A limit of 0, or above the number of other peers, means
-// all of them. WaitFor fails when too few peers can still reach the target. It gives up on a peer
-// after two consecutive results with pin_error or unpin_error (the first may predate the awaited
-// request), or after 15 seconds of being unreachable. If ctx ends first, the error matches ctx.Err().
+// Peers with status remote do not count. A limit of 0, or above the number of remaining peers,
+// means all of them. WaitFor fails when too few peers can still reach the target. It gives up on a
+// peer after two consecutive results with pin_error or unpin_error (the first may predate the
+// awaited request), or after 15 seconds of being unreachable. If ctx ends first, the error matches
+// ctx.Err().
 func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
 	error) {
 	if interval <= 0 {
@@ -113,7 +115,7 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 		need = min(limit, involved)
 	}
 	if involved == 0 {
-		// No peer is involved, which is the goal only when waiting for an unpin.
+		// No peer has a status for the CID. That is success only when waiting for an unpin.
 		v.reached = target.Match(api.StatusUnpinned)
 		return v
 	}

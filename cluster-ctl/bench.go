@@ -71,7 +71,7 @@ func benchCommand(p *program) *cli.Command {
 		&cli.Command{
 			Name:  "pins",
 			Usage: "Measure how many single pin requests the cluster accepts per second",
-			Description: "Pins generated CIDs that have no content, so the peers search for it until the pins are removed. " +
+			Description: "The pinned CIDs are generated and no node has their content, so the peers search for it until the pins are removed. " +
 				"Do not run this on a production cluster.",
 			Flags: []cli.Flag{
 				&cli.IntFlag{Name: "count", Value: 10_000, Usage: "`NUMBER` of pins"},
@@ -154,7 +154,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") {
 		for _, failed := range p.cluster.Bulk(context.WithoutCancel(c.Context), lines(true), "") {
-			err = cmp.Or(err, failed) // unpinning an absent pin is not a failure
+			err = cmp.Or(err, failed) // per-line errors are ignored: a pin may be absent
 		}
 	}
 	return err

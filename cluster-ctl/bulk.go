@@ -85,7 +85,7 @@ func (b *bulkRun) run(c *cli.Context) error {
 	if err == nil {
 		err = b.finishInput()
 	}
-	if err == nil && b.first > b.last+1 { // last+1 is valid: the previous run may have stopped at the end
+	if err == nil && b.first > b.last+1 { // last+1 is valid: the previous run may have finished every line
 		return usagef("--resume-from %d: the input has %d lines", b.first, b.last)
 	}
 	if err != nil {
@@ -105,7 +105,7 @@ func (b *bulkRun) run(c *cli.Context) error {
 // preview prints what run would unpin.
 func (b *bulkRun) preview(c *cli.Context) error {
 	err := b.previewUnpins(c.Context, b.lines(), b.force)
-	if !b.ended.Load() { // the input may still be in use
+	if !b.ended.Load() { // reading has not finished, so the reader's state cannot be used yet
 		return err
 	}
 	return errors.Join(err, b.finishInput())
@@ -178,8 +178,8 @@ func failureJSON(err *api.Error) errorJSON {
 	return errorJSON{Code: err.Code.HTTPStatus(), Message: err.Message, Reason: err.Code}
 }
 
-// lines reads the input. Its numbers are those of the file, except that pins that share a
-// line count as one line each: a number identifies a pin when a run is resumed.
+// lines yields the input's entries, numbered by their line in the file. Pins that share a line get
+// consecutive numbers, so that a number identifies one pin when a run is resumed.
 func (b *bulkRun) lines() iter.Seq[api.BulkLine] {
 	return func(yield func(api.BulkLine) bool) {
 		for {

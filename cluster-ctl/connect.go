@@ -28,11 +28,11 @@ func globalFlags() []cli.Flag {
 			Usage: "the peer's restapi.libp2p_secret, as `HEX`; used for --host addresses that end in /p2p/ID"},
 		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS"},
 		&cli.BoolFlag{Name: "no-check-certificate", Usage: "skip TLS certificate verification (insecure; for testing only)"},
-		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies TLS"},
+		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies TLS unless --force-http is set"},
 		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file)"},
 		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text or json"},
 		&cli.BoolFlag{Name: "compat", Usage: "print output as ipfs-cluster-ctl does; also enabled when the program is run under that name"},
-		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit)"},
+		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit); does not apply to uploads, or to a listing once it has begun"},
 		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "log each HTTP request to stderr"},
 		&cli.BoolFlag{Name: "consistent", Usage: "make reads include every write that any peer has acknowledged; needs a leader"},
 		&cli.Uint64Flag{Name: "wait-index",
@@ -86,7 +86,7 @@ func (p *program) before(c *cli.Context) error {
 		config.HTTPClient = p.debugClient(config)
 	}
 	if p.cluster, err = client.New(config); err != nil {
-		if strings.Contains(c.String("host"), "@") { // a comma in a password splits it over two addresses
+		if strings.Contains(c.String("host"), "@") { // do not quote the address: it may contain part of a password
 			return usagef("--host: invalid address; pass the user and password with --basic-auth, not in the address")
 		}
 		return usagef("--host: %v", err)

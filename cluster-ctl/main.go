@@ -53,7 +53,8 @@ func (p *program) run(ctx context.Context, args []string) int {
 	p.args = args
 	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
 	app := p.app()
-	// The parser rejects the partial flags of shell completion if it also splits combined short flags.
+	// Combined short flags (-rq) are disabled during shell completion, because the parser would reject
+	// partial flags.
 	app.UseShortOptionHandling = !cliutil.Completing(args)
 	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
 	p.report(err)
@@ -164,7 +165,7 @@ func commandsCommand() *cli.Command {
 						continue
 					}
 					path := prefix + " " + command.Name
-					if len(command.Subcommands) == 0 || command.Description != "" { // a group has no description and no action of its own
+					if len(command.Subcommands) == 0 || command.Description != "" { // skip pure groups, which have no description
 						fmt.Fprintln(c.App.Writer, path)
 					}
 					list(path, command.Subcommands)

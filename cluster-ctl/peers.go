@@ -50,7 +50,7 @@ func peersRmCommand(p *program) *cli.Command {
 			"The command fails if the peer, up or down, may have the only complete replica of a pin. " +
 			"Run 'cluster-ctl peers drain' first to move its pins.",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
-			Usage: "remove the peer even if this loses the last replica of pins or leaves the cluster without a quorum"}},
+			Usage: "remove the peer even if this loses the last replica of pins or leaves too few live voters for a quorum"}},
 		Action: func(c *cli.Context) error {
 			id, err := peerArg(c)
 			if err != nil {

@@ -77,7 +77,7 @@ func pinConfirmCommand(p *program) *cli.Command {
 		ArgsUsage: "TOKEN",
 		Description: "When a user unpins a large part of the pinset, further unpins are rejected until they are confirmed (see the " +
 			"settings unpins.percent and unpins.free). TOKEN is shown in the error and in the alert. Confirming allows all " +
-			"unpins of that user, including those from clients that cannot send a confirmation.",
+			"unpins of that user for the time set by unpins.window, including those from clients that cannot send a confirmation.",
 		Action: func(c *cli.Context) error {
 			token, err := oneArg(c, "token")
 			if err != nil {

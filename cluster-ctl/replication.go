@@ -16,7 +16,7 @@ func repairCommand(p *program) *cli.Command {
 		Name:  "status",
 		Usage: "Show which pins need new replicas, the repair rate, and what blocks repair",
 		Description: "Repair is always on, limited by the settings repair.pins_per_second and repair.bytes_per_second.\n\n" +
-			"Any peer forwards this request to the leader. The counters cover what that peer has moved since it started. " +
+			"Any peer forwards this request to the leader. The counters cover what the leader has moved since its process started. " +
 			"Time estimates are based on the last minute and the mean pin size.",
 		Action: func(c *cli.Context) error {
 			repair, err := p.cluster.Repair(c.Context)

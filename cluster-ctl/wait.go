@@ -22,7 +22,7 @@ const (
 func waitFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "print the pin instead of its status"},
-		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peers have applied the change"},
+		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the content is pinned on enough peers (see --wait-limit), or for 'pin rm' unpinned on all"},
 		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"},
 			Usage: "wait for `NUMBER` peers (implies --wait; 0: the pin's minimum, or all peers for 'pin rm')"},
 		waitTimeoutFlag(),

@@ -62,7 +62,7 @@ func (p program) settingsToShow(c *cli.Context) (admin.Settings, error) {
 			fmt.Fprintf(p.err, "note: showing the settings of the peer running in %s; use --local for those of this shell\n", dir)
 			return running, nil
 		}
-		if c.String("enc") == "text" || !errors.Is(err, os.ErrNotExist) { // a script that reads a stopped peer gets only JSON
+		if c.String("enc") == "text" || !errors.Is(err, os.ErrNotExist) { // no note with --enc json if the peer is merely stopped
 			fmt.Fprintf(p.err, "note: showing the settings from service.json and this shell, not from a running peer: %v\n", err)
 		}
 	}

@@ -29,7 +29,7 @@ func daemonCommand(p program) *cli.Command {
 		Usage: "Run the peer in the foreground",
 		Description: "The HTTP APIs start immediately and return 503 until the peer is ready. SIGTERM or Ctrl-C shuts the peer down " +
 			"gracefully; a second signal exits immediately, which is also safe. SIGHUP reloads http.users, http.allowed_hosts, " +
-			"the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
+			"http.client_ca, the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
 			"unresponsive peer.\n\n" +
 			"With --init, an empty data directory is first initialized as a peer of the deployment whose secret is in " +
 			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer is left unchanged.\n\n" +
@@ -59,7 +59,7 @@ func daemonCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			// 'ipfs diag sys' reports on the disk of IPFS_PATH.
+			// Set IPFS_PATH so that 'ipfs diag sys' reports on the repository's disk.
 			if err := os.Setenv("IPFS_PATH", settings.Repository(dataDir.Dir)); err != nil {
 				return err
 			}

@@ -62,8 +62,8 @@ func (e environment) deploymentSecret() (join.Secret, error) {
 	return secret, nil
 }
 
-// checkAssignments runs before the command. After "--set http.users user:password" the command
-// would take the password for an argument and quote it in an error.
+// checkAssignments rejects a malformed --set before the command runs. With "--set http.users
+// user:password" the command would take the password for an argument and quote it in an error.
 func checkAssignments(_ *cli.Context, texts []string) error {
 	if _, err := config.ParseAssignments(texts); err != nil {
 		return fmt.Errorf("--set: %w", err)

@@ -21,7 +21,7 @@ func healthCommand(p program) *cli.Command {
 		Name:  "health",
 		Usage: "Check whether the local peer is running and can accept writes",
 		Description: "Exits with 0 if the peer is ready. Otherwise prints the reason: the peer is starting, has no leader, was removed, " +
-			"or its disk or IPFS node has failed. A restart fixes none of these, so use 'health alive' for liveness probes.",
+			"or its disk or IPFS node has failed. A restart rarely fixes these, so use 'health alive' for liveness probes.",
 		Flags:  flags,
 		Action: ready,
 		Subcommands: []*cli.Command{

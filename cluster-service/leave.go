@@ -21,7 +21,7 @@ func leaveCommand(p program) *cli.Command {
 		Usage: "Drain the running peer and remove it from the cluster",
 		Description: "Returns when other peers have all of this peer's pins and it is no longer a member; then stop the peer. If the " +
 			"command is interrupted, run it again. Fails if the other peers cannot take the pins or the remaining voters would " +
-			"have no quorum. To cancel, run 'cluster-ctl peers drain --cancel' on any peer.\n\n" +
+			"have no quorum. To cancel, run 'cluster-ctl peers drain --cancel PEER-ID' against any peer.\n\n" +
 			"--if-scaled-down is for a Kubernetes preStop hook: the command does nothing unless the pod's StatefulSet was scaled " +
 			"down. In that case it keeps waiting even if the drain is refused, because the pod stops as soon as the hook returns. " +
 			"It needs the variables POD_NAME, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.",

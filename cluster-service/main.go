@@ -60,7 +60,7 @@ func (p program) app() *cli.App {
 		Writer:               p.out,
 		ErrWriter:            p.err,
 		EnableBashCompletion: true,
-		// Commas in --set separate the items of list settings.
+		// Do not split --set at commas: they separate the items of a list setting.
 		DisableSliceFlagSeparator: true,
 		Before:                    p.cancelOnHangup,
 		Action:                    p.rootAction,

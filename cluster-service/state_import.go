@@ -52,7 +52,7 @@ func stateImportCommand(p program) *cli.Command {
 			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"},
 				Usage: "override the maximum `NUMBER` of replicas of the imported pins (-1: every peer)"},
 			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"},
-				Usage: "allocate the pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
+				Usage: "allocate new pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
 			&cli.BoolFlag{Name: "unshard", Usage: "convert IPFS Cluster's sharded pins to regular pins, stored in full by each holder"},
 			&cli.StringFlag{Name: "skip-bad", Usage: "skip invalid entries and write them unchanged to `FILE`, instead of failing the import"},
 			&cli.BoolFlag{Name: "part", Usage: "accept a partial export, in which lines were removed or reordered"},
@@ -184,7 +184,7 @@ type importer struct {
 	skipFile  string // file for invalid entries; "": they fail the import
 	pinset    admin.Pinset
 	lineOf    map[[16]byte]int  // line of each pin, keyed by a hash of its CID to save memory
-	listed    map[[16]byte]bool // pins with backup.Entry.Listed set; true if already in the cluster
+	listed    map[[16]byte]bool // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
 	others    []api.Pin         // CIDs and revisions of the pins that --replace removes
 	protected int               // how many of others are protected
 	total     uint64            // pins in the input
@@ -268,7 +268,8 @@ func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	return backup.Read(i.in, i.rules, each)
 }
 
-// compare finds the listed pins that the cluster has, and with --replace the pins that the file does not name.
+// compare finds which of the pins in i.listed the cluster already has, and with --replace the
+// cluster's pins that the file does not name.
 func (i *importer) compare(ctx context.Context) error {
 	_, err := i.pinset.Dump(ctx, func(uint64) error { return nil }, func(pin api.Pin) error {
 		key := cidKey(pin.Cid)
@@ -308,7 +309,7 @@ func (i *importer) store(ctx context.Context) error {
 		batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // probably about the size of the previous batch
 	}
 	summary, err := i.read(func(e backup.Entry) error {
-		if e.Listed && i.listed[cidKey(e.Pin.Cid)] { // storing it would erase the options that the list lacks
+		if e.Listed && i.listed[cidKey(e.Pin.Cid)] { // the file has no options for this pin, so storing it would erase the existing ones
 			mu.Lock()
 			defer mu.Unlock()
 			sum.Unchanged++

@@ -20,7 +20,7 @@ type Config struct {
 	PeerAddresses   []string // other peers' cluster addresses, tried while members are unreachable
 	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
 	Voters          int
-	HoldVersion     bool // do not raise the cluster version
+	HoldVersion     bool // do not raise the cluster's command version, so that peers can be rolled back
 
 	RESTListen    []string // multiaddrs; empty: disabled
 	RESTLibp2p    []string // multiaddrs for the REST API over libp2p
@@ -47,7 +47,7 @@ type Config struct {
 	IPFSPublic        bool   // join the public IPFS network
 	IPFSSwarm         []string
 	IPFSAnnounce      []string
-	IPFSAdmit         []string // peer IDs
+	IPFSAdmit         []string // peer IDs of outside IPFS nodes that may connect to a private peer
 	IPFSProvide       string   // which CIDs are announced
 	ProvideInterval   time.Duration
 	IPFSStorageMax    Bytes
@@ -58,12 +58,12 @@ type Config struct {
 	GatewayAuth       bool // the gateway requires credentials
 	GatewayFetch      bool // the gateway also serves content from outside the cluster
 	GatewayDomains    []string
-	GatewayDenylists  []string // files and directories
-	GatewayPerClient  int      // concurrent requests; 0: no limit
+	GatewayDenylists  []string // denylist files, and directories of them
+	GatewayPerClient  int      // maximum concurrent gateway requests per client; 0: no limit
 
 	GatewayDefault GatewayDefault // not a setting: see SetGatewayDefault
 
-	// See Network for which of these apply.
+	// Some of these are ignored for a private peer; Network returns those in effect.
 	IPFSBootstrap        []string // multiaddrs with peer IDs, or BootstrapAuto
 	IPFSPeering          []string // multiaddrs with peer IDs
 	IPFSDelegatedRouters []string // URLs
@@ -72,20 +72,20 @@ type Config struct {
 
 	ReplicationMin int
 	ReplicationMax int
-	SpreadBy       []string // tags
+	SpreadBy       []string // tag names that define failure domains
 	Require        []string // TAG=VALUE
 	Avoid          []string
 	BelowMinGrace  time.Duration
 	BelowMaxGrace  time.Duration
 	RepairRate     int   // pins per second
 	RepairBytes    Bytes // per second
-	RebalanceAbove int   // percent of a peer's capacity; 0: no automatic rebalance
+	RebalanceAbove int   // percentage points above the cluster's fill that start a rebalance; 0: never automatically
 	ConcurrentPins int
 	FetchBytes     Bytes         // per second, for pins; 0: no limit
 	PinMost        Bytes         // maximum size of one pin; 0: no limit
 	ScrubInterval  time.Duration // 0: manual scrubs only
 	ScrubBytes     Bytes         // per second
-	UnpinPercent   int           // percent of the pinset
+	UnpinPercent   int           // percent of the pinset that a user may unpin without confirmation
 	UnpinFree      int           // pins
 	UnpinWindow    time.Duration
 
@@ -98,7 +98,7 @@ type Config struct {
 	BackupInterval time.Duration
 	BackupKeep     int
 
-	DiskReserve Bytes // on the disk of the data directory
+	DiskReserve Bytes // space reserved for the Raft log and the pinset on the data directory's disk
 
 	Tags      map[string]string
 	LogLevel  string

@@ -59,7 +59,7 @@ func checkJSON(text string) error {
 	if invalid, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
 		offset := max(int(invalid.Offset)-1, 0)
 		before, rest := strings.TrimSpace(text[:offset]), text[offset:]
-		_, cause, _ := strings.Cut(invalid.Error(), "' ") // without the character
+		_, cause, _ := strings.Cut(invalid.Error(), "' ") // drop the offending character, which may be part of a password
 		switch err := json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)); {
 		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 			cause = "the file is empty or truncated"

@@ -298,7 +298,7 @@ func fileForm(value any) any {
 	return value
 }
 
-// sameJSON reports whether a and b encode the same value. An empty text equals nothing.
+// sameJSON reports whether a and b encode the same value. An empty text is never equal to any value.
 func sameJSON(a json.RawMessage, b string) bool {
 	var x, y any
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal([]byte(b), &y) == nil && reflect.DeepEqual(x, y)

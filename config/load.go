@@ -292,10 +292,10 @@ func ParseAssignments(texts []string) (map[string]string, error) {
 func startsAssignment(name, current string) bool {
 	section, _, dotted := strings.Cut(name, ".")
 	switch current {
-	case "allocator.require", "allocator.avoid": // their items are TAG=VALUE
+	case "allocator.require", "allocator.avoid": // their values contain TAG=VALUE items, so only a dotted setting name counts as a key
 		return dotted && isSetting(name)
 	case "tags", "http.users", "ipfs.node_auth":
 		return isSetting(name)
 	}
-	return isSetting(name) || dotted && isSection(section) // Load reports a misspelled key
+	return isSetting(name) || dotted && isSection(section) // accept a misspelled key in a known section, so that Load reports it
 }

@@ -193,7 +193,8 @@ type listener struct {
 	secret   bool // protected by a shared secret
 }
 
-// orSecret names the alternative to credentials, if the listener has one.
+// orSecret returns the message fragment that offers restapi.libp2p_secret instead of credentials,
+// or "" if it does not apply.
 func (l listener) orSecret() string {
 	if l.encrypts {
 		return " or restapi.libp2p_secret"

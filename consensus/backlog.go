@@ -67,7 +67,8 @@ func (b *backlog) bytes() (total, since int64) {
 	return b.total, b.total - b.snapshotTotal
 }
 
-// stale reports whether a new peer would have to replay a lot of log after the last snapshot.
+// stale reports whether enough log has accumulated since the last snapshot that a joining peer
+// should get a new one.
 func (b *backlog) stale() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,7 +80,7 @@ func (b *backlog) snapshot(index uint64, snapshotBytes int64) uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.snapshotTotal = b.total
-	// Keep the entries after the last mark that has a full budget after it.
+	// Find the newest mark that is followed by at least a full budget of bytes, and keep the entries after it.
 	enough := -1
 	for i, mark := range b.marks {
 		if b.total-mark.total < b.budget(snapshotBytes) {

@@ -113,7 +113,7 @@ func (c Config) raftConfig() *raft.Config {
 		SnapshotInterval:   c.SnapshotInterval,
 		TrailingLogs:       keepAllEntries, // until the first snapshot; see backlog
 		MaxAppendEntries:   64,
-		// The machine persists its own state. recover restores it only if a snapshot is newer.
+		// The machine persists its own state. disk.recover restores a snapshot only if that is newer.
 		NoSnapshotRestoreOnStart: true,
 		// A removed peer stays an idle follower; the daemon decides when it stops.
 		ShutdownOnRemove:  false,

@@ -37,7 +37,7 @@ func (d *disk) HasState() (bool, error) {
 	if last > 0 {
 		return true, nil
 	}
-	// An unreadable snapshot counts too: its owner must not bootstrap a second cluster.
+	// An unreadable snapshot counts too: a peer that has one must not bootstrap a second cluster.
 	return d.store.Any()
 }
 

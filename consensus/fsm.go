@@ -53,7 +53,8 @@ type fsm struct {
 	onSnapshot func(index uint64)            // called when a snapshot up to index is taken; may be nil
 
 	lastSeen uint64 // last index received from Raft since the start
-	// diverged makes the next snapshot replace the machine's state, whatever its index.
+	// diverged makes the next restore from a snapshot replace the machine's state, even if the
+	// snapshot's index is not higher.
 	diverged bool
 }
 

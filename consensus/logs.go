@@ -43,7 +43,7 @@ func (f *fencedLogs) GetLog(index uint64, out *raft.Log) error {
 		f.mu.Lock()
 		boundary := f.boundary
 		f.mu.Unlock()
-		// Entry 1 has no predecessor, so its term alone is never needed.
+		// Index 1 is not served this way: it has no predecessor, so its term alone is never needed.
 		if index == boundary.Index && index > 1 {
 			*out = boundary
 			return nil

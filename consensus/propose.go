@@ -227,7 +227,7 @@ func (b *batcher) next(r *raft.Raft, unannounced bool) *proposal {
 		case <-b.stopping:
 			return nil
 		case <-b.idle:
-			if unannounced && len(b.slots) == 0 { // otherwise the signal is stale
+			if unannounced && len(b.slots) == 0 { // with an entry in flight, the idle signal is stale
 				quiet = time.After(announceDelay)
 			}
 		case <-quiet:

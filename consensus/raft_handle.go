@@ -46,7 +46,7 @@ func (d *raftHandle) elected() bool {
 
 func (d *raftHandle) noLeader() error {
 	if leader, ok := d.leader(); ok && leader != d.self {
-		return api.Errorf(api.CodeNoLeader, "this peer is not the leader, %s is; nothing was changed", leader)
+		return api.Errorf(api.CodeNoLeader, "this peer is not the leader (the leader is %s); nothing was changed", leader)
 	}
 	return api.Errorf(api.CodeNoLeader, "the cluster has no leader; nothing was changed, try again shortly")
 }

@@ -59,7 +59,8 @@ func (f *snapshotFence) rejectIfResyncing(rpc raft.RPC) bool {
 	case *raft.TimeoutNowRequest:
 		rpc.Respond(&raft.TimeoutNowResponse{}, errResyncing)
 	case *raft.AppendEntriesRequest:
-		// Let Raft reject entries that have a predecessor; the leader then learns that the log is empty.
+		// Pass on entries that have a predecessor: Raft rejects them itself, which tells the leader that
+		// the log is empty.
 		if f.newest() > 0 || len(request.Entries) == 0 || request.PrevLogEntry > 0 {
 			return false
 		}

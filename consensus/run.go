@@ -98,7 +98,7 @@ func (l *Log) newRaft(config *raft.Config, machine raft.FSM, transport raft.Tran
 	if !l.failure.failed() {
 		return r, err
 	}
-	if r != nil { // it started on a placeholder for an unreadable entry
+	if r != nil { // Raft started although an entry was unreadable (see fencedLogs.GetLog)
 		_ = r.Shutdown().Error() // always nil
 	}
 	return nil, l.failure.cause

@@ -132,7 +132,7 @@ func (l *partLimiter) advance() {
 		l.cutOff.Store(true)
 		l.checked.Reset()
 		l.parsed, l.body.err = true, l.command.tooLarge
-	case err != nil: // if the body failed, so does the next NextPart
+	case err != nil: // end of the part; if the body failed, the next NextPart fails too
 		l.part = nil
 	}
 }

@@ -83,7 +83,7 @@ func (m mfsMiddleware) read(w http.ResponseWriter, r *http.Request, timeout time
 			writeError(w, http.StatusInternalServerError, context.DeadlineExceeded.Error())
 			return
 		}
-		panicked = <-done // Kubo respects the timeout once it sends data
+		panicked = <-done // the response has begun, and from then on Kubo enforces the timeout itself
 	}
 	if panicked != nil {
 		panic(panicked) // net/http handles it, as if the node had run in this goroutine

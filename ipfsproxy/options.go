@@ -60,7 +60,7 @@ type call struct {
 
 // parse reads options and arguments as Kubo does, with Kubo's error texts.
 func parse(r *http.Request, route route) (*call, error) {
-	values, err := url.ParseQuery(r.URL.RawQuery) // may exceed the parameter limit now that the path argument is included
+	values, err := url.ParseQuery(r.URL.RawQuery) // can fail here: adding the path argument may push the query over the parameter limit
 	if err != nil {
 		return nil, fmt.Errorf("invalid query string: %w", err)
 	}

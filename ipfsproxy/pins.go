@@ -206,7 +206,8 @@ func (p *proxy) pinUpdate(ctx context.Context, c *call, a *response) error {
 // copies as the old pin has. After that the old pin is removed in the background.
 const replaceTimeout = 10 * time.Second
 
-// replace pins to with the options of old and, if unpin is set, removes old once the new pin is stored.
+// replace pins the CID to with the options of the pin old and, if unpin is set, removes old once
+// the new pin is stored.
 func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool) error {
 	if old.Protect && unpin { // checked before anything changes
 		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; use unpin=false to keep both pins", old.Cid)

@@ -100,7 +100,8 @@ func (o *responseWriter) Flush() {
 }
 
 // end finishes the response. If the error trailer is set, a response that is still buffered becomes
-// an error response, and one that has begun is aborted. A progress report ends as it does in Kubo.
+// an error response, and one that has begun is aborted. A streamed kuborpc.Progress response is
+// never aborted, as in Kubo.
 func (o *responseWriter) end() {
 	failed := o.Header().Get(streamErrorTrailer)
 	switch {
@@ -125,7 +126,7 @@ func (o *responseWriter) end() {
 		failed = ""
 	}
 	if failed != "" && strings.HasPrefix(o.Header().Get("Content-Type"), "application/json") && o.Header().Get("X-Chunked-Output") != "" {
-		// Kubo's clients recognize an error among the outputs; others fail to decode it.
+		// Append the error as a last output: Kubo's clients recognize it, and other clients fail to decode it.
 		_ = json.NewEncoder(o.ResponseWriter).Encode(errorBody{Message: failed, Code: codeNormal, Type: "error"})
 	}
 	if failed != "" {

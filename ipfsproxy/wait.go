@@ -81,7 +81,7 @@ func (p *proxy) undo(ctx context.Context, change pinChange) bool {
 	defer cancel()
 	_, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: change.pin.Cid, Options: change.before.PinOptions, Revision: change.pin.Revision})
 	if err != nil {
-		p.deps.Logger.Debug("cannot restore direct pin; it stays recursive", "cid", change.pin.Cid, "error", err)
+		p.deps.Logger.Debug("cannot restore the previous, shallower pin; it keeps the new depth", "cid", change.pin.Cid, "error", err)
 	}
 	return err == nil
 }

@@ -23,8 +23,9 @@ const (
 	duplicateAlertTTL = 10 * time.Minute
 	// leaderlessGap is the longest time between two membership queries of a peer without a leader.
 	leaderlessGap = 6 * time.Second
-	// leaderlessUp is how long such a peer must stay up to prove a duplicate. It sends no reports, and
-	// its earlier ones keep it up for only a few seconds.
+	// leaderlessUp is how long the leader must keep seeing a peer as up, while that peer says it has no
+	// leader, to prove a duplicate. A single process without a leader sends no reports and is marked
+	// suspect within seconds.
 	leaderlessUp = 20 * time.Second
 )
 
@@ -79,8 +80,8 @@ func (t *duplicateDetector) observe(report api.PeerReport, now time.Time, silent
 type leaderless struct{ since, last time.Time }
 
 // Leaderless records that a peer queried its membership, as peers do when they have no leader. If
-// the leader receives that peer's reports all the while, it runs twice, and this peer's next report
-// says so. This finds a duplicate that the leader never talks to.
+// the leader keeps receiving reports under that ID meanwhile, two processes share the identity, and
+// this peer's next report says so. This finds a duplicate that the leader never talks to.
 func (m *Monitor) Leaderless(id peer.ID) {
 	up := slices.ContainsFunc(m.View(), func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
 	now := time.Now()

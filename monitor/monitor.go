@@ -23,9 +23,9 @@ type Sender interface {
 type Config struct {
 	Self         peer.ID       // this peer; required
 	Interval     time.Duration // between reports; default 2s
-	SuspectAfter time.Duration // silence until suspect; default 5s. Below two intervals, one lost report triggers it
+	SuspectAfter time.Duration // silence after which a peer is suspect; default 5s. Below two intervals, one lost report triggers it
 	DownAfter    time.Duration // silence until down; default 8s. Lower values mistake more pauses for failures
-	RefusedAfter time.Duration // refused connections until down; default 3s. Lower values mistake restarts for failures
+	RefusedAfter time.Duration // how long connections must be refused for a peer to be down; default 3s. Lower values mistake restarts for failures
 }
 
 // reportsToRecover is the number of consecutive good reports after which a suspect or down peer is

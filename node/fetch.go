@@ -95,7 +95,7 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 }
 
 // isBackground reports whether a pin is fetched in the rate limiter's background lane: it has low
-// priority, or it has normal priority and is over a day old, which implies repair or rebalancing.
+// priority, or it has normal priority and is over a day old, which suggests repair or rebalancing.
 func isBackground(pin api.Pin) bool {
 	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && time.Since(pin.Timestamp) > 24*time.Hour
 }
@@ -236,7 +236,7 @@ func (f *fetch) advance(ctx context.Context) error {
 			return nil
 		}
 		if one, requested := f.pending[dag.Key(c)]; requested {
-			if f.walk.NeedsContent(c) && !one.Equals(c) { // an equal CID only extends the depth of the traversal
+			if f.walk.NeedsContent(c) && !one.Equals(c) { // the same CID needs no second visit: finding it again only extends the traversal's depth
 				// The same multihash is pending under another codec. Visit c once the block has arrived.
 				f.missing = append(f.missing, c)
 			}

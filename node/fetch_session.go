@@ -22,7 +22,7 @@ const memberRetryInterval = time.Minute
 // round fetches from cluster members first and then over bitswap. It returns errNextRound if it
 // should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
-	if !f.atRoot() || !first { // rootBatcher has just requested the root from them
+	if !f.atRoot() || !first { // skip the members if rootBatcher has just requested the root from them
 		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err
 		}
@@ -157,7 +157,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	err := f.open.write(ctx, wanted)
 	f.buffered.add(-size)
 	if err != nil {
-		// They are no longer pending, so requeue would not restore them.
+		// Put the blocks back in f.missing: they are no longer pending, so requeue would not restore them.
 		for _, b := range wanted {
 			f.missing = append(f.missing, b.Cid())
 		}

@@ -73,7 +73,7 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 const maxRemovedBlocks = 1 << 16
 
 // reportTotal reports the size of an updated pin: the base pin's size, plus the new blocks, minus
-// the dropped ones. It returns dag.ErrFormer if a full traversal is needed.
+// the dropped ones. It returns dag.ErrBase if a full traversal is needed.
 func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 	dropped, err := o.dag.Removed()
 	if err != nil || dropped == nil { // nothing was skipped

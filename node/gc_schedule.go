@@ -91,9 +91,9 @@ type lastGC struct {
 	backoff   time.Duration // delay before the next run on a full disk; 0 if the run freed space
 }
 
-// due reports whether GC should run, idle after the previous run. Marking is expensive, so GC does
-// not repeat until the repository has grown by 1%, or, on a full disk, until something was
-// unpinned. A full disk does not wait for the period, but spends at most a quarter of the time in GC.
+// due reports whether GC should run; idle is the time since the previous run. Marking is expensive,
+// so GC does not repeat until the repository has grown by 1%, or, on a full disk, until something
+// was unpinned. A full disk does not wait for the period, but spends at most a quarter of the time in GC.
 func (l lastGC) due(now repoUsage, watermark int, idle, period time.Duration, unpinned bool) bool {
 	grown := now.used >= l.sizeAfter+l.sizeAfter/100
 	if now.full() && (grown || unpinned) && idle >= max(l.backoff, 3*l.took) {
@@ -153,7 +153,7 @@ func (c *gcScheduler) run(ctx context.Context) {
 }
 
 func (c *gcScheduler) collect(ctx context.Context, now repoUsage) (repoUsage, error) {
-	c.node.logger.Info("repository is over its watermark; collecting garbage", "used", now.used, "free", now.free)
+	c.node.logger.Info("repository usage is above the GC threshold; collecting garbage", "used", now.used, "free", now.free)
 	c.unpinned.Store(false)
 	if err := c.node.GC(ctx, nil); err != nil {
 		c.unpinned.Store(true) // the garbage is still there

@@ -233,7 +233,7 @@ func (o *openNode) loadMFSRoot(ctx context.Context, c cid.Cid) error {
 		}
 		return blockrepo.WriteSynced(ctx, o.store, kubonode.FilesRootDatastoreKey, root.Bytes())
 	}
-	defer o.space.AllowCleanup()() // both roots write their block
+	defer o.space.AllowCleanup()() // opening the real root and closing the placeholder each write a block, even on a full disk
 	root, err := mfs.NewRoot(o.core.Context(), o.core.DAG, top, publish, nil, options...)
 	if err != nil {
 		return err

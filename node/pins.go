@@ -155,7 +155,8 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, unique 
 		if len(old) > 1 {
 			record = append(record, old[1:]...)
 		}
-		// A change from a depth-limited pin may have been interrupted after Kubo got its pin.
+		// Rewrite the record although Kubo has the pin: a change from a depth-limited pin may have been
+		// interrupted in between.
 		return b.putBacked(ctx, c, record)
 	case record[0] == recordDirect && hasRecursive: // the cluster changed the mode of its own pin
 		if err := b.release(ctx, c); err != nil {

@@ -124,7 +124,7 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	for i, c := range cids {
 		var recorded bool
 		recorded, kept[i], err = o.pinState(ctx, c)
-		if err == nil && recorded && !kept[i] { // a batch may be replacing Kubo's pin
+		if err == nil && recorded && !kept[i] { // check again under the lock: a batch may be replacing Kubo's pin
 			n.pinMu.Lock()
 			_, kept[i], err = o.pinState(ctx, c)
 			n.pinMu.Unlock()

@@ -90,6 +90,6 @@ func (r *recentRepairs) conditions() []api.Condition {
 		return nil
 	}
 	return []api.Condition{{Name: api.AlertPinsLost, Subject: "repaired", Message: fmt.Sprintf(
-		"%s on this peer %s incomplete and repaired from other replicas, the last being %s; check the disk if this happens again",
+		"%s on this peer %s found incomplete and repaired from other replicas, most recently %s; check the disk if this happens again",
 		english.Plural(r.count, "pin", ""), english.PluralWord(r.count, "was", "were"), last)}}
 }

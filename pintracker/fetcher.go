@@ -202,7 +202,7 @@ func (f *fetcher) awaitWorker(ctx context.Context, waiter *fetch) error {
 		return ctx.Err()
 	}
 	for f.outage.detected() { // the fetch would only fail as well
-		waiter.progress(0, 0) // avoid parking, or all fetches would run at once when the node is back
+		waiter.progress(0, 0) // count as active: parked fetches free their workers, so all would run at once when the node is back
 		if !backoff.Sleep(ctx, outagePollInterval) {
 			return ctx.Err()
 		}
@@ -258,7 +258,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
 		err = stall.userError(o.fetch.blocks.Load())
 	}
-	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // a fetch that made progress may have caused the outage
+	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // after progress it counts as an attempt: it may be the cause
 	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage
 	if err == nil && !cancelled {
 		f.pinner.add(o)

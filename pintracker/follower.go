@@ -27,7 +27,7 @@ type follower struct {
 }
 
 func (f *follower) reconciledIndex() uint64 {
-	index := f.reconciler.store.Index() // read first: a diff is requested before the index advances
+	index := f.reconciler.store.Index() // read the index first: a diff is requested before the index advances
 	if requests := f.diffsRequested.Load(); requests == 0 || f.diffsDone.Load() != requests {
 		return 0
 	}

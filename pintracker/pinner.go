@@ -97,7 +97,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 		o.copyProgress(&rec)
 		switch err := failed[o]; {
 		case err == nil:
-			if rec.Loss != "" && !isRepoChange(rec.Loss) { // in a new repository, everything was just fetched
+			if rec.Loss != "" && !isRepoChange(rec.Loss) { // after a repository change this was an ordinary fetch, not a repair
 				repaired = append(repaired, o.cid)
 			}
 			return record.Pinned(rec, o.pin.Mode, now)

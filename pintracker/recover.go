@@ -15,7 +15,7 @@ import (
 // than two seconds continues in the background. It reports whether there was anything to recover.
 func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	key := c.KeyString()
-	if !t.reconciler.pinsetLags() { // rule T3 in DESIGN.md
+	if !t.reconciler.pinsetLags() { // while the pinset lags, records must not change (rule T3 in DESIGN.md)
 		if err := t.reconciler.reconcile([]cid.Cid{c}, 0); err != nil {
 			return false, err
 		}

@@ -77,12 +77,12 @@ func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 	case record.High:
 		return &w.lanes[record.Lanes]
 	}
-	return &w.lanes[record.Lanes+1] // written but never used for scheduling
+	return &w.lanes[record.Lanes+1] // shared by the other classes; counted but never used for scheduling
 }
 
 // laneLoad returns the number of probing fetches in a fresh lane, and whether the lane may start
-// another, provided that startable allows fresh pins. When waiting fetches fill all slots, lanes
-// with few of them may use extra slots.
+// another; the caller must check startable too. When waiting fetches fill all slots, lanes with few
+// of them may use extra slots.
 func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -157,7 +157,7 @@ func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, 
 		return allowed, false
 	}
 	slots, limit := w.limit, slotsPerWorker*w.limit
-	if now.Sub(w.pausedUntil) > diskFullPause { // otherwise the disk was full a moment ago
+	if now.Sub(w.pausedUntil) > diskFullPause { // allow many probes only if the disk has not been full recently
 		slots = max(slots, probesPerWorker*w.limit-w.parked)
 	}
 	probing, probingBackground := w.active[stageProbing].sum()

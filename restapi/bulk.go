@@ -47,7 +47,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	var index uint64
 	out := s.newStreamWriter(w, r)
 	defer out.close()
-	out.hold = out.hold || !r.ProtoAtLeast(1, 1) // HTTP/1.0 peers do not read while they send
+	out.hold = out.hold || !r.ProtoAtLeast(1, 1) // buffer for HTTP/1.0 clients, which do not read while they send
 	out.header = func(h http.Header) {
 		if !out.hold {
 			h.Add("Trailer", headerIndex)

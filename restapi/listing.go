@@ -74,7 +74,7 @@ func (s *server) followChanges(ctx context.Context, w http.ResponseWriter, r *ht
 		if out.lines == nil {
 			out.setHeaders()
 			w.WriteHeader(http.StatusOK)
-			// A disconnect is detected with the first line.
+			// Ignore the error: writing the first line detects a disconnect.
 			_ = http.NewResponseController(w).Flush()
 			out.lines = newLineSender(w, nil)
 		}

@@ -26,10 +26,10 @@ var filterParams = route.Set{Name: "filter parameters", Params: []route.Param{
 	{Name: "name", Kind: route.Text, Description: "exact name"},
 	{Name: "name-prefix", Kind: route.Text, Description: "name prefix"},
 	{Name: "meta-KEY", Kind: route.Text, Description: "value of the metadata entry KEY"},
-	{Name: "peer", Kind: route.Peer, Description: "a peer that the pin is allocated to"},
+	{Name: "peer", Kind: route.Peer, Description: "only pins allocated to this peer"},
 	{Name: "type", Kind: route.Names, Description: "`pin`, or another IPFS Cluster pin type"},
-	{Name: "created-after", Kind: route.Time, Description: "last pinned after this time; Unix seconds are also accepted"},
-	{Name: "created-before", Kind: route.Time, Description: "last pinned before this time; Unix seconds are also accepted"},
+	{Name: "created-after", Kind: route.Time, Description: "only pins last requested after this time; Unix seconds are also accepted"},
+	{Name: "created-before", Kind: route.Time, Description: "only pins last requested before this time; Unix seconds are also accepted"},
 }}
 
 // pageParams paginate or count a listing.

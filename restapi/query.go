@@ -37,7 +37,7 @@ func parseQuery(r *http.Request, known parameters) *query {
 	return q
 }
 
-// paramSet holds the names of a route's declared parameters.
+// parameters holds the names of a route's declared parameters.
 type parameters map[string]bool
 
 func newParamSet(list []route.Param) parameters {

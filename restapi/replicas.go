@@ -13,7 +13,7 @@ const (
 	proofQueueTimeout   = 10 * time.Second
 )
 
-var maintenancePeerParam = route.Param{Name: "peer", Kind: route.Peer, Description: "the peer; default: the entire cluster"}
+var maintenancePeerParam = route.Param{Name: "peer", Kind: route.Peer, Description: "ID of the peer; default: the entire cluster"}
 
 var policyParams = []route.Param{
 	{Name: "from-min", Kind: route.Integer, Description: "with `from-max`, also change pins that have exactly these replication factors, " +
@@ -105,7 +105,7 @@ func (s *server) policyOperations() []operation {
 }
 
 var (
-	scrubPeerParam = route.Param{Name: "peer", Kind: route.Peer, Description: "only this peer; default: all peers"}
+	scrubPeerParam = route.Param{Name: "peer", Kind: route.Peer, Description: "ID of the only peer to apply this to; default: all peers"}
 	scrubErrors    = []api.Code{api.CodeNotFound, api.CodeUnsupported}
 )
 

@@ -51,7 +51,7 @@ func (s *server) healthOperations() []operation {
 			Summary: "Liveness probe: succeeds while the process is serving. Needs no credentials."}),
 		op("GET", "/health/ready", noParams(readinessHandler(s.service)), route.Route{
 			Summary: "Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. " +
-				"Unauthenticated callers get only their names.",
+				"Unauthenticated callers get only the names of the reasons.",
 			Responses: []any{api.Readiness{}}, Errors: []api.Code{api.CodeUnavailable}}),
 		op("GET", "/health/alerts", s.alerts, route.Route{
 			Summary: "Lists the active alerts, newest first.",
@@ -188,7 +188,7 @@ func (s *server) pinOperations() []operation {
 			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
 		op("POST", "/unpins/{token}", noParams(s.confirmUnpins), route.Route{
 			Summary: "Confirms unpins that the unpin guard refused with this token. " +
-				"All unpins of that user are then allowed for a while, which helps clients that cannot send the token.",
+				"All unpins of that user are then allowed for `unpins.window`, which helps clients that cannot send the token.",
 			Responses: []any{api.UnpinsConfirmed{}}, Errors: targetErrors}),
 	}
 }

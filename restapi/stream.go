@@ -18,8 +18,8 @@ const (
 	trailerError = "X-Stream-Error"      // message of the error that ended the stream; always sent, empty on success
 	trailerCode  = "X-Stream-Error-Code" // API code of that error
 
-	// headerEnd: true in a request asks for a final endMark line, and in a response announces it. Many
-	// proxies drop trailers, and HTTP/1.0 has none.
+	// headerEnd set to "true" in a request asks for a final endMark line; in a response it announces
+	// one. Many proxies drop trailers, and HTTP/1.0 has none.
 	headerEnd = "X-Stream-End"
 
 	// maxPending bounds the bytes buffered in memory for a slow client.

@@ -115,7 +115,7 @@ func (s *BlockStream) send(batch api.BlockBatch) error {
 				return err
 			}
 		case <-s.done:
-			for reply := range s.replies { // the last reply carries the error
+			for reply := range s.replies { // drain the replies: the last one carries the error
 				if err := s.acknowledge(reply, true); err != nil {
 					return err
 				}
@@ -181,7 +181,7 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 		if err != nil {
 			select {
 			case out <- Reply[uint64]{Value: stored, Err: api.AsError(err)}:
-			default: // the sender is not reading replies either
+			default: // drop the error: the sender is not reading replies either
 			}
 			return nil
 		}

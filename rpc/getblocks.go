@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Limits of the lend protocol, with which members fetch blocks from one another. The request is a
+// Limits of api.LendProtocol, with which members fetch blocks from one another. The request is a
 // 4-byte big-endian length, a zero byte and the CIDs. Replies are batches as in the blocks
 // protocol; after a failure, the last header holds the error as JSON.
 const (

@@ -122,7 +122,7 @@ type guardedStream struct {
 var (
 	errNotMember = errors.New("the caller is no longer a member")
 	errNilReply  = errors.New("reply has no value")
-	errTooMany   = errors.New("too many large messages at once")
+	errTooMany   = errors.New("too many large RPC messages are being received at once")
 )
 
 // Read returns data up to the first byte that violates a limit.

@@ -111,7 +111,8 @@ func (j *joinServer) rateLimited() joinResponse {
 	return joinResponse{Error: api.Errorf(api.CodeRateLimited, "too many requests from non-members; try again in a moment")}
 }
 
-// allow applies the rate limits. An address whose own bucket is full bypasses the global limit.
+// allow applies the per-address and global rate limits. An address that has sent nothing recently
+// is exempt from the global limit.
 func (j *joinServer) allow(at netip.Prefix) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

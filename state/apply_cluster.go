@@ -59,7 +59,8 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 			"upgrade all peers", op.Version, oldest), nil
 	}
 	if op.Version > t.maxVersion {
-		// This peer's member record claims a version that this binary does not support.
+		// This happens only if this peer's member record claims a version that this binary does not
+		// support, as after a downgrade.
 		return Result{}, api.Errorf(api.CodeInvalid, "the cluster now uses command version %d, but this release only supports "+
 			"versions up to %d; upgrade this peer", op.Version, t.maxVersion)
 	}

@@ -25,7 +25,7 @@ type txPin struct {
 	changed bool   // written or removed by this entry
 }
 
-// commandCID returns the binary CID.
+// cidBytes returns the binary CID.
 func (s *txPin) cidBytes() []byte { return s.key[1:] }
 
 // txPins holds the pins that an entry's commands refer to.

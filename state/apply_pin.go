@@ -123,7 +123,7 @@ func checkEnums(pin *statepb.Pin) error {
 func (t *tx) validatePin(pin *statepb.Pin) error {
 	for _, data := range pin.Allocations {
 		if t.g.numbers[peer.ID(data)] != 0 {
-			continue // validated before it was numbered
+			continue // a peer that has a number was validated earlier
 		}
 		if _, err := peer.IDFromBytes(data); err != nil {
 			return fmt.Errorf("allocation: %w", err)

@@ -39,7 +39,8 @@ type sample struct{ index, sum uint64 }
 
 func (d *digest) sum() uint64 { return d.pins + d.cluster }
 
-// sample records the digest before an Apply, which held from the index applied to next-1.
+// sample records the current digest at the sampled indexes from applied to next-1, over which it
+// did not change. Call it before an Apply changes the digest.
 func (d *digest) sample(applied, next uint64) {
 	for i, step := range sampleSteps {
 		if index := (next - 1) / step * step; d.known && index >= applied {

@@ -88,9 +88,9 @@ func (r *reader) Newest(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 	return r.list(ctx, filter, (*listing.Selection).Newest)
 }
 
-// WantingReplicas lists the pins that have fewer holders than both their maximum replication factor
-// and peers, that is, the pins that could gain a replica in a cluster of that size. Pins with the
-// fewest holders come first. The cost is proportional to the result.
+// WantingReplicas lists the pins whose number of holders is below both their maximum replication
+// factor and the argument peers, that is, the pins that could gain a replica in a cluster of that
+// size. Pins with the fewest holders come first. The cost is proportional to the result.
 func (r *reader) WantingReplicas(peers int) iter.Seq2[api.Pin, error] {
 	if peers < 1 {
 		return func(func(api.Pin, error) bool) {}

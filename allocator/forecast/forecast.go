@@ -49,7 +49,8 @@ func (c Config) SizeToFill(part float64, pins int) uint64 {
 	return uint64(max(space, 0) / float64(max(pins*c.Replicas, 1)))
 }
 
-// snapshotEvery is the number of pins placed per peer snapshot, like a chunk of a bulk write.
+// snapshotEvery is the number of pins placed before the allocator sees the peers' updated usage, as
+// with a chunk of a bulk write.
 const snapshotEvery = 1024
 
 // Cluster is a simulated cluster after all pins were placed.
@@ -60,7 +61,7 @@ type Cluster struct {
 	used    []uint64 // bytes per peer
 	pins    []uint64
 	holders []int32 // cfg.Replicas peer indexes per pin
-	bytes   uint64  // total of all replicas
+	bytes   uint64  // total size of all replicas
 }
 
 // unplaced marks a replica that found no peer.
@@ -134,7 +135,7 @@ type Move struct {
 	Bytes uint64  `json:"moved_bytes"` // bytes that change peers
 	Ideal uint64  `json:"ideal_bytes"` // the minimum: what the lost peer held or the new peer gets
 	Ratio float64 `json:"ratio"`       // Bytes/Ideal; 1 means no needless movement
-	Share float64 `json:"share"`       // Bytes as a fraction of all replicas
+	Share float64 `json:"share"`       // Bytes as a fraction of the total size of all replicas
 	// Highest is the fill of the fullest peer after a loss.
 	Highest float64 `json:"highest_fill,omitempty"`
 	// Unplaced counts the pins that lack a replica after a loss because no peer has space.

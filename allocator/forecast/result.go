@@ -7,9 +7,9 @@ type Result struct {
 	Peers    []Filled `json:"peers"`
 	Pins     int      `json:"pins"`
 	Replicas int      `json:"replicas"`       // per pin
-	Bytes    uint64   `json:"replicas_bytes"` // total of all replicas
+	Bytes    uint64   `json:"replicas_bytes"` // total size of all replicas
 	Unplaced int      `json:"unplaced_pins"`  // pins for which too few peers had space
-	Mean     float64  `json:"mean_fill"`      // of the total capacity, from 0 to 1
+	Mean     float64  `json:"mean_fill"`      // fraction of the total capacity in use, from 0 to 1
 	Lowest   float64  `json:"lowest_fill"`
 	Highest  float64  `json:"highest_fill"`
 	// Apart is the largest deviation of a peer's fill from the mean, relative to the mean.

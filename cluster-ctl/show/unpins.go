@@ -27,7 +27,7 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 
 // Unpins summarizes a dry run of unpins.
 type Unpins struct {
-	Asked, Failed int // input lines
+	Asked, Failed int // number of input lines, and how many of them would fail
 	removed       int // pins that would be removed
 	protected     int // pins that stay because they are protected
 	last, unsure  int // removed pins that lose, or may lose, their last copy

@@ -69,8 +69,8 @@ func (k kubo) pins(ctx context.Context) iter.Seq2[Pin, error] {
 }
 
 func (k kubo) list(ctx context.Context, mode api.PinMode, each func(text, name string) bool) (more bool, err error) {
-	// The list is one JSON document: a stream has no final record, and behind a proxy that drops
-	// trailers a failed one would pass for complete.
+	// Request one JSON document, not a stream: a stream has no final record, so behind a proxy that
+	// drops trailers a failed one would look complete.
 	var response *http.Response
 	// Kubo answers 500 to every command that fails, which a retry does not change.
 	err = k.retry(ctx, func(err error) bool { return transient(err) && statusOf(err) != http.StatusInternalServerError }, func() (err error) {

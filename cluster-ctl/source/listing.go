@@ -39,20 +39,20 @@ type listing struct {
 
 	limit   int
 	seen    map[string]bool
-	longest int // longest page so far; a shorter one was not truncated
-	total   int // the largest count that exceeded its page; 0: the count may be just the page's length
+	longest int // length of the longest page so far; a shorter page cannot have been truncated
+	total   int // the largest count that the service reported above its page's length; 0 if it may only count each page
 }
 
 // window is a span of creation times. It includes from and excludes to; nil is unbounded.
 type window struct{ from, to *time.Time }
 
 func (l *listing) run(ctx context.Context) error {
-	// A page of one shows whether the count is a total.
+	// Request a single pin: a count above 1 shows that the service reports the total, not the page's length.
 	if _, _, err := l.fetch(ctx, window{}, 1); err != nil {
 		return err
 	}
 	orderly, err := l.walk(ctx)
-	if err != nil || len(l.seen) == l.total && (orderly || l.total%pageSize != 0) { // a round count may be a cap
+	if err != nil || len(l.seen) == l.total && (orderly || l.total%pageSize != 0) { // a round count may be a cap, not the total
 		return err
 	}
 	if len(l.seen) > l.total {
@@ -66,7 +66,7 @@ func (l *listing) run(ctx context.Context) error {
 	err = l.bisect(ctx)
 	switch {
 	case errors.Is(err, errNoFilter) && (orderly || l.longest < defaultPageSize):
-		err = nil // the result of the walk is plausible
+		err = nil // bisect needs time filters, which the service lacks; trust what walk found
 	case err != nil && !errors.Is(err, errNoFilter) && !errors.Is(err, errOneInstant):
 		return err
 	}
@@ -129,7 +129,8 @@ func (l *listing) walk(ctx context.Context) (orderly bool, err error) {
 			if fresh == 0 && len(p.Results) < l.longest && p.count() <= len(p.Results) {
 				return orderly, nil
 			}
-			// The page lies within one second. Pins that share the oldest time may be skipped.
+			// All pins of the page were created within one second, so continue from its oldest. Other pins with
+			// exactly that time may be missed.
 			next, orderly = oldest, orderly && len(p.Results) < l.longest
 			if !next.Before(*w.to) {
 				return orderly, nil

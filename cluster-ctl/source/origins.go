@@ -21,9 +21,9 @@ func (s server) local() bool {
 // maxOrigins bounds the origins of an imported pin, because every pin stores its own.
 const maxOrigins = 8
 
-// reachable picks the addresses that pins name as their origin. Of each node it keeps the best
-// address in each network: this machine, if the server is on it, a private one, and the internet.
-// A public WebSocket address is kept besides, because it often is the only port that is open.
+// reachable picks the addresses to store as the origins of imported pins. For each node it keeps
+// the best address per network: loopback (if the server is on this machine), private and public. It
+// also keeps a public WebSocket address, which is often the only open port.
 func reachable(addresses []string, loopback bool) []multiaddr.Multiaddr {
 	var parsed []multiaddr.Multiaddr
 	for _, text := range addresses {

@@ -111,7 +111,7 @@ type service struct {
 }
 
 func openService(ctx context.Context, s service) (Source, error) {
-	// In this order, a pin that advances while the statuses are listed one by one is not missed.
+	// List the statuses in lifecycle order, so that a pin that advances between two listings is not missed.
 	statuses := []string{"queued", "pinning", "pinned"}
 	if s.includeFailed {
 		statuses = append(statuses, statusFailed)

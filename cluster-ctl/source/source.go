@@ -95,8 +95,8 @@ func OpenWith(ctx context.Context, address string, options Options) (Source, err
 	return Source{}, fmt.Errorf("%s is neither a Kubo RPC API (%w) nor a pinning service (%w)", base.Redacted(), notKubo, notService)
 }
 
-// withoutNotes skips the marker pins that a peer keeps in its IPFS node. An imported ownership
-// marker would make the same claim about this cluster's nodes.
+// withoutNotes skips the bookkeeping pins that a Holdfast peer keeps in its IPFS node. Importing
+// the one that names the node's owner would mark this cluster's nodes as owned by that peer.
 func (s Source) withoutNotes() Source {
 	all := s.Pins
 	s.Pins = func(yield func(Pin, error) bool) {
@@ -129,7 +129,8 @@ func parseAddress(address string) (*url.URL, error) {
 		address = "http://" + address
 	}
 	base, err := url.Parse(address)
-	// The address is not quoted: it may contain a password, in which a slash ends what is taken for the host.
+	// The error does not include the address, which may contain a password that the URL parser did not
+	// recognize.
 	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" ||
 		strings.Contains(base.Host, ":") && strings.Contains(base.Path+base.RawQuery+base.Fragment, "@") {
 		return nil, errors.New("invalid --from address; use a URL such as http://127.0.0.1:5001 or https://api.pinning.example/psa, " +

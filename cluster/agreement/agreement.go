@@ -46,8 +46,8 @@ type Deps struct {
 // leader and orders reads.
 type Agreement struct {
 	deps        Deps
-	leaderReads *readIndexBatcher // confirms that this peer still leads
-	sharedReads *readIndexBatcher // read indexes for non-members' requests
+	leaderReads *readIndexBatcher // batches the quorum checks that this peer still leads
+	sharedReads *readIndexBatcher // batches the read-index requests made for non-members
 
 	// written is the highest log index of a write made through this peer. Local reads wait for it
 	// (read-your-writes).
@@ -100,8 +100,9 @@ func (c *Agreement) ProposeHere(ctx context.Context, cmd Command) (*state.Result
 	return c.Propose(ctx, cmd)
 }
 
-// Certain confirms leadership before it returns a rejection that is based on the pinset, because a
-// deposed leader could be reading stale state. Confirmations are batched, so it may wait briefly.
+// Certain returns refusal, an error based on reading the pinset, only after confirming that this
+// peer still leads, because a deposed leader could be reading stale state. Confirmations are
+// batched, so it may wait briefly.
 func (c *Agreement) Certain(ctx context.Context, refusal error) error {
 	switch api.CodeOf(refusal) {
 	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected:

@@ -13,11 +13,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Ask runs a request on the leader: through here if this peer leads, otherwise through there. It
-// retries for up to LeaderWait, so the request must be idempotent; writes carry a request ID for that.
+// Ask runs a request on the leader: it calls the function here if this peer leads, and the function
+// there otherwise. It retries for up to LeaderWait, so the request must be idempotent; writes carry
+// a request ID for that.
 //
-// If an attempt may have been applied, a later failure is reported as unknown_outcome. The codes in
-// certain are exempt: the log remembers results by request ID, so these rejections are definite.
+// If an attempt may have been applied, a later failure is reported as unknown_outcome. The error
+// codes listed in certain are exempt: the log remembers results by request ID, so these rejections
+// are definite.
 func Ask[In, Out any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) (Out, error),
 	there func(context.Context, peer.ID, In) (Out, error), certain ...api.Code) (Out, error) {
 	return onLeader(ctx, c,

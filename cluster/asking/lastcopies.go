@@ -13,7 +13,7 @@ import (
 // unfinished are the statuses of a holder without a complete copy.
 const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError | api.StatusUnexpectedlyUnpinned
 
-// LastCopies yields, once each, the pins of the unreachable peers in of for which no other live
+// LastCopies yields, once each, the pins of the given unreachable peers for which no other live
 // peer has a complete copy. Pins of which those peers are known to have no block are omitted.
 //
 // It reads only their allocations and the other peers' unfinished pins, so it stays cheap when most
@@ -31,7 +31,7 @@ func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.P
 	}
 }
 
-// withoutLiveCopy yields the pins allocated to the peers in of that no other live peer has completely.
+// withoutLiveCopy yields the pins allocated to the given peers that no other live peer has completely.
 func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
 	members := c.peers.Members()
 	live := slices.DeleteFunc(slices.Clone(members), func(id peer.ID) bool {
@@ -72,7 +72,7 @@ func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[
 	}
 }
 
-// yieldUnproven yields the pins of the peers in of whose live holders have all failed storage proofs.
+// yieldUnproven yields the pins of the given peers whose live holders have all failed storage proofs.
 func (c *Statuses) yieldUnproven(of, live []peer.ID, yield func(api.Pin, error) bool) (more bool) {
 	reported := map[api.Cid]bool{}
 	for _, doubt := range c.peers.Doubts() {

@@ -19,7 +19,7 @@ type merge struct {
 	query   api.StatusQuery
 	members []peer.ID
 	sources []*source
-	pins    *cursor[api.Pin] // nil if the trackers alone can answer the filter
+	pins    *cursor[api.Pin] // nil if the filter can be answered from the peers' statuses without the pinset
 }
 
 // cursor iterates over a sequence with one item of lookahead.
@@ -61,7 +61,7 @@ func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
 	perPeer := q
 	perPeer.Limit, perPeer.SignedOnce = 0, true
 	if q.Filter&api.StatusRemote != 0 {
-		// A pin is remote where the tracker has no status for it, so all statuses are needed.
+		// A missing status is read as "remote", so the peers must send their statuses unfiltered.
 		perPeer.Filter = api.StatusUndefined
 	}
 	// Open the streams in parallel, so that timeouts overlap.

@@ -56,7 +56,7 @@ func (c *Repos) RepoStat(ctx context.Context) (api.RepoStat, error) {
 				err = c.peers.Ask(ctx, member, call)
 			}
 			if err != nil {
-				c.logger.Warn("repo stat omits a peer that did not answer", "peer", member, "err", err)
+				c.logger.Warn("repository totals omit a peer that did not answer", "peer", member, "err", err)
 				return
 			}
 			mu.Lock()

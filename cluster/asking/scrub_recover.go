@@ -65,7 +65,7 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 			items, begun := c.local.LocalRecoverAll(ctx), time.Now()
 			if member != c.cfg.Self {
 				if err := c.peers.Reachable(member); err != nil {
-					c.logger.Warn("recover skipped an unreachable peer", "peer", member, "err", err)
+					c.logger.Warn("skipped an unreachable peer while retrying failed pins", "peer", member, "err", err)
 					continue
 				}
 				items = c.remote.RecoverAll(ctx, member)

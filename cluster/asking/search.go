@@ -12,7 +12,7 @@ import (
 
 const (
 	searchBatch   = 256  // pins per status request
-	maxCandidates = 4096 // pins that one search may read without getting results from them
+	maxCandidates = 4096 // pins that one search may read only to filter or count them
 	// maxCountScan limits the pins read to count matches for a name pattern that has no index. Every
 	// page of a listing repeats that count.
 	maxCountScan = 100_000
@@ -161,7 +161,7 @@ func (s *Latest) searchPages(ctx context.Context, q query, found *topN, next pag
 const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned |
 	api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
-// searchUnpinned searches the pins that are unfinished on some peer.
+// searchUnpinned searches the pins that are queued, being fetched or failed on some peer.
 func (s *Latest) searchUnpinned(ctx context.Context, q query, found *topN) error {
 	return s.eachUnpinned(ctx, q, func(pins []api.Pin, infos map[string]api.GlobalPinInfo) bool {
 		for _, pin := range pins {
@@ -213,7 +213,8 @@ func (s *Latest) eachUnpinned(ctx context.Context, q query, fn func([]api.Pin, m
 // pins are checked for an unwanted status and subtracted.
 func (s *Latest) total(ctx context.Context, q query, found int) (int, error) {
 	n, err := s.countByIndex(ctx, q)
-	// The indexes also count replaced pins, so count a short list by reading it.
+	// The index count includes replaced pins and ignores name patterns. Recount by reading the pins if
+	// they are few or there is a pattern.
 	if err == nil && (n <= searchBatch || q.Name != "" && q.Match != api.MatchExact) {
 		if n > maxCountScan {
 			return found, nil

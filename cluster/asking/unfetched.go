@@ -28,8 +28,8 @@ const (
 type poll struct{ answered, next time.Time }
 
 // WatchUnfetched records, until ctx is cancelled, the pins for which each peer found no block at
-// all. A dead peer cannot report that it has no copy, so it is polled beforehand. Every voter
-// polls, because the peer that dies may be the leader. See docs/internals/decisions/repair.md.
+// all. If a peer dies, this shows that it held no copy of those pins. Every voter polls, because
+// the peer that dies may be the leader. See docs/internals/decisions/repair.md.
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
 	settled := uint64(0) // the pinset's index one round ago

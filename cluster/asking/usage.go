@@ -75,7 +75,7 @@ func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
 	var batch []api.Pin
 	add := func() {
 		for _, size := range c.sizesOf(ctx, batch) {
-			if size.Pins > 0 && usage.PinsLeftOut > 0 { // the reports are older than these answers
+			if size.Pins > 0 && usage.PinsLeftOut > 0 { // PinsLeftOut comes from older reports, so it can reach 0 early
 				usage.Content = usage.Content.Plus(size)
 				usage.PinsLeftOut--
 			}
@@ -99,8 +99,8 @@ func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
 	add()
 }
 
-// unreported lists the pins of a peer that are missing from the sums: its unfinished pins if it
-// reports, and all of its pins otherwise.
+// unreported lists the pins of a peer that are missing from the totals: its unfinished pins if its
+// usage report was counted, and all of its pins otherwise.
 func (c *Statuses) unreported(ctx context.Context, id peer.ID, reports bool) iter.Seq2[api.Pin, error] {
 	if !reports {
 		return c.state.Select(ctx, api.PinFilter{Peer: id})

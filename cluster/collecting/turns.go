@@ -19,8 +19,8 @@ const maxTurn = time.Hour
 // find other peers free. urgent, for a full disk, does not wait for other peers.
 //
 // A peer reports its GC to the leader and then reads the leader's view, so of two peers that start
-// together the second sees the first. Without a leader the GC would be refused and counted as
-// fruitless, so the peer waits.
+// together the second sees the first. Without a leader the GC would be refused and recorded as
+// having freed nothing, so the peer waits.
 func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 	if end = c.takeTurn(ctx, urgent); end == nil {
 		return nil
@@ -50,7 +50,7 @@ func (c *Collector) takeTurn(ctx context.Context, urgent bool) (end func()) {
 			return end
 		}
 		end()
-		_ = c.deps.Monitor.Report(ctx) // the next periodic report has the same effect
+		_ = c.deps.Monitor.Report(ctx) // on failure, the next periodic report releases the turn
 	}
 	c.deps.Logger.Debug("GC postponed: another peer is running GC", "peer", other)
 	return nil

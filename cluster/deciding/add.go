@@ -56,10 +56,10 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 	}
 	failed := map[peer.ID]bool{}
 	for _, id := range req.Failed {
-		failed[id] = !slices.Contains(holders, id) // unless it already had the pin
+		failed[id] = !slices.Contains(holders, id) // exclude a failed peer unless it is already a holder
 	}
 	request := c.newRequest(req.Cid, options, holders)
-	if len(failed) > 0 { // one disk filled up, so others may be nearly full
+	if len(failed) > 0 { // a destination may have failed for lack of space, so require space for the entire upload
 		request.Bytes = max(request.Bytes, req.Written)
 	}
 	if len(holders) < request.Min { // a new leader may still be waiting for reports

@@ -146,7 +146,8 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		again, err = d.propose(ctx, proposed, commands)
 		d.c.Unpins.credit(d.by, created, now)
 	} else if len(unchanged) > 0 {
-		// "Unchanged" is a valid answer only if this peer still leads.
+		// Lines that needed no change commit nothing, so confirm that this peer still leads before
+		// answering them.
 		_, err = d.c.deps.Log.ReadIndex(ctx)
 	}
 	d.c.Unpins.release(unpinned)
@@ -191,7 +192,7 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 			return nil, agreement.ErrNothingToDo
 		}
 	}
-	d.c.overReplicated.track(pin) // now, because the commit may go unacknowledged
+	d.c.overReplicated.track(pin) // track before the commit, which may succeed without being acknowledged
 	return state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}, nil
 }
 

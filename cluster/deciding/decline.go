@@ -44,11 +44,11 @@ type declines struct {
 	attempts map[string]map[peer.ID]attempt // keyed by Cid.KeyString
 }
 
-// add records a decline by a peer with the given pin size limit, and returns all attempts for the pin.
+// add records a decline and returns all attempts for the pin. limit is the peer's size limit per pin.
 //
-// The space that proved insufficient is what was free at allocation, capped at twice the bytes
-// fetched, since other pins used the rest. None is recorded if the pin hit the size limit, so that
-// it can return as soon as the limit changes.
+// It also records how much space proved insufficient: what was free at allocation, capped at twice
+// the bytes fetched, since other pins used the rest. That is 0 if the pin hit the size limit, so
+// that the peer can be chosen again once the limit changes.
 func (d *declines) add(req api.DeclineRequest, limit uint64, now time.Time) map[peer.ID]attempt {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -177,9 +177,9 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 	return err
 }
 
-// dropMaxSize removes the max-size of a pin that exceeds it but that a peer holds, or held before
-// losing blocks. That peer was unreachable when the limit was set, or the change would have been
-// rejected. With the limit, no other peer could ever fetch a copy.
+// dropMaxSize removes the max-size of a pin that is larger than that limit although a peer holds
+// it, or held it before losing blocks. This happens only if that peer was unreachable when the
+// limit was set. With the limit, no other peer could ever fetch a copy.
 func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 	info, err := c.deps.Statuses.Status(ctx, pin.Cid, false)
 	if err != nil {
@@ -213,9 +213,9 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// reallocate moves a pin off the unable peers. If its size is known, it accepts fewer replicas than
-// the minimum. Otherwise it requires the minimum, because a pin that fits nowhere would fill one
-// peer after another.
+// reallocate moves a pin off the peers that cannot store it. If the pin's size is known, it accepts
+// fewer replicas than the minimum. Otherwise it requires the minimum, because a pin that fits
+// nowhere would fill one peer after another.
 func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
 	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)

@@ -39,8 +39,8 @@ func laterExpiry(a, b time.Time) time.Time {
 	return a
 }
 
-// inheritExpiry returns the expiry of a pin that updates as: it gets the same lifetime, counted
-// from now. With the same expiry time it could expire at once.
+// inheritExpiry returns the expiry of the new pin in a pin update: it gets the same lifetime as the
+// source pin, counted from now. With the same expiry time it could expire at once.
 func inheritExpiry(as api.Pin, now time.Time) time.Time {
 	if as.ExpireAt.IsZero() || as.Timestamp.IsZero() {
 		return as.ExpireAt
@@ -57,8 +57,8 @@ func largerLimit(a, b api.Bytes) api.Bytes {
 }
 
 // inheritMaxSize returns the max-size for a pin that takes its options from another pin or an
-// export. The limit never shrinks, because the pin's actual size is not checked. A limit set for
-// another mode is ignored.
+// export. An existing pin's limit never shrinks, because its actual size is not checked, unless its
+// mode changes too.
 func inheritMaxSize(options *api.PinOptions, current *api.Pin) api.Bytes {
 	if current.Revision == 0 || current.Mode != options.Mode {
 		return options.MaxSize
@@ -117,7 +117,7 @@ func mergeWithMFS(requested, current api.Pin, both api.PinOptions) api.PinOption
 
 // inherited reports which options come from the cluster's defaults rather than from a user.
 // requested holds the request's options, options the merged ones before defaults are applied, and
-// before the flags of the pin they were merged from.
+// the parameter before is the Inherited value of the pin they were merged from.
 func inherited(requested, options *api.PinOptions, before api.Inherited) api.Inherited {
 	noFactors := func(o *api.PinOptions) bool { return o.ReplicationFactorMin == 0 && o.ReplicationFactorMax == 0 }
 	return api.Inherited{

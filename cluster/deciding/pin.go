@@ -37,7 +37,7 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (api.PinRes
 		if err != nil {
 			return nil, err
 		}
-		c.overReplicated.track(pin) // now, because the commit may go unacknowledged
+		c.overReplicated.track(pin) // track before the commit, which may succeed without being acknowledged
 		return state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now}, nil
 	})
 	if err == nil {
@@ -200,8 +200,8 @@ const (
 	creationSpacing = 100 * time.Microsecond
 )
 
-// next returns now, or a slightly later time if now was already used. It never returns an exact
-// second, which marks a time without sub-second precision.
+// next returns now, or a slightly later time if now was already used. It avoids whole seconds,
+// which are reserved for times stored without sub-second precision.
 func (m *creationClock) next(now time.Time) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -71,7 +71,8 @@ func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req
 	if needsSize := decision.Unsized || req.More && errors.Is(err, api.ErrNotEnoughPeers); !needsSize || len(req.Have) == 0 {
 		return decision, err
 	}
-	// req.Have may be the holders of another pin, or of a depth-limited one.
+	// Query the holders only for an existing recursive pin: otherwise req.Have holds another pin's
+	// holders, or they have only part of the DAG.
 	if pin, exists, failed := c.deps.State.Get(req.Cid); failed != nil || !exists || pin.Mode != api.ModeRecursive {
 		return decision, err
 	}

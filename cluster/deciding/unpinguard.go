@@ -35,7 +35,7 @@ const (
 )
 
 // Unpins is the leader's guard against mass unpinning. It counts each user's unpins minus that
-// user's new pins, so replacing pins never triggers it.
+// user's new pins, so replacing pins does not trigger it.
 type Unpins struct {
 	cfg      Guard
 	deps     Deps
@@ -111,7 +111,7 @@ func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) error {
 	switch {
 	case u.cfg.Percent >= 100, now.Before(a.Meant):
 	case u.validToken(a, confirm, now):
-		// A confirmed unpin also forgives one earlier unpin.
+		// A confirmed unpin is not counted, and also cancels one earlier unpin from the count.
 		a.Used = now
 		a.Net = max(a.Net-1, min(a.Net, 0))
 	case a.Asked.IsZero() && a.Net+1 <= limit:
@@ -166,7 +166,7 @@ func (u *Unpins) describe(a *api.UnpinAccount) string {
 	if a.By.Via != "" {
 		who += ", through " + u.peerName(a.By.Via) + ","
 	}
-	return fmt.Sprintf("%s has shrunk the pinset by %.0f of %.0f pins within %s", who, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
+	return fmt.Sprintf("%s has shrunk the pinset by %.0f of %.0f pins within about %s", who, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
 }
 
 // shortDuration formats d without trailing zero units.

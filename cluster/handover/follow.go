@@ -28,7 +28,7 @@ const (
 // the cluster's pin is removed.
 func (h *Brought) FollowImports(ctx context.Context, logger *slog.Logger) error {
 	deps := h.deps
-	deps.KeepsWanted = false // without an operator's request, wait for the cluster's own pin
+	deps.KeepsWanted = false // this handover is automatic, so be stricter: wait until the node has a cluster-owned pin
 	f := follower{Brought: New(deps), imported: map[cid.Cid]bool{}}
 	tick := time.NewTicker(followInterval)
 	defer tick.Stop()
@@ -105,7 +105,7 @@ func (f *follower) compareAll(ctx context.Context) error {
 		}
 		f.pins = pins
 	}
-	if err := f.deps.Agreement.Barrier(ctx); err != nil { // a peer that starts replays old pins
+	if err := f.deps.Agreement.Barrier(ctx); err != nil { // a starting peer replays old log entries, whose pins may since have been removed
 		return err
 	}
 	f.index = f.deps.State.Applied()

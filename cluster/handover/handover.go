@@ -33,7 +33,7 @@ type Node interface {
 	Kept(ctx context.Context, cids []cid.Cid) ([]bool, error)
 }
 
-// Here gives this peer's own pin statuses.
+// Here returns this peer's own pin statuses.
 type Here interface {
 	LocalStatus(ctx context.Context, c api.Cid) (api.PinInfo, error)
 }

@@ -60,11 +60,11 @@ type Statuses interface {
 	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
 }
 
-// Seats manages members and voters.
+// Seats is the membership controller: it manages members and voters.
 type Seats interface {
-	// Spares returns an error if the cluster would have no quorum without the member.
+	// Spares returns nil if the cluster would keep its quorum without the member, and an error otherwise.
 	Spares(id peer.ID) error
-	// LeftNothing reports whether a removed peer is known to have had no unique data.
+	// LeftNothing reports whether a removed peer is known to have had no last copy of any pin.
 	LeftNothing(id peer.ID) bool
 	Found(ctx context.Context) error
 	Begin()

@@ -37,9 +37,9 @@ type Statuses interface {
 	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
 }
 
-// checkLastCopies rejects the removal of a peer that has more of some pin than any other holder. A
-// holder that is still fetching has no copy yet. An unreachable peer is assumed to have all its
-// pins (INV-LAST).
+// checkLastCopies rejects the removal of a peer that has a more complete copy of some pin than any
+// other holder. A holder that is still fetching has no copy yet. An unreachable peer is assumed to
+// have all its pins (INV-LAST).
 func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	if view, ok := c.deps.Peers.View(id); id != c.cfg.Self && (!ok || view.State != api.PeerUp) {
 		return c.checkLastCopiesOffline(ctx, id)
@@ -51,7 +51,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	check := func(pins []api.Pin) bool {
 		infos := c.deps.Statuses.StatusOf(ctx, pins, api.StatusQuery{})
 		if ctx.Err() != nil {
-			return false // the statuses are all timeouts
+			return false // the check timed out, so the statuses mean nothing
 		}
 		for i, info := range infos {
 			if info.PeerMap[id.String()].Status == api.StatusClusterError {
@@ -64,7 +64,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 				atRisk = append(atRisk, info.Cid.String())
 			}
 		}
-		return len(atRisk) == 0 // one batch with findings is enough
+		return len(atRisk) == 0 // stop at the first batch that has a pin at risk
 	}
 	err := inBatches(c.deps.State.Select(ctx, api.PinFilter{Peer: id}), check)
 	if err == nil && len(atRisk) == 0 && !died {
@@ -75,7 +75,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 		return c.checkLastCopiesOffline(ctx, id)
 	case len(atRisk) > 0:
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return api.Errorf(api.CodeConflict, "%s has too many pins to check within %s that other peers have copies. "+
+		return api.Errorf(api.CodeConflict, "%s has too many pins to verify within %s that each has a copy on another peer. "+
 			"Drain it first with 'cluster-ctl peers drain --wait %s', or risk losing pins with 'cluster-ctl peers rm --force'",
 			id, copyCheckTimeout, id)
 	case ctx.Err() != nil:
@@ -99,13 +99,13 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	for other, ok := c.flappingPeer(id); ok; other, ok = c.flappingPeer(id) {
 		if !backoff.Sleep(ctx, copyCheckPoll) {
 			return api.Errorf(api.CodeConflict,
-				"%s does not answer, and the IPFS node of %s is flapping, so the remaining copies cannot be checked. "+
+				"%s does not answer, and the IPFS node of %s has just stopped responding, so the remaining copies cannot be checked. "+
 					"Try again in a moment, or risk losing pins with 'cluster-ctl peers rm --force'",
 				c.deps.Peers.Called(id), c.deps.Peers.Called(other))
 		}
 	}
 	for _, err := range c.deps.State.Select(ctx, api.PinFilter{Peer: id}) {
-		if err == nil { // the peer has at least one pin
+		if err == nil { // the peer has at least one pin, so the other peers' statuses must be current
 			err = c.awaitTrackers(ctx, id, c.deps.State.Applied())
 		}
 		if err != nil {
@@ -121,7 +121,7 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		case !errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 			return err
 		case pins == 0:
-			return api.Errorf(api.CodeConflict, "%s has too many pins to check within %s that other peers have copies. "+
+			return api.Errorf(api.CodeConflict, "%s has too many pins to verify within %s that each has a copy on another peer. "+
 				"Try again later, or risk losing pins with 'cluster-ctl peers rm --force'", c.deps.Peers.Called(id), copyCheckTimeout)
 		}
 		if err != nil {
@@ -232,7 +232,7 @@ func (c *Seats) movedAway(ctx context.Context, id peer.ID) iter.Seq2[api.Pin, er
 	}
 }
 
-// hasBestCopy reports whether peer id has more of a pin than any other holder.
+// hasBestCopy reports whether peer id has more blocks of a pin than any other holder.
 func hasBestCopy(info api.GlobalPinInfo, id peer.ID) bool {
 	own := info.PeerMap[id.String()]
 	complete := own.Status == api.StatusPinned || own.Status == api.StatusClusterError || // unknown, so assume complete

@@ -136,7 +136,7 @@ func (q *queue) admitNext() (admitted bool) {
 		}
 	}
 	if first < 0 {
-		return len(q.waiting) == 0 // the waiter was cancelled
+		return len(q.waiting) == 0 // no waiter is left if the only one was cancelled
 	}
 	close(q.waiting[first].admitted)
 	q.waiting = slices.Delete(q.waiting, first, first+1)

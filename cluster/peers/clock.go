@@ -89,7 +89,8 @@ func (c *Clock) NoteExpiry(wait string) {
 	}
 }
 
-// Agreed returns this peer's time, corrected to the median of all peers if it is far from that.
+// Agreed returns this peer's wall-clock time, or the median of all peers' clocks if this peer's is
+// far from that.
 func (c *Clock) Agreed() time.Time { return c.deps.agreedTime() }
 
 func (d Deps) agreedTime() time.Time {

@@ -94,7 +94,7 @@ func (c *Peers) Reachable(member peer.ID) error {
 			view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
 	}
 	if since, timedOut := c.timeouts.get(member); timedOut {
-		return api.Errorf(api.CodeUnavailable, "the peer timed out at %s and is not called again for %s",
+		return api.Errorf(api.CodeUnavailable, "a call to the peer timed out at %s, so it is skipped for %s from then",
 			since.UTC().Format(time.RFC3339), timeoutCooldown)
 	}
 	return nil

@@ -15,7 +15,8 @@ type Unfetched map[string]int64 // maps the CID to the time of the pin's last re
 // Add adds a pin to the set.
 func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.Timestamp.UnixNano() }
 
-// has is false for a pin that was requested again since Add: an add may have brought its blocks.
+// has reports whether the pin is in the set. It is false for a pin that was requested again since
+// Add, because an upload may have brought its blocks.
 func (u Unfetched) has(pin api.Pin) bool {
 	requested, ok := u[pin.Cid.KeyString()]
 	return ok && requested == pin.Timestamp.UnixNano()

@@ -8,15 +8,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Doubt records, on the leader, the replicas that failed a storage proof (found) and all that it is
-// challenging again (asked). No other replica of those pins is removed meanwhile. A former leader
-// keeps reporting found, for the next leader to verify.
+// Doubt records, on the leader, the replicas that failed its storage proofs (found) and all
+// replicas that it is rechecking (asked). No other replica of those pins is removed meanwhile. A
+// former leader keeps reporting found, for the next leader to verify.
 func (c *Peers) Doubt(found, asked []api.Doubt) {
 	c.doubts.Store(&found)
 	c.suspects.Store(&asked)
 }
 
-// Suspected reports whether the leader is challenging again one of the given holders of a pin.
+// Suspected reports whether the leader is rechecking a failed storage proof of the pin on one of
+// the given holders.
 func (c *Peers) Suspected(id api.Cid, holders []peer.ID) bool {
 	asked := c.suspects.Load()
 	return asked != nil && slices.ContainsFunc(*asked,

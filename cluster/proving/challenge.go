@@ -103,8 +103,9 @@ func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 		wg.Go(func() { out.Peers[i], result[i] = p.collectAnswer(ctx, holder, in, out.Mode) })
 	}
 	wg.Wait()
-	// Read the sample after the answers: reading stores missing blocks, with which this peer would pass
-	// its own challenge. It takes no slot, because it may wait for blocks that no peer has.
+	// Read the sampled blocks only after the holders have answered: the read fetches and stores missing
+	// blocks, which would let this peer pass its own challenge. It does not occupy one of p.slots,
+	// because it may wait for blocks that no peer has.
 	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); err != nil {
 		return out, nil, err
 	}

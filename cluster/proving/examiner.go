@@ -95,7 +95,8 @@ func (e *examiner) next(ctx context.Context) {
 	}
 }
 
-// heldBy returns the doubted pin if it is still allocated to that member and could be moved to another.
+// heldBy returns the doubted pin if it is still allocated to that member. Pins on every peer are
+// excluded, because they cannot be moved.
 func (e *examiner) heldBy(d api.Doubt) (pin api.Pin, held bool) {
 	pin, exists, err := e.deps.State.Get(d.Cid.Cid)
 	return pin, err == nil && exists && !pin.IsEverywhere() && pin.AllocatedTo(d.Peer) && slices.Contains(e.deps.Peers.Members(), d.Peer)

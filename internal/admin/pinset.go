@@ -137,8 +137,8 @@ func importLine(pin api.Pin) api.BulkLine {
 	return api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations}}
 }
 
-// removeLine unpins a pin if its revision is unchanged, even a protected one: the user has already
-// seen how many of those there are.
+// removeLine unpins a pin if its revision is unchanged, even a protected one: the confirmation
+// prompt has already counted the protected pins.
 func removeLine(pin api.Pin) api.BulkLine {
 	return api.BulkLine{Cid: pin.Cid, Unpin: true, Revision: pin.Revision, Force: true}
 }

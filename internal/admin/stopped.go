@@ -123,7 +123,8 @@ func (p *stoppedPinset) lead(ctx context.Context) (err error) {
 	if p.solo != nil {
 		return nil
 	}
-	// A permanent error: a caller that retried would hold the lock and keep the peer from starting.
+	// Use a code that callers do not retry: retries would hold the directory lock and keep the peer
+	// from starting.
 	refused := api.Errorf(api.CodeUnsupported, "the peer in %s belongs to a cluster with other members, so it cannot import while stopped: "+
 		"start it and import again", p.peer.Dir)
 	members, err := p.state.Members()

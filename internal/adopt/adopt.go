@@ -58,7 +58,7 @@ func (a *Result) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 	peering := a.valid(found.Peering, func(c *config.Config, v string) { c.IPFSPeering = []string{v} })
 	switch {
 	case !found.DefaultBootstrap:
-		a.Settings["ipfs.bootstrap"] = bootstrap // even if empty
+		a.Settings["ipfs.bootstrap"] = bootstrap // set it even if empty, to override the default list
 	case len(bootstrap) > 0:
 		a.Settings["ipfs.bootstrap"] = append([]string{config.BootstrapAuto}, bootstrap...)
 	}
@@ -78,7 +78,7 @@ func (a *Result) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 		a.Settings["ipfs.public"] = false
 		a.Notes = append(a.Notes, "the peer is private because "+strings.Join(found.NotPublic, ", and ")+
 			". To join the public network and announce its pins there, set ipfs.public to true and check ipfs.bootstrap")
-		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // the swarm key still restricts who can connect
+		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // admit them: the swarm key still restricts who can connect
 			a.setList("ipfs.admit", nodeIDs(nodes))
 		} else if len(nodes) > 0 {
 			a.Notes = append(a.Notes, "a private peer connects to its bootstrap and peering nodes only if ipfs.admit lists them; "+

@@ -19,7 +19,7 @@ import (
 type Config struct {
 	Users    map[string]string // user name to password
 	Clients  *ClientCAs        // CAs whose certificates are accepted instead of a password; may be nil
-	Hosts    []string          // Host names accepted without credentials, besides localhost and IP addresses
+	Hosts    []string          // Host header names accepted when no credentials are configured, besides localhost and IP addresses
 	TokenKey []byte            // secret shared by all peers; if empty, access tokens are not accepted
 }
 

@@ -107,7 +107,7 @@ func (t *throttle) allow(from netip.Prefix, now time.Time) (wait time.Duration, 
 	if now.Before(f.nextAttempt) {
 		return f.nextAttempt.Sub(now), false
 	}
-	f.nextAttempt = now.Add(f.delay()) // block concurrent attempts
+	f.nextAttempt = now.Add(f.delay()) // delay the next attempt now, so that concurrent guesses cannot bypass the throttle
 	return 0, true
 }
 

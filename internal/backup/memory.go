@@ -3,8 +3,8 @@ package backup
 import "hash/maphash"
 
 // Memory links two reads of the same file, where the first validates it and the second imports it.
-// The second read detects entries that have changed and does not parse plain entries again. It
-// takes eight bytes per entry.
+// The second read detects entries that have changed and skips parsing those that the fast path
+// parsed before (plain entries). It takes eight bytes per entry.
 type Memory struct {
 	seed     maphash.Seed
 	sums     []textSum // by entry number; 0 if the entry was skipped

@@ -24,7 +24,7 @@ type Rules struct {
 	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
 	// rejected.
 	Unshard bool
-	// Part accepts an export whose lines were removed or reordered, so that its end marker may be missing.
+	// Part accepts an export whose lines were removed or reordered, even if its end marker is missing.
 	Part bool
 	// Skip, if not nil, receives the text of each JSON object that is not a valid pin, instead of it
 	// being rejected. Text that is not a JSON object is always rejected.

@@ -122,7 +122,8 @@ func (p Peers) fetch(ctx context.Context, from peer.ID, wanted []cid.Cid) iter.S
 var errHashMismatch = errors.New("content does not match the CID")
 
 // confirmCorrupt requests a corrupt block again on its own, which makes the peer verify it. If the
-// peer then no longer has it, the corruption was local and its other blocks may be good.
+// peer then reports it missing, the block was corrupt on that peer's disk, and the peer's other
+// blocks can still be used.
 func (p Peers) confirmCorrupt(ctx context.Context, from peer.ID, c api.Cid) bool {
 	for range p.Fetch(ctx, from, []api.Cid{c}) {
 		return false
@@ -188,7 +189,7 @@ func (p Peers) search(ctx context.Context, c cid.Cid) (blocks.Block, peer.ID, er
 // Candidates returns the other members that are not known to be down, and whether that is all of
 // them. A member without a report yet is included.
 func Candidates(self peer.ID, members []peer.ID, views []api.PeerView) (up []peer.ID, all bool) {
-	all = len(members) > 0 // otherwise the membership is not known yet
+	all = len(members) > 0 // an empty list means that the membership is not known yet
 	for _, id := range members {
 		down := slices.ContainsFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id && v.State.Lost() })
 		switch {

@@ -21,8 +21,9 @@ type Store interface {
 // Server reads and writes blocks on behalf of other peers.
 type Server struct{ Store Store }
 
-// Blocks reads from the local store only. Receivers verify the blocks and request a corrupt one
-// again on its own, so a single block is verified here, which detects the corruption.
+// Blocks reads from the local store only. Only a request for a single block is verified here:
+// receivers verify all blocks and request a corrupt one again on its own, which lets this peer
+// detect the corruption.
 func (s Server) Blocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	if len(wanted) == 1 {
 		return contract.EachBlock(ctx, wanted, s.Store.LocalBlock)

@@ -63,13 +63,13 @@ func New(deps Deps, logger *slog.Logger) *Declines {
 		space: spaceManager{deps: deps, needs: map[cid.Cid]need{}}}
 }
 
-// cannotHold reports whether a pin failed because of its size.
+// cannotHold reports whether a pin failed because it exceeds this peer's free space or a size limit.
 func cannotHold(info api.PinInfoShort) bool {
 	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeNoSpace || info.ErrorCode == api.CodeTooLarge)
 }
 
-// Note receives a failure from the tracker. It never blocks: a dropped decline is repeated after
-// the next attempt, or by the periodic check if there is none.
+// Note receives a failure from the tracker. It never blocks: if the queue is full, the decline is
+// sent after the pin's next failed attempt or by the periodic check.
 func (d *Declines) Note(info api.PinInfo) {
 	if !cannotHold(info.PinInfoShort) {
 		return
@@ -102,7 +102,7 @@ func (d *Declines) check(ctx context.Context) {
 	if err != nil {
 		return // a failing node has its own alert
 	}
-	var partial, idle []api.PinInfo // partly fetched and waiting for space; abandoned, with no attempt scheduled
+	var partial, idle []api.PinInfo // partial: partly fetched and waiting for space; idle: abandoned, with no attempt scheduled
 	for info, err := range d.deps.Failed() {
 		switch {
 		case err != nil:
@@ -183,7 +183,7 @@ func (d *Declines) decline(ctx context.Context, info api.PinInfo) error {
 	bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	err := d.deps.Decline(bounded, api.DeclineRequest{Cid: info.Cid, Peer: d.deps.Self, Reason: info.Error, Bytes: info.Bytes})
-	if err != nil && !noPeerFits(err) { // otherwise the pin's status shows it
+	if err != nil && !noPeerFits(err) { // if no peer has space, the pin's status shows that instead
 		d.logger.Warn("cannot reallocate a pin that does not fit on this peer", "cid", info.Cid, "err", err)
 	}
 	return err

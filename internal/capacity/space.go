@@ -29,9 +29,9 @@ type spaceManager struct {
 	lastWaiting  time.Time // the last check that saw such pins
 	collectedAt  time.Time // wall time of the first check after a GC since waitingSince; zero if none
 	hasGarbage   bool      // a pin was abandoned since the last GC
-	baseline     uint64    // free bytes after the abandoned data was collected, or at the last speculative retry
+	baseline     uint64    // free bytes after the abandoned data was collected, or when a pin that seemed too large was last retried
 
-	needs    map[cid.Cid]need // of abandoned pins
+	needs    map[cid.Cid]need // free space that each abandoned pin needs
 	retrying []cid.Cid        // the batch being retried
 }
 
@@ -44,7 +44,7 @@ type need struct {
 // observe records the free space and whether partial pins are waiting for more.
 func (r *spaceManager) observe(free uint64, waiting bool) {
 	if waiting {
-		if time.Since(r.lastWaiting) > gcTimeout { // a shorter gap may just be an attempt in progress
+		if time.Since(r.lastWaiting) > gcTimeout { // start a new wait only after a long gap; a short one may just be a fetch attempt in progress
 			r.waitingSince, r.collectedAt = time.Now(), time.Time{}
 		}
 		r.lastWaiting = time.Now()
@@ -66,7 +66,7 @@ func (r *spaceManager) observe(free uint64, waiting bool) {
 
 // abandonLargest abandons the largest partial pin that has failed again since a GC. That may free
 // enough for the others, so the next is abandoned only after another GC. A pin that was once
-// complete here is never abandoned.
+// complete on this peer is never abandoned.
 func (r *spaceManager) abandonLargest(partial []api.PinInfo) (*api.PinInfo, error) {
 	late := time.Since(r.waitingSince) > gcTimeout
 	slices.SortFunc(partial, func(a, b api.PinInfo) int { return cmp.Compare(b.Bytes, a.Bytes) })
@@ -98,7 +98,7 @@ func (r *spaceManager) retryAbandoned(ctx context.Context, idle []api.PinInfo, f
 		return nil
 	}
 	if len(r.needs) > 2*len(idle)+1024 {
-		clear(r.needs) // most entries are of pins that are pinned or gone
+		clear(r.needs) // most entries are stale: their pins were completed or removed
 	}
 	var smallest *api.PinInfo // of the pins that do not fit
 	left := free
@@ -127,7 +127,7 @@ func (r *spaceManager) retryAbandoned(ctx context.Context, idle []api.PinInfo, f
 		return nil
 	}
 	r.baseline = free
-	r.retrying = append(r.retrying, smallest.Cid.Cid) // a failure does not raise its estimate
+	r.retrying = append(r.retrying, smallest.Cid.Cid) // unlike retry, this does not raise the pin's estimated need
 	_, err := r.deps.Retry(smallest.Cid.Cid)
 	return err
 }

@@ -33,7 +33,7 @@ func (h clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, 
 // joinHandler implements rpc.Joiner.
 type joinHandler struct {
 	rpc.Joiner
-	leaderless func(peer.ID) // notes that the caller has no leader, which is why peers call Standing
+	leaderless func(peer.ID) // records that the caller has no leader, which is why peers call Standing
 }
 
 func (j joinHandler) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {

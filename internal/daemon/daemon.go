@@ -47,11 +47,11 @@ type Options struct {
 	Version    api.Version
 	Logger     *slog.Logger   // nil disables logging
 	LogLevel   *slog.LevelVar // the level of Logger, if it can be reloaded
-	Peers      int            // peers that share this process's file descriptors; 0 means 1
+	Peers      int            // number of peers that share this process's file descriptors; 0 means 1
 	Seams      Seams
 
 	reserve *reserve.Reserve  // nil in simulation
-	sources map[string]string // of the settings, carried over an in-process restart
+	sources map[string]string // where each setting came from; carried over an in-process restart
 }
 
 // Daemon is one peer.
@@ -84,7 +84,7 @@ type Daemon struct {
 	files         *files.Keeper
 	gc            gc.Coordinator
 	alerts        *alertlog.History
-	alertSources  []func() []api.Condition // complete before the cluster runs
+	alertSources  []func() []api.Condition // all are added before the cluster runs
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	issuer        join.Issuer

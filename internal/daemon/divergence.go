@@ -78,7 +78,7 @@ func (d *Daemon) awaitResync(ctx context.Context, g *group) error {
 	if !d.rescue.Pending() {
 		return nil
 	}
-	d.setStage("replacing its diverged pinset, which was saved to " + d.rescue.Saved() + "; this needs a quorum without this peer")
+	d.setStage("replacing its diverged pinset, which was saved to " + d.rescue.Saved() + "; the other voters must form a quorum for this")
 	for {
 		attempt, cancel := context.WithTimeout(ctx, resyncTimeout)
 		err := d.cluster.Barrier(attempt)

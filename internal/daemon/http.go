@@ -146,7 +146,8 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 	return nil
 }
 
-// gatewayConcurrency returns how many requests, each reading ten blocks ahead, fit a memory limit.
+// gatewayConcurrency returns how many concurrent gateway requests fit a memory limit, given that
+// each reads ten blocks ahead.
 func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
 
 // openHandlers installs the handlers of the HTTP APIs.

@@ -64,7 +64,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	open := func() (*state.Pinset, error) { return state.OpenKnowing(d.seams.FS, dir, d.seams.CommandVersion) }
 	pinset, err := open()
 	if !errors.Is(err, state.ErrDamaged) {
-		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // those are intact
+		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // the pinset itself is intact
 			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
 				"if that fails, remove this peer and join again with a new data directory (docs/operations/recovery.md)", err, dir)
 		}
@@ -185,7 +185,7 @@ func (d *Daemon) openTracker(g *group) (err error) {
 	}
 	d.alertSources = append(d.alertSources, d.tracker.Conditions)
 	g.atStop("tracker store", d.tracker.Close)
-	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // before the node runs
+	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // must happen before the node runs
 		return err
 	}
 	g.start("disk formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run)
@@ -355,7 +355,8 @@ func (d *Daemon) completedGCs() uint64 {
 	return stats.Collections - stats.CollectionsFailed
 }
 
-// noteGarbage lets a full node run GC again although nothing was unpinned.
+// noteGarbage tells the node that it has new garbage, so that it runs GC on a full disk although
+// nothing was unpinned.
 func (d *Daemon) noteGarbage() {
 	if n, ok := d.node.(interface{ Littered() }); ok {
 		n.Littered()

@@ -86,7 +86,7 @@ const (
 func (d *Daemon) catchUp(ctx context.Context) {
 	last := max(1, d.log.Reach())
 	for leaderless := 0; d.membership.Outside() == nil; leaderless++ {
-		last = min(last, max(1, d.log.Reach())) // a leader may truncate uncommitted entries
+		last = min(last, max(1, d.log.Reach())) // lower the target if a leader has truncated uncommitted entries
 		bounded, cancel := context.WithTimeout(ctx, catchUpPoll)
 		err := d.log.WaitApplied(bounded, last)
 		timedOut := bounded.Err() != nil // as opposed to a stopped log

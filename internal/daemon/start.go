@@ -86,7 +86,7 @@ func (d *Daemon) startCore(g *group) error {
 		g.start("deployment credential", func(ctx context.Context) error { return d.issuer.KeepCredential(ctx, *d.opts.Deployment) })
 	}
 	g.start("cluster", d.cluster.Run)
-	if d.opts.Config.IPFSRepo != "" { // an external node's pins are imported only on request
+	if d.opts.Config.IPFSRepo != "" { // only a repository named by ipfs.repo can have pre-existing pins to hand over automatically
 		g.start("handover", d.afterNode(func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }))
 	}
 	g.start("peering", peering.Updater{

@@ -102,7 +102,7 @@ func (f *Base) compare(from blocks.Block, links []cid.Cid, seen *Set) error {
 		case !inNew.Has(l): // a leaf
 		case !inBase.Has(l):
 			changed = append(changed, l)
-		case !seen.Has(l): // otherwise it has already been walked and counted
+		case !seen.Has(l): // shared with the base; skip it unless the walk has already counted it
 			f.shared.Visit(l)
 		}
 	}

@@ -99,7 +99,7 @@ func (d *Descent) Below(ctx context.Context, root cid.Cid, depth int, visit func
 				return false, nil
 			}
 		}
-		if at.levels == 2 { // these links are the last level
+		if at.levels == 2 { // these links are the last level to visit
 			continue
 		}
 		slices.Reverse(links) // so that the first link is popped first

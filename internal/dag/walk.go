@@ -154,12 +154,12 @@ func (w *Walk) Visit(b blocks.Block) error {
 			continue
 		}
 		previous = c
-		if levels != 2 { // otherwise the links of c are not needed
+		if levels != 2 { // at the last level, the links of c are not needed
 			if err := CheckCodec(c); err != nil {
 				return fmt.Errorf("link of %s: %w", b.Cid(), err)
 			}
 		}
-		if followed < 2 || c.Prefix().Codec != cid.Raw { // raw leaves were scheduled by the previous visit
+		if followed < 2 || c.Prefix().Codec != cid.Raw { // on a revisit, skip raw leaves: the previous visit scheduled them
 			w.push(c, levels-1)
 		}
 	}

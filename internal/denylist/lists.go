@@ -138,7 +138,8 @@ func Files(path string) ([]string, error) {
 		name := filepath.Join(path, entry.Name())
 		switch {
 		case strings.HasPrefix(entry.Name(), ".."), entry.Name() == "lost+found":
-			// The first are the originals of the files in a Kubernetes volume.
+			// Skip lost+found, and directories such as ..data, which hold the originals of the files in a
+			// Kubernetes volume.
 		case entry.IsDir():
 			below, err := Files(name)
 			if err != nil {

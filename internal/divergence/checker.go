@@ -74,10 +74,10 @@ type Checker struct {
 	// comparing serializes Compare and guards the fields below. It is a channel because its
 	// holder waits for the leader, and other callers must be able to give up.
 	comparing chan struct{}
-	suspect   uint64 // the pinset's index at suspectAt, which the cluster's log must reach
+	suspect   uint64 // the pinset's index at suspectAt; if the cluster's log never reaches it, the pinset is ahead
 	suspectAt time.Time
 	ahead     bool   // the cluster's log ended before suspect
-	logEnd    uint64 // where it ended
+	logEnd    uint64 // the last index of the cluster's log at that check
 }
 
 // NewChecker returns a Checker. The replica must be open.
@@ -89,8 +89,9 @@ func NewChecker(deps Deps) *Checker {
 	return c
 }
 
-// digests returns the replica's digests. The current one also holds at the later entries that had
-// no commands. Their index is read first, so that no entry with commands can come in between.
+// digests returns the replica's digests. It extends the current one to the last applied index,
+// because entries without commands do not change it. That index is read first, so that no entry
+// with commands can come in between.
 func (c *Checker) digests() history {
 	applied := c.deps.Applied()
 	digests := c.deps.Replica.Digests()

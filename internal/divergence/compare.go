@@ -104,7 +104,8 @@ func (e voterSet) evaluate(own history) verdict {
 }
 
 // evaluateAhead returns the verdict on a replica that contains log indexes beyond end, where the
-// cluster's log ended. Voters that are beyond it too cannot outvote it, or all of them might resync.
+// cluster's log ended. Voters that are also beyond end do not count against it; otherwise all of
+// them might resync at once.
 func (e voterSet) evaluateAhead(end uint64) verdict {
 	within := slices.DeleteFunc(slices.Clone(e.others), func(v voter) bool { return v.digests.last() > end })
 	newest := func(index, _ uint64) bool {

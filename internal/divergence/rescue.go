@@ -26,7 +26,7 @@ const (
 	markerFile    = "resync.json"
 	savedDir      = "diverged"
 	savedPrefix   = "pinset-"  // the complete pinset
-	missingPrefix = "missing-" // the pins of it that the cluster did not have
+	missingPrefix = "missing-" // its pins that the cluster does not have
 	savedSuffix   = ".ndjson.gz"
 )
 
@@ -49,7 +49,7 @@ type marker struct {
 	Saved string `json:"saved,omitempty"`
 }
 
-// Rescue keeps the pins of a diverged pinset while that is replaced.
+// Rescue saves a diverged pinset to a file and tracks its replacement, so that no pin is lost.
 type Rescue struct {
 	fs     vfs.FS
 	dir    string

@@ -21,7 +21,7 @@ const (
 	// sampleInterval is how often Run records which members are down.
 	sampleInterval = 5 * time.Second
 	// refreshInterval is how often Run reads the change feed and polls pending pins, during a GC and
-	// for activeFor after the last use. The feed holds only the latest 100,000 log entries.
+	// for activeFor after the horizon was last needed. The feed holds only the latest 100,000 log entries.
 	refreshInterval = 30 * time.Second
 	activeFor       = time.Hour
 	// lag is how far Run keeps the horizon behind the log, and how often it polls while idle. It
@@ -29,7 +29,8 @@ const (
 	lag = 10 * time.Minute
 	// alertAfter is how long periodic GC may be deferred before an alert is raised.
 	alertAfter = time.Hour
-	// retryWithin exceeds the delay between two attempts at a periodic GC.
+	// retryWithin is the longest gap between two deferred GCs that count as one series. It exceeds the
+	// delay between attempts at a periodic GC.
 	retryWithin = 10 * time.Minute
 )
 

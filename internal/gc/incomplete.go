@@ -18,7 +18,8 @@ const (
 	maxUnpinned = 1_000_000 // above this, the horizon is dropped and recomputed
 )
 
-// incomplete tracks the pins without a known complete copy, and the horizon. Index 0 is unknown.
+// incomplete tracks the pins without a known complete copy, and the horizon (see Guard). An index
+// of 0 means unknown.
 type incomplete struct {
 	pinset Pinset
 
@@ -37,7 +38,7 @@ type entry struct {
 	revision uint64
 	stalled  bool
 	empty    bool      // being fetched with all members up, but no holder has a block
-	failed   bool      // pending only on holders that wait to retry
+	failed   bool      // still pending only because holders are waiting to retry a failed attempt
 	blocks   uint64    // highest block count of any holder so far
 	unknown  time.Time // since when it is pending only because holders do not respond
 	why      string    // why it is pending

@@ -94,7 +94,7 @@ func CheckCaughtUp(ctx context.Context, cluster Cluster, tracker Tracker, now ti
 			return err
 		}
 		if info.AttemptCount == 0 && now.Sub(info.Timestamp) > maxQueueAge {
-			return api.Errorf(api.CodeUnavailable, "%s has waited for its first attempt since %s", info.Cid, info.Timestamp.Format(time.RFC3339))
+			return api.Errorf(api.CodeUnavailable, "pin %s has been queued on this peer without a fetch attempt since %s", info.Cid, info.Timestamp.Format(time.RFC3339))
 		}
 	}
 	return nil
@@ -106,7 +106,7 @@ type Roots struct {
 
 	listed bool      // the first, complete listing has started
 	since  uint64    // pinset index before that listing
-	left   []cid.Cid // given up at that time; 'recover' can revive them without a pinset change
+	left   []cid.Cid // pins that this peer had given up then; 'cluster-ctl recover' can revive them without a pinset change
 	unpins uint64    // the index up to which the first call listed unpinned roots
 }
 
@@ -153,7 +153,7 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	if err := others.flush(ctx); err != nil {
 		return err
 	}
-	return r.unpinned(ctx, first, keep) // last, to cover unpins during the listing
+	return r.unpinned(ctx, first, keep) // list these last, to include pins that were unpinned during the listing
 }
 
 // unpinned keeps the DAGs unpinned after the horizon whose roots are local (INV-LINKED).

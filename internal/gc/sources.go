@@ -14,7 +14,8 @@ import (
 // batchSize is the number of pins per query to the node or to other peers.
 const batchSize = 256
 
-// minFree exceeds the free space that remains after a fetch has failed for lack of space.
+// minFree is the free space below which a disk always counts as full. It is more than a fetch that
+// ran out of space leaves free.
 const minFree = 64 << 20
 
 // sources finds other peers' pins for which this peer may be the only source (INV-SOURCE): the
@@ -127,7 +128,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	if err != nil {
 		return nil, fmt.Errorf("read free space: %w", err)
 	}
-	corrupt := len(s.deps.Node.Damaged()) > 0 // GC stops at a corrupt block, and nothing would repair this one
+	corrupt := len(s.deps.Node.Damaged()) > 0 // GC fails at a corrupt block, and nothing repairs other peers' pins here, so check them first
 	for _, one := range batch {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
 		if settled || full && one.blocks.Cid != one.pin.Cid {
@@ -158,7 +159,8 @@ func nearlyFull(ctx context.Context, node Node) (bool, error) {
 }
 
 // progress reports whether a pin is settled (enough holders have it, or it exceeds its own
-// max-size) and whether all holders have given it up. A holder that does not respond may have nothing.
+// max-size) and whether all holders have given it up. A holder that does not respond counts as
+// having no copy.
 func progress(pin api.Pin, info api.GlobalPinInfo) (settled, refused bool) {
 	complete, abandoned := 0, 0
 	for _, status := range info.PeerMap {

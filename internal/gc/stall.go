@@ -14,12 +14,13 @@ import (
 const (
 	// absentLimit is how long GC waits for a member that is down or unresponsive.
 	absentLimit = time.Hour
-	// fairAttempt is how long all members must have been up for a failed attempt to show that none has
-	// the blocks. It exceeds the interval at which a fetch queries them again.
+	// fairAttempt is how long all members must have been up before a failed attempt proves that none of
+	// them has the blocks. It exceeds the interval at which a fetch queries them again.
 	fairAttempt = 30 * time.Second
 	// retryGrace is the time allowed for a retry's first block, and for the leader to move a declined pin.
 	retryGrace = 10 * time.Second
-	// stallAttempts failures of any kind, which take over three hours, stall a pin.
+	// stallAttempts is the number of failures of any kind after which a pin counts as stalled. They
+	// take over three hours.
 	stallAttempts = 12
 	// queuedOnFull is how long a pin waits on a full disk before it counts as out of space.
 	queuedOnFull = 2 * time.Minute
@@ -151,7 +152,7 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 	case status.AttemptCount == 0:
 		return status.Status == api.StatusPinQueued && holder.Report.FreeBytes < minFree && age >= queuedOnFull && j.full()
 	case status.Reason != api.ReasonNoProviders && status.Reason != api.ReasonNoProgress && status.Reason != api.ReasonIncomplete:
-		return false // the holder is at fault, not the content
+		return false // the failure is the holder's; the content may still be available
 	case before.stalled && status.Blocks <= before.blocks:
 		return true
 	case failed:
@@ -168,7 +169,7 @@ func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) b
 
 func ageOf(holder api.PeerView, status api.PinInfoShort) time.Duration {
 	if wall := holder.Report.Wall; !wall.IsZero() {
-		return wall.Add(holder.Silent).Sub(status.Timestamp) // both by the holder's clock
+		return wall.Add(holder.Silent).Sub(status.Timestamp) // compute the age on the holder's own clock
 	}
 	return time.Since(status.Timestamp)
 }

@@ -63,7 +63,7 @@ func isTrusted(policy *auth.Policy, r *http.Request) bool {
 func (a *API) authenticate(w http.ResponseWriter, r *http.Request, policy *auth.Policy) bool {
 	check := policy.Authenticate
 	if a.isTokenRequest(r) {
-		check = policy.CheckPassword // a certificate or token must not allow unthrottled guessing
+		check = policy.CheckPassword // a token request needs the password, and a certificate or token must not bypass its throttle
 	}
 	wait, err := check(r)
 	switch {

@@ -170,7 +170,8 @@ func (c *conn) endDrain() {
 func (c *conn) awaitFirstRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// A TLS handshake also has a write deadline. HTTP/2 has no read deadline.
+	// Rule out reads for a TLS handshake, which also has a write deadline, and for HTTP/2, which has no
+	// read deadline.
 	if c.started || !c.hasReadDeadline || !c.writeDeadline.IsZero() {
 		return false
 	}

@@ -114,7 +114,7 @@ func (l *limitListener) admit(raw net.Conn) *conn {
 		l.release(victim)
 	}
 	if l.byAddr[c.from] == nil {
-		addr = &addrConns{} // evicting the victim may have removed the entry
+		addr = &addrConns{} // evicting the victim may have removed the address's entry
 		l.byAddr[c.from] = addr
 	}
 	l.count++

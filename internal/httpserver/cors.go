@@ -53,7 +53,8 @@ func (a *API) checkOrigin(r *http.Request) *api.Error {
 	if origin == "" || slices.Contains(a.AllowedOrigins, origin) {
 		return nil
 	}
-	// An http origin on a TLS connection could be forged. The reverse case is a proxy that terminates TLS.
+	// An http origin on a TLS connection is not same-origin, because it could be forged. An https
+	// origin on a plain connection is allowed: a proxy may terminate TLS.
 	scheme, host, _ := strings.Cut(origin, "://")
 	if auth.CanonicalHost(host) != auth.CanonicalHost(r.Host) || r.TLS != nil && scheme != "https" {
 		return api.Errorf(api.CodeForbidden, "cross-origin requests from %q are not allowed", origin)

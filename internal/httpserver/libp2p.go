@@ -107,8 +107,8 @@ type streamConn struct {
 // LocalAddr returns an address whose network identifies libp2p.
 func (s *streamConn) LocalAddr() net.Addr { return s.local }
 
-// RemoteAddr returns the client's IP address. Limits apply to it rather than to the peer ID, which
-// is free to create.
+// RemoteAddr returns the client's IP address. Limits apply to it rather than to the peer ID,
+// because a client can create any number of IDs.
 func (s *streamConn) RemoteAddr() net.Addr {
 	if addr, err := manet.ToNetAddr(s.Conn().RemoteMultiaddr()); err == nil {
 		return addr

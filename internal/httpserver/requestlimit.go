@@ -54,7 +54,7 @@ func evictExcess(limit int, next http.Handler) http.Handler {
 		defer cancel()
 		own := &activeRequest{control: http.NewResponseController(w), conn: connOf(r), cancel: cancel}
 		if r.ProtoMajor >= 2 {
-			own.conn = nil // shared with other streams
+			own.conn = nil // the connection is shared with other streams, so abort must not close it
 		}
 		if other, crowded := running.Add(own, clientAddress(r)); crowded {
 			other.abort()

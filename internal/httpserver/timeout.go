@@ -134,7 +134,7 @@ func (b *timeoutBody) Read(p []byte) (int, error) {
 			"avoid such pauses, or raise http.upload_pause (now %s)",
 			max(time.Since(begun), b.waited).Round(time.Second), b.timeouts.Pause)
 	}
-	// After other errors the server still tries to drain the body.
+	// Only EOF ends the body: after other errors the server still tries to drain it.
 	if errors.Is(err, io.EOF) {
 		b.ended.Store(true)
 	}

@@ -97,11 +97,13 @@ const (
 	minBackoff      = 250 * time.Millisecond
 	maxBackoff      = 4 * time.Second
 	waitLogInterval = 30 * time.Second
-	// The bootstrap peer registers the credential shortly after it starts.
+	// forbiddenGrace is how long a rejected credential is retried: the bootstrap peer registers it
+	// shortly after it starts.
 	forbiddenGrace = 30 * time.Second
 	// A failed handshake means a different secret or an overloaded peer; this many in a row mean the former.
 	maxHandshakeFailures = 5
-	// A wrong secret is certain, but is tried once more in case the address is being reassigned.
+	// maxWrongSecrets allows one retry after a certainly wrong secret, in case the address is being
+	// reassigned to another peer.
 	maxWrongSecrets = 2
 )
 

@@ -53,7 +53,7 @@ func (m *Membership) reasonToStay(ctx context.Context, scaledDown func(context.C
 func (m *Membership) Depart(ctx context.Context, d Departure) (stays string, err error) {
 	m.drainMu.Lock()
 	m.returning = false
-	if err := m.saveScaledDown(d.ScaledDown != nil); err != nil { // the disk may be full, which is a reason to leave
+	if err := m.saveScaledDown(d.ScaledDown != nil); err != nil { // continue anyway: the disk may be full, which may be why the peer is leaving
 		m.logger.Warn("cannot record the departure in the data directory yet", "err", err)
 	}
 	m.drainMu.Unlock()
@@ -100,7 +100,7 @@ func (m *Membership) depart(ctx context.Context, d Departure) (stays string, err
 			switch {
 			case err == nil && !gone:
 				return "its pod was scaled up again", m.stay(ctx, d.Drainer)
-			case err != nil && time.Since(lastReply) >= leaveGiveUp: // the entire deployment is being removed
+			case err != nil && time.Since(lastReply) >= leaveGiveUp: // probably the entire deployment is being removed
 				return fmt.Sprintf("neither the cluster nor Kubernetes responds: %v", err), nil
 			}
 			lastPodCheck = time.Now()

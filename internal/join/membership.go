@@ -24,7 +24,7 @@ type Membership struct {
 	outside   atomic.Pointer[api.Error] // why this peer is not a member, or nil
 	removed   atomic.Bool               // the Raft log removed this peer, permanently
 	statusMu  sync.Mutex                // serializes changes to outside and removed
-	dismissed atomic.Bool               // members deny its membership, other than after a 'recover'
+	dismissed atomic.Bool               // members deny this peer's membership, and not because of 'cluster-service recover'
 	// returning means that a departure was interrupted by a restart. drainMu guards it and the drain.
 	returning bool
 	drainMu   sync.Mutex
@@ -114,7 +114,8 @@ func (m *Membership) update(change func(*datadir.ClusterInfo) (changed bool)) er
 	return err
 }
 
-// saveMember records that the cluster is bootstrapped and whether service.json exists.
+// saveMember records in cluster.json that the bootstrap peer has bootstrapped the cluster, and
+// whether service.json exists.
 func (m *Membership) saveMember() error {
 	return m.update(func(info *datadir.ClusterInfo) bool {
 		_, err := os.Stat(filepath.Join(m.dir.Dir, datadir.ConfigFile))

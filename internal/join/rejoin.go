@@ -65,8 +65,9 @@ func (e candidate) cleanUp(dir, was, is string) error {
 	return err
 }
 
-// removed reports whether some member denies this peer's membership and none confirms it. A member
-// that ran 'recover' does not count, because a quorum may live on without it.
+// removed reports whether some member denies this peer's membership and none confirms it. A denial
+// from a member that ran 'cluster-service recover' does not count, because the original cluster may
+// still be running without it.
 func (e candidate) removed(ctx context.Context) bool {
 	h, err := openSwarm(e.identity, e.deployment.Secret.swarmKey(), e.cfg, e.version)
 	if err != nil {

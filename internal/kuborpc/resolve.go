@@ -99,8 +99,8 @@ func (c Call) Request(r *http.Request) *http.Request {
 	return withURL(r, Root+"/"+c.Name, query.Encode())
 }
 
-// Harmless replaces the URL of a non-POST request with that of the version command. Kubo responds
-// to such requests by method alone and runs nothing.
+// Harmless replaces the URL of a non-POST request with that of the version command, so that it is
+// safe to forward. Kubo responds to such requests by method alone and runs nothing.
 func Harmless(r *http.Request) *http.Request { return withURL(r, Root+"/version", "") }
 
 func withURL(r *http.Request, path, query string) *http.Request {

@@ -56,7 +56,7 @@ type replacement struct {
 	Next        api.Cid `json:"next"`
 	RequestHash string  `json:"asked"` // requestHash of the old pin
 	Revision    uint64  `json:"revision"`
-	Unmarked    bool    `json:"young"` // without a mark, any new revision may be a repeated request
+	Unmarked    bool    `json:"young"` // the old pin has no replaced-by mark, so any new revision may be a user pinning it again
 }
 
 // requestedAgain reports whether a user may have pinned old again. A new revision alone does not
@@ -150,10 +150,10 @@ func (l *List) Finish(ctx context.Context, old api.Pin, next api.Cid, timeout ti
 			break
 		}
 	}
-	why := fmt.Sprintf("%s stays pinned until %s has enough complete copies, which may need its blocks", old.Cid, next)
+	why := fmt.Sprintf("%s stays pinned until %s has enough complete copies, because the new pin may need its blocks", old.Cid, next)
 	if err := l.enqueue(old.Cid, r); err != nil {
 		l.logger.Error("cannot schedule the removal of a replaced pin; unpin it manually", "old", old.Cid, "new", next, "err", err)
-		return why + "; unpin it manually then"
+		return why + "; unpin it manually after that"
 	}
 	return why
 }
@@ -318,7 +318,7 @@ func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 			continue
 		}
 		if err == nil {
-			pin, err = l.mark(ctx, pin, next.String()) // makes the other peer drop its entry
+			pin, err = l.mark(ctx, pin, next.String()) // changing the mark makes the peer that started that update drop its pending entry
 		}
 		if err == nil {
 			err = l.enqueue(pin.Cid, replacement{Next: next, RequestHash: requestHash(pin), Revision: pin.Revision})

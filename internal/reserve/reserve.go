@@ -45,9 +45,9 @@ func RequiredFree(total, reserve uint64) uint64 {
 }
 
 // createMargin returns the space that must remain free after the reserve is created. It is below
-// Headroom, or a disk full of blocks would never get a reserve. It is above the 3/4 of Headroom
-// down to which the IPFS node may write for repair and GC, or a peer with a full disk could not
-// free anything.
+// Headroom; otherwise a disk full of blocks would never get a reserve. It is above 3/4 of Headroom,
+// the level down to which the IPFS node may write for repair and GC; otherwise a peer with a full
+// disk could not free anything.
 func createMargin(total uint64) uint64 { return Headroom(total) / 8 * 7 }
 
 // Reserve is a preallocated, empty file. It is deleted when the disk is full and recreated when
@@ -140,7 +140,7 @@ func (r *Reserve) Check() {
 	}
 	free, total, err := r.diskSpace(filepath.Dir(r.path))
 	if err != nil {
-		return // the users of the disk report the error
+		return // other users of the disk report this error
 	}
 	if free < lowSpace {
 		r.Release()
@@ -150,14 +150,14 @@ func (r *Reserve) Check() {
 	defer r.mu.Unlock()
 	size, has, margin := min(r.size, total/diskFraction), allocated(r.path), createMargin(total)
 	if has > 0 && r.createdSize > 0 {
-		has = r.createdSize // some file systems count every replica of a block
+		has = r.createdSize // trust the size that was allocated: some file systems report their redundant copies too
 	}
-	if has > size+size/8 { // the setting was lowered; rounding by the file system explains less
+	if has > size+size/8 { // the setting was lowered; the file system's rounding could not explain this much excess
 		if err := Drop(r.path); err != nil {
 			r.logger.Warn("cannot shrink the disk reserve", "err", err)
 			return
 		}
-		free, has, margin = free+has, 0, lowSpace // the space was already reserved
+		free, has, margin = free+has, 0, lowSpace // the freed space was already reserved, so recreate the file without the usual margin
 	}
 	if has < size && !r.unsupported {
 		if free < size-has+margin || time.Now().Before(r.retryAt) || !r.resizeLocked(size, has) {

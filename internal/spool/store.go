@@ -53,7 +53,7 @@ type Store struct {
 // as files left by a crash.
 func Open(dir string, limits Limits) (*Store, error) {
 	if info, err := os.Lstat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s must be a directory, used to buffer responses; remove it", dir)
+		return nil, fmt.Errorf("%s is not a directory, but the peer needs one there to buffer responses; remove it", dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the response buffer directory: %w", err)
@@ -118,7 +118,7 @@ func (s *Store) reserveFile(size, n int64) error {
 			"try again later, or read the response while sending")
 	}
 	if size+n > s.limits.Each {
-		return api.Errorf(api.CodeTooLarge, "the response exceeds the %s that is buffered for a client that is not reading; "+
+		return api.Errorf(api.CodeTooLarge, "the response exceeds the %s buffer limit for a client that is not reading; "+
 			"read the response while sending, or make a smaller request", humanize.IBytes(uint64(s.limits.Each)))
 	}
 	s.mu.Lock()

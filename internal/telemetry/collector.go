@@ -113,7 +113,7 @@ var nodeDefs = []metricDef{
 	{"holdfast_node_announce_scheduled_cids", gauge, "CIDs that are re-announced periodically.", nil, announcing.value(func(a *Announcing) float64 { return float64(a.Scheduled) })},
 	{"holdfast_node_announce_waiting_cids", gauge, "CIDs waiting for their first announcement; until then they cannot be discovered.", nil, announcing.value(func(a *Announcing) float64 { return float64(a.Waiting) })},
 	{"holdfast_node_announce_late_seconds", gauge, "Approximate delay of the most overdue re-announcement. " +
-		"Announcements are repeated every 22 hours and expire after two days.", nil, announcing.value(func(a *Announcing) float64 { return a.Late.Seconds() })},
+		"Announcements are repeated every ipfs.provide_interval (default 22 hours) and expire after two days.", nil, announcing.value(func(a *Announcing) float64 { return a.Late.Seconds() })},
 	{"holdfast_node_announced_cids_total", counter, "Successful announcements of a CID, including repeats.", nil, announcing.value(func(a *Announcing) float64 { return float64(a.Announced) })},
 	{"holdfast_node_announce_failures_total", counter, "Failed announcements of a CID, including repeats.", nil, announcing.value(func(a *Announcing) float64 { return float64(a.FailedToAnnounce) })},
 	{"holdfast_node_gc_runs_total", counter, "GC runs.", nil, node.value(func(n *Node) float64 { return float64(n.GCRuns) })},

@@ -84,7 +84,7 @@ func newHTTP(m *Metrics) httpMetrics {
 			return &g
 		}},
 		refused: m.counterVec("holdfast_http_refused_total", "Requests and connections refused, by reason: credentials, throttle, "+
-			"host (foreign Host or Origin) or connections (limit reached).", "listener", "reason"),
+			"host (foreign Host or Origin), connections (limit reached) or share (too many concurrent requests from one client).", "listener", "reason"),
 	}
 }
 

@@ -57,8 +57,8 @@ type Write struct {
 type Result struct {
 	Copies        int       // complete copies on reachable holders
 	Allocations   []peer.ID // the holders, after any replacement
-	Revision      uint64    // of the pin, counting only the changes made for this write
-	Blocks, Bytes uint64    // of the holder that is furthest; 0 if no holder was queried
+	Revision      uint64    // revision of the pin, counting only the changes made for this write
+	Blocks, Bytes uint64    // progress of the holder that is furthest; 0 if no holder was queried
 }
 
 // Wanted returns how many complete copies a write waits for if enough peers can take it: two, or
@@ -70,7 +70,8 @@ func Wanted(options api.PinOptions) int {
 	return max(required(options), min(2, options.ReplicationFactorMax))
 }
 
-// required returns how many complete copies a write needs in any case.
+// required returns the number of complete copies without which a write fails: the pin's minimum,
+// and at least one.
 func required(options api.PinOptions) int { return max(1, options.ReplicationFactorMin) }
 
 // Await returns when the pin has Wanted complete copies, or has its minimum and no other peer
@@ -118,7 +119,7 @@ type wait struct {
 
 	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
-	stalledSince time.Time             // since when no holder is fetching a missing copy; zero: one is
+	stalledSince time.Time             // since when no holder has been fetching a missing copy; zero while one is
 	nextRequest  time.Time             // no holders are requested before then
 }
 
@@ -128,11 +129,11 @@ func newWait(cluster Cluster, write Write) *wait {
 		result: Result{Allocations: write.Pin.Allocations, Revision: write.Pin.Revision},
 		stored: map[string]bool{}, blocks: map[string]uint64{}, failedAt: map[peer.ID]time.Time{}, unable: map[peer.ID]bool{}}
 	w.required = write.Pin.Needed()
-	if allocator, ok := cluster.(Allocator); ok { // it can find the holders that the pin lacks
+	if allocator, ok := cluster.(Allocator); ok { // holders can be added, so require the full minimum even if the pin has fewer holders
 		w.allocator, w.required = allocator, required(write.Pin.PinOptions)
 	}
 	for _, id := range write.Stored {
-		if write.Pin.AllocatedTo(id) { // on any other peer the blocks are garbage
+		if write.Pin.AllocatedTo(id) { // a peer that is not a holder may delete the blocks at its next GC
 			w.stored[id.String()] = true
 		}
 	}
@@ -160,7 +161,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return true, nil
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
-	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // the first may be older than this write
+	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // twice: one error may predate this write
 		return false, now.permanent
 	}
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).

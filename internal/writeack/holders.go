@@ -18,7 +18,7 @@ type holders struct {
 	refusing int       // lack the space, or reject the pin
 	failed   []peer.ID // are unreachable, failing or refusing
 
-	blocks, bytes uint64 // of the holder that is furthest
+	blocks, bytes uint64 // progress of the holder that is furthest
 	unpinned      bool   // the pin has left the pinset
 	permanent     error  // why no attempt can succeed
 	problem       string // the error of one holder

@@ -64,9 +64,9 @@ func Spares(ctx context.Context, allocator Allocator, options api.PinOptions,
 	if err := allocate(options.ReplicationFactorMin); err != nil || len(spares) >= missing || everywhere || offered == 0 {
 		return spares, stillUp, err
 	}
-	// A higher minimum makes the leader wait for the reports of peers that are starting, or that
-	// it has not heard from since its election. It also admits peers that the pin's tags exclude,
-	// which hold a pin only to reach its own minimum.
+	// A higher minimum makes the leader wait for the reports of peers that are starting, or that it has
+	// not heard from since its election. But it also offers peers that violate the pin's tags, which
+	// may be used only to reach the pin's own minimum.
 	before := offered
 	if err := allocate(offered + 1); err != nil || offered == before || len(working) < required(options) {
 		return spares, stillUp, err
@@ -131,7 +131,7 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	if !pin.IsEverywhere() && !slices.Equal(pin.Allocations, w.result.Allocations) {
-		return true, nil // they have changed since the poll
+		return true, nil // the holders have changed since the poll
 	}
 	working := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool { return slices.Contains(w.holders.failed, id) })
 	failed := w.excluded(working)
@@ -140,7 +140,7 @@ func (w *wait) addHolders(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	undecided := time.Since(w.stalledSince) < disagreementWait
-	if pin.IsEverywhere() { // every usable peer is a spare and a holder
+	if pin.IsEverywhere() { // no holder can be added; wait if more peers are usable than have completed or refused
 		return undecided && len(spares) > w.holders.complete+w.holders.refusing, nil
 	}
 	if len(spares) == 0 {

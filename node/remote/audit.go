@@ -36,7 +36,7 @@ type pinAudit struct {
 	round      uint32
 	seen       map[cid.Cid]uint32 // last round in which each pinned CID was listed
 	missing    map[cid.Cid]bool   // not yet returned by Damaged
-	broken     map[cid.Cid]bool   // for each pin of a cluster, whether too few of its peers have all blocks
+	broken     map[cid.Cid]bool   // if the node is a cluster: for each pin, whether too few of its peers have all blocks
 	justPinned map[cid.Cid]bool   // roots pinned during the running pin/verify; nil if none is running
 
 	verifySem   chan struct{} // semaphore for pin/verify
@@ -91,8 +91,8 @@ func (a *pinAudit) audit(ctx context.Context) error {
 	a.round++
 	round := a.round
 	a.mu.Unlock()
-	// This list is streamed to save the node's memory. If it is truncated, the pins that are left
-	// out are only checked one by one.
+	// This list is streamed to save the node's memory. Truncation is harmless: the pins that are left
+	// out are just checked again individually.
 	opts := options{"type": "recursive", "name": clusterPinName, "names": true, "stream": true}
 	err := stream(ctx, &a.client, "pin/ls", nil, opts, func(pin struct{ Cid, Name string }) error {
 		root, err := a.listedCid(pin.Cid)
@@ -144,8 +144,9 @@ func unwrap(root cid.Cid) cid.Cid {
 	return node.Links()[0].Cid
 }
 
-// isBroken reports whether too few peers of a cluster have all blocks of a root. The cluster's list
-// has no final record, so a root that is not in it is an error.
+// isBroken reports whether too few peers have all blocks of a root, when the external node is
+// itself a cluster. That cluster's pin/verify list has no final record, so a root that is not in it
+// is an error.
 func (a *pinAudit) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
 	if err := a.verify(ctx); err != nil {
 		return false, err
@@ -183,7 +184,7 @@ func (a *pinAudit) verify(ctx context.Context) error {
 	}) error {
 		for _, bad := range out.BadNodes {
 			if strings.HasPrefix(bad.Err, api.StatusClusterError.String()) {
-				out.Ok = true // unknown: a peer did not report, but may have all blocks
+				out.Ok = true // assume it is fine: a peer did not report, but may have all blocks
 			}
 		}
 		c, err := cid.Decode(out.Cid)

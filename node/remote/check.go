@@ -39,7 +39,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		}
 		return cid.Undef, withCause(ctx, err)
 	}
-	if pin.Mode == api.ModeDirect || dag.IsEmpty(c) { // dag/stat cannot encode its summary of 0 bytes
+	if pin.Mode == api.ModeDirect || dag.IsEmpty(c) { // check the one block directly; dag/stat fails to encode its summary for 0 bytes
 		size, err := n.size(ctx, c)
 		if err == nil && size < 0 {
 			return c, nil
@@ -53,8 +53,8 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 	return missing, withCause(ctx, err)
 }
 
-// completeInCluster reports whether a cluster has both the pin and its blocks. A cluster keeps a
-// pin whose blocks are lost.
+// completeInCluster reports whether an external node that is itself a cluster has both the pin and
+// its blocks. A cluster keeps a pin whose blocks are lost.
 func (n *Node) completeInCluster(ctx context.Context, c cid.Cid) (bool, error) {
 	root := c
 	names, err := n.pinNames(ctx, []cid.Cid{c})

@@ -199,7 +199,7 @@ func streamRequest[T any](ctx context.Context, request rpc.RequestBuilder, c *cl
 		} else if err != nil {
 			return c.classify(ctx, command, err)
 		}
-		// A cluster reports an error as an output and then closes the connection.
+		// An external node that is itself a cluster reports an error as an output and then closes the connection.
 		var failure struct{ Message, Type string }
 		if json.Unmarshal(line, &failure) == nil && failure.Type == "error" && failure.Message != "" {
 			return c.classify(ctx, command, errors.New(failure.Message))
@@ -221,13 +221,13 @@ var errorCodes = []struct {
 }{
 	{"no space left on device", api.CodeNoSpace},
 	{"disk quota exceeded", api.CodeNoSpace},
-	{"free space", api.CodeNoSpace}, // sent by a cluster
+	{"free space", api.CodeNoSpace}, // sent by a node that is itself a cluster
 	{"ipld: could not find", api.CodeNotFound},
 	{"not pinned", api.CodeNotFound},
 	{"not found", api.CodeNotFound},
 	{"no link named", api.CodeNotFound},
 	{"no decoder registered", api.CodeInvalid},
-	{"cannot be decoded", api.CodeInvalid}, // sent by a cluster
+	{"cannot be decoded", api.CodeInvalid}, // sent by a node that is itself a cluster
 	{"unexpected content type", api.CodeInvalid},
 	{"protobuf", api.CodeInvalid},
 }

@@ -33,7 +33,7 @@ type Node struct {
 	temp       *tempPins
 	ready      chan struct{}
 	mfsChanged chan struct{} // capacity 1
-	lastMiss   atomic.Int64  // time of a cluster's last block miss, in Unix nanoseconds
+	lastMiss   atomic.Int64  // when a node that is itself a cluster last lacked a block, in Unix nanoseconds
 
 	fetchedMu sync.Mutex
 	fetched   map[string]bool // pins made by Fetch that Pin has not confirmed yet, by pinKey

@@ -195,7 +195,7 @@ func (n *Node) ensurePinned(ctx context.Context, pin api.Pin, progress func(bloc
 	if root != pin.Cid.Cid {
 		progress = excludeWrapper(root, progress)
 	}
-	if pinned && !n.transport.cluster.Load() { // a cluster keeps a pin while it is being pinned again
+	if pinned && !n.transport.cluster.Load() { // Kubo would drop the pin while pinning it again, so use repair; a cluster would not
 		if wrapper, wrapErr := wrapperOf(root); wrapErr == nil {
 			return n.repair(ctx, pin, wrapper, excludeWrapper(wrapper, progress))
 		}

@@ -21,8 +21,8 @@ import (
 const (
 	// blockTimeout is how long the node may search for a block that it does not have.
 	blockTimeout = 10 * time.Second
-	// clusterTimeout is how long a cluster may take to get a block from another of its peers. After a
-	// miss it gets clusterShortTimeout for a while, since more misses are likely.
+	// clusterTimeout is how long an external node that is itself a cluster may take to get a block from
+	// another of its peers. After a miss it gets clusterShortTimeout for a while, since more misses are likely.
 	clusterTimeout, clusterShortTimeout = 3 * time.Second, 300 * time.Millisecond
 	// checkStep is the number of blocks between two calls of pace in Check.
 	checkStep = 64
@@ -143,8 +143,8 @@ func (n *Node) sizes(ctx context.Context, cids []cid.Cid) ([]int, error) {
 	return out, group.Wait()
 }
 
-// size returns the size of a block, or -1 if the node does not have it. A cluster does not query
-// its other peers.
+// size returns the size of a block, or -1 if the node does not have it. If the node is itself a
+// cluster, only the contacted peer's blocks count.
 func (n *Node) size(ctx context.Context, c cid.Cid) (int, error) {
 	if b, ok := dag.Identity(c); ok {
 		return len(b.RawData()), nil

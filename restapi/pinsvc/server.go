@@ -133,7 +133,7 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, errNoRequest(r))
 		return
 	}
-	other := !old.Cid.Equals(body.Cid.Cid) // the new CID may already be pinned
+	other := !old.Cid.Equals(body.Cid.Cid) // false if the request only changes the options of the same CID
 	if other && old.Protect {              // check before changing anything
 		s.fail(w, r, api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new CID separately",
 			old.Cid))

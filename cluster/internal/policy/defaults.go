@@ -183,7 +183,7 @@ func (s *defaultsSource) addHolders(ctx context.Context, order api.PolicyOrder, 
 		if err != nil {
 			return nil, err
 		}
-		if leaving = decision.Misplaced; len(leaving) == 0 || len(decision.Added) == 0 { // or they were added earlier
+		if leaving = decision.Misplaced; len(leaving) == 0 || len(decision.Added) == 0 { // nothing to move, or the new holders were added earlier
 			return nil, agreement.ErrNothingToDo
 		}
 		pin.Allocations = decision.Allocations

@@ -103,7 +103,7 @@ func (e *Enforcer) begin(ctx context.Context, next, last api.PolicyOrder) error 
 		}
 	}
 	if usable < next.ReplicationFactorMin {
-		return api.Errorf(api.CodeNotEnoughPeers, "the defaults require at least %d replicas, but only %d peers can take any; "+
+		return api.Errorf(api.CodeNotEnoughPeers, "the defaults require at least %d replicas, but only %d peers can take replicas; "+
 			"see 'cluster-ctl peers ls' for the reasons. Add peers, or lower replication.min", next.ReplicationFactorMin, usable)
 	}
 	_, err := e.Agreement.Propose(ctx, state.SetPolicyCommand{Policy: next, Expect: last.Since})
@@ -139,7 +139,7 @@ func (e *Enforcer) status() api.PolicyChange {
 	case e.Peers.Paused():
 		out.Note = "waiting for maintenance to end"
 	case !reflect.DeepEqual(order.Policy, settings):
-		out.Note = fmt.Sprintf("the leader %s is configured with other defaults than those being applied, and new pins use its defaults. "+
+		out.Note = fmt.Sprintf("the leader %s is configured with defaults that differ from those being applied, and new pins use its defaults. "+
 			"Configure the same defaults on all peers and apply them again", e.Peers.Called(e.Peers.Self()))
 	}
 	return out

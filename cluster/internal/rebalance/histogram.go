@@ -23,8 +23,8 @@ func (s *sizeHistogram) add(bytes uint64) {
 }
 
 // minSizeToMove returns the size of the smallest pins to move in order to free toGo bytes. Larger
-// pins mean fewer moves. The chosen buckets hold twice the bytes needed, because some pins cannot
-// be placed, and no pin larger than toGo.
+// pins mean fewer moves. It picks the largest sizes not above toGo until they sum to twice toGo,
+// because some pins cannot be placed.
 func (s *sizeHistogram) minSizeToMove(toGo uint64) uint64 {
 	sum := uint64(0)
 	for n := bits.Len64(toGo) - 1; n > 0; n-- {
@@ -49,14 +49,14 @@ func (r *Rebalancer) readSizes(ctx context.Context, id peer.ID, order api.Rebala
 		switch {
 		case isLeaving(pin, id, order):
 			s.leaving += info.Bytes
-		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // otherwise the peer is about to unpin it
+		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // skip a pin that is no longer allocated here: the peer is about to unpin it
 			s.add(info.Bytes)
 		}
 	}
 	return s, ctx.Err()
 }
 
-// isLeaving reports whether a pin has already got a new holder to replace from.
+// isLeaving reports whether a rebalance has already given the pin a new holder to replace the peer from.
 func isLeaving(pin api.Pin, from peer.ID, order api.RebalanceOrder) bool {
 	giver, gives := order.Gives(pin.Cid, pin.Allocations)
 	return gives && giver == from && !pin.IsEverywhere() && len(pin.Allocations) > pin.ReplicationFactorMax

@@ -80,8 +80,8 @@ var ErrChanged = errors.New("pin changed concurrently")
 
 // HandOver moves a pin without ever lowering its number of complete copies. addHolders allocates
 // the new holders, unless that is done, and returns the pin and the holders to release (none: the
-// pin stays as it is). When the other holders have the pin, HandOver releases these and calls
-// moved, if not nil, with the last status.
+// pin stays as it is). When the remaining holders have the pin, HandOver releases the leaving ones
+// and calls moved, if not nil, with the last status.
 func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (api.Pin, []peer.ID, error),
 	moved func(api.GlobalPinInfo)) error {
 	for start := time.Now(); ; {
@@ -154,7 +154,7 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		case api.StatusPinError, api.StatusUnexpectedlyUnpinned:
 			blocks = max(blocks, short.Blocks)
 		default:
-			complete = true // or may be soon, or the status is unknown
+			complete = true // assume complete: it is pinned, may be soon, or its status is unknown
 		}
 	}
 	out, why := Copied, ""
@@ -193,7 +193,8 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 	return added * size
 }
 
-// Account reports the size of a successfully moved pin to spend, unless BytesToFetch has queried it.
+// Account passes the size of a successfully moved pin to spend. With LimitBytes it does nothing,
+// because the bytes were charged before the move.
 func (r *Relocator) Account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
 	if moved == nil && !r.LimitBytes {
 		spend(SizeOf(info))

@@ -24,9 +24,10 @@ const (
 
 // excessSource removes replicas beyond a pin's maximum. They come from cancelled drains, from lost
 // peers that return, and from writes that lowered the maximum while a possible last copy was
-// unreachable. The last kind is reported by CID. The pinset is scanned after a drain, rebalance or
-// policy change, and once per term in case the previous leader failed midway; for a returning peer
-// only its pins are. Pins that cannot be settled yet are tracked by CID from then on.
+// unreachable. The write path reports the pins of the last kind individually. The pinset is scanned
+// after a drain, rebalance or policy change, and once per term in case the previous leader failed
+// midway; for a returning peer, only its pins are scanned. Pins that cannot be settled yet are
+// tracked by CID from then on.
 type excessSource struct {
 	*Repairer
 	poller         *relocate.Poller
@@ -54,7 +55,7 @@ func (e *excessSource) Due() *mover.Work {
 		}
 	}
 	balancing := e.State.Rebalance().Running()
-	adopting := e.State.Policy().Running() // it has moves in progress and removes excess replicas itself
+	adopting := e.State.Policy().Running() // a running policy change has moves in progress and removes excess replicas itself
 	if e.rebalancing && !balancing || e.applyingPolicy && !adopting {
 		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
 	}
@@ -63,7 +64,7 @@ func (e *excessSource) Due() *mover.Work {
 	for _, id := range named {
 		e.pending[id] = true
 	}
-	for _, doubt := range e.Peers.OwnDoubts() { // the proof may succeed after another copy was made
+	for _, doubt := range e.Peers.OwnDoubts() { // a replacement may have been added, so the pin has one too many if the proof now succeeds
 		e.pending[doubt.Cid] = true
 	}
 	if more || len(e.pending) > maxTracked {

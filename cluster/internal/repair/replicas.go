@@ -54,7 +54,7 @@ type losses map[peer.ID]loss
 type loss struct {
 	since   time.Time // zero if the peer was removed
 	urgency urgency
-	empty   bool // it had no unique data
+	empty   bool // it was removed and is known to have had no last copy of any pin
 }
 
 // live counts the holders of a pin that are not lost.
@@ -214,7 +214,7 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 		}
 		for _, id := range due {
 			done := lastRepair{loss: lost[id]}
-			if failed > 0 || left[id] > 0 { // an import or a higher minimum can make more of its pins due
+			if failed > 0 || left[id] > 0 { // scan its pins again later: an import or a higher minimum can make more of them due
 				done.retry = time.Now().Add(pause)
 			}
 			r.done[id] = done

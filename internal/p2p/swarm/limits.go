@@ -34,7 +34,7 @@ func (f *guestLimiter) OpenStream(p peer.ID, dir network.Direction) (network.Str
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.open[p] >= guestStreams {
-		return nil, fmt.Errorf("%w: %s is not a member and has %d streams", network.ErrResourceLimitExceeded, p, f.open[p])
+		return nil, fmt.Errorf("%w: %s is not a member and already has %d open streams, the limit", network.ErrResourceLimitExceeded, p, f.open[p])
 	}
 	scope, err := f.ResourceManager.OpenStream(p, dir)
 	if err != nil {
@@ -78,7 +78,7 @@ func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 	setAddLimits(&scaled)
 	own := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections)},
-		// A stream is transient until its protocol is negotiated; allow for all guests' streams.
+		// A stream is transient until its protocol is negotiated; allow for the streams of all non-members.
 		Transient: rcmgr.ResourceLimits{FD: rcmgr.LimitVal(connections / 2),
 			StreamsInbound: 4 * maxGuests * guestStreams, Streams: 5 * maxGuests * guestStreams},
 	}
@@ -92,14 +92,14 @@ func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 	return []libp2p.Option{libp2p.ConnectionManager(trim), libp2p.ResourceManager(resources)}, nil
 }
 
-// setLendLimits lets many members fetch blocks from this peer at once. Each one is still bounded by
-// its own concurrency and libp2p's per-peer limits.
+// setLendLimits sets the stream limits of the block fetch protocol, so that many members can fetch
+// from this peer at once. Each one is still bounded by its own concurrency and libp2p's per-peer limits.
 func setLendLimits(limits *rcmgr.ScalingLimitConfig) {
 	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), streamLimit(4096, 256<<20), rcmgr.BaseLimitIncrease{})
 }
 
-// addStreams exceeds the concurrent adds of a peer (512; see adder.Config.MaxMemory). An add has
-// one stream to each holder until its pin is created.
+// addStreams is the stream limit for adds. It exceeds the concurrent adds of a peer (512; see
+// adder.Config.MaxMemory). An add has one stream to each holder until its pin is created.
 const addStreams = 640
 
 // setAddLimits gives adds their own stream budget, so that they do not starve Raft and RPC, and a

@@ -90,7 +90,8 @@ func (p *Prober) Run(ctx context.Context) error {
 	return nil
 }
 
-// retain drops the targets not in ids, unless ids is empty, and returns the remaining IDs.
+// retain makes ids the probe targets and returns them. If ids is empty, it keeps and returns the
+// current targets.
 func (p *Prober) retain(ids []peer.ID) []peer.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()

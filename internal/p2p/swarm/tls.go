@@ -73,7 +73,7 @@ const barePrefix = "/holdfast/bare"
 // secure runs the handshake; libp2p's configuration verifies the remote key. An empty ID accepts any peer.
 func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, side func(net.Conn, *tls.Config) *tls.Conn) (sec.SecureConn, error) {
 	config, keys := t.identity.ConfigForPeer(other)
-	below, plain := newWire(raw), config.NextProtos // plain means no early multiplexer negotiation
+	below, plain := newWire(raw), config.NextProtos // plain holds the default ALPN values, which negotiate no multiplexer
 	config.NextProtos = nil
 	if below.bare != nil {
 		for _, muxer := range t.muxers {

@@ -74,7 +74,7 @@ func (t *Trust) IsMember(id peer.ID) bool {
 	return t.knows(id) || t.startLookup(id, t.prefixOf(id))
 }
 
-// isMemberAt is IsMember for a connection that is being established.
+// isMemberAt is IsMember for a connection that is being established from the address range at.
 func (t *Trust) isMemberAt(id peer.ID, at netip.Prefix) bool {
 	return t.knows(id) || t.startLookup(id, at)
 }
@@ -90,7 +90,8 @@ func (t *Trust) knows(id peer.ID) bool {
 	return ok && time.Now().Before(until)
 }
 
-// startLookup queues a lookup, unless the peer was just denied or a limit is reached. It returns false.
+// startLookup queues a lookup, unless the peer was just denied or a limit is reached. It always
+// returns false, because the peer is not a member until the lookup confirms it.
 func (t *Trust) startLookup(id peer.ID, at netip.Prefix) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -106,7 +106,7 @@ func (r *Reader) readArrayString() error {
 // countExported counts an object and follows the marks of exports, of which several may be concatenated.
 func (r *Reader) countExported(line int, text []byte) {
 	var marks map[string]json.RawMessage
-	if bytes.Contains(text, []byte("xport_")) { // x is rare, which makes the search fast
+	if bytes.Contains(text, []byte("xport_")) { // omit the leading e: x is a rarer first byte, which makes the search fast
 		_ = json.Unmarshal(text, &marks) // the caller reports invalid JSON
 	}
 	if _, ok := marks[KeyExportBegins]; ok {

@@ -169,7 +169,8 @@ func (r *Reader) releaseTitles() {
 
 func (r *Reader) fail(line int, err error) { r.queue(Record{Line: line, Err: invalid(err)}) }
 
-// failUnlessTitle is fail for a line that names no pin, which is no error above a header.
+// failUnlessTitle reports an error for a line that names no pin. At the start of the input it holds
+// the error back, and drops it if a header follows.
 func (r *Reader) failUnlessTitle(line int, err error) {
 	if r.started || len(r.titles) == maxTitleLines {
 		r.fail(line, err)

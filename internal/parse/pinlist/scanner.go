@@ -28,7 +28,7 @@ type scanner struct {
 	in          *bufio.Reader
 	line        int // of the next byte, from 1
 	atLineStart bool
-	tabs        int    // skipped in this line: they are empty cells
+	tabs        int    // tabs skipped in this line, which stand for empty cells
 	arena       []byte // backing store for the next objects
 	buffer      []byte // reused by restOfLine
 }
@@ -126,9 +126,9 @@ func (s *scanner) restOfLine() ([]byte, error) {
 	}
 }
 
-// value returns the JSON object or string that comes next. So that a broken entry spoils no
-// other, one that does not end stops at a line break inside a string, or before a line that
-// begins another entry.
+// value returns the JSON object or string that comes next. An unterminated value stops at a line
+// break inside a string, or before a line that begins another entry, so that it does not swallow
+// later entries.
 func (s *scanner) value() ([]byte, error) {
 	if text := s.bufferedObject(); text != nil {
 		return text, nil

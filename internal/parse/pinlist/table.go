@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Column names in the form of columnKey. A table uses the first group that it has a column of.
+// Accepted column names, normalized by columnKey, in groups of decreasing preference. A table uses
+// the first group that it has a column of.
 var (
 	referenceColumns = [][]string{
 		{"cid", "cids", "contentid", "contentidentifier", "ipfscid", "rootcid", "pincid", "ipfspinhash", "ipfshash"},
@@ -34,7 +35,7 @@ type table struct {
 type optionColumn struct {
 	index int
 	param *api.Param
-	key   string // metadata key
+	key   string // the KEY of a meta-KEY parameter
 }
 
 // columnKey ignores case, spaces and punctuation.
@@ -94,7 +95,7 @@ func (r *Reader) takeHeader(line int, text string) (taken bool, _ error) {
 		r.warn("these columns are ignored: %.300q", strings.Join(ignored, ", "))
 	}
 	r.titles, r.table = nil, nil
-	if len(t.header) > 1 { // otherwise it is a plain list with a heading
+	if len(t.header) > 1 { // a header with one column is just the heading of a plain list
 		r.table = &t
 	}
 	return true, nil
@@ -153,14 +154,14 @@ func (r *Reader) takeRow(line int, text string) error {
 	}
 	pin, err := t.parseReference(cells)
 	if err != nil {
-		taken, fatal := r.takeHeader(line, text) // the last header may have been a title
+		taken, fatal := r.takeHeader(line, text) // this may be the real header, if the previous one was only a title
 		if !taken {
 			r.failUnlessTitle(line, err)
 		}
 		return fatal
 	}
 	if len(cells) > len(t.header) {
-		r.fail(line, fmt.Errorf("the row has %d cells and the header %d; name every column, and put a cell that contains %q in quotes", len(cells), len(t.header), t.delimiter))
+		r.fail(line, fmt.Errorf("the row has %d cells and the header has %d; name every column, and put a cell that contains %q in quotes", len(cells), len(t.header), t.delimiter))
 		return nil
 	}
 	kind := strings.ToLower(cell(cells, t.kind))
@@ -206,7 +207,7 @@ func (c optionColumn) read(options *api.PinOptions, text string, now time.Time) 
 		return nil
 	}
 	if c.param.Kind == api.Time {
-		now = time.Time{} // as for JSON, the caller decides what happens to an expired pin
+		now = time.Time{} // accept a time in the past; as for JSON, the caller handles expired pins
 	}
 	return c.param.Read(options, api.Given{Text: text, Key: c.key, Now: now})
 }

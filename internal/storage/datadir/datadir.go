@@ -68,7 +68,7 @@ func EnsureDir(dir string) error {
 func CheckComplete(dir string) error {
 	needs := []struct {
 		name     string
-		evidence []string // created only after the file
+		evidence []string // files whose presence shows that this file once existed
 	}{{clusterFile, []string{"raft", "state", "tracker"}}, {identityFile, []string{clusterFile, "raft", "state", "tracker"}}}
 	for _, need := range needs {
 		is, err := exists(filepath.Join(dir, need.name))

@@ -58,7 +58,7 @@ func Renew(dir string) (Identity, error) {
 	if err != nil {
 		return Identity{}, fmt.Errorf("archive the former peer's state: %w", err)
 	}
-	if err := identity.Save(dir); err != nil { // first: the old key without its log could vote twice
+	if err := identity.Save(dir); err != nil { // save the new key first: the old key without its log could vote twice
 		return Identity{}, err
 	}
 	for _, name := range old {

@@ -49,8 +49,8 @@ func hasRun(dir string) bool {
 	return found
 }
 
-// markRestricted records the result of predatesGatewayAuth before this version writes the
-// files that it depends on.
+// markRestricted writes restrictedFile if predatesGatewayAuth is true. It must run before this
+// version rewrites the files that predatesGatewayAuth inspects.
 func markRestricted(dir string) error {
 	marker := filepath.Join(dir, restrictedFile)
 	if marked, err := exists(marker); marked || err != nil || !predatesGatewayAuth(dir) {

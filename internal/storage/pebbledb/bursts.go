@@ -42,7 +42,8 @@ func NewBursts() *Bursts {
 	return &Bursts{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 }
 
-// Wrote reports a batch of all items, of which fresh are known to be new.
+// Wrote reports that a batch of all items was written, of which fresh are known to be new. A large,
+// mostly new batch starts or extends a burst.
 func (b *Bursts) Wrote(fresh, all int) {
 	if fresh < burstKeys || fresh < all-all/8 {
 		return

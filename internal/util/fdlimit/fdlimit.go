@@ -39,7 +39,7 @@ func divide(total int) (Budget, error) {
 	}
 	rest := total - fixedDescriptors
 	scarce := rest < storeDescriptors*3/2
-	// The stores come first, but some descriptors are always left for connections.
+	// Give the stores their descriptors first, but always leave some for connections.
 	rest = max(rest-storeDescriptors, rest/3, minDescriptors-fixedDescriptors)
 	return Budget{
 		Scarce:  scarce,

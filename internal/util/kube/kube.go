@@ -48,8 +48,9 @@ type statefulSet struct {
 	} `json:"spec"`
 }
 
-// excludes reports whether the ordinal is outside the StatefulSet's range while other pods remain.
-// With no replicas the deployment is being stopped or deleted, and no peer could take over the pins.
+// excludes reports whether a scale-down removes the pod with this ordinal while other pods remain.
+// It is false if the StatefulSet is being deleted or has no replicas, because no peer could take
+// over the pins.
 func (s statefulSet) excludes(ordinal int) (bool, error) {
 	if s.Spec.Replicas == nil {
 		return false, errors.New("the StatefulSet has no spec.replicas")

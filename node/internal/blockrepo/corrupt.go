@@ -362,7 +362,7 @@ func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
 	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAlertTTL {
 		c, _ := pack.CidOf(r.block)
 		out = append(out, api.Condition{Name: api.AlertDamage, Subject: "repaired", Message: fmt.Sprintf(
-			"%s on this peer's disk %s repaired or collected, most recently %s (%s); check the machine's disk and memory",
+			"%s on this peer's disk %s repaired or removed by GC, most recently %s (%s); check the machine's disk and memory",
 			english.Plural(r.count, "corrupt block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
 	}
 	if d.readErr != nil && now.Sub(d.readErrAt) < readErrorAlertTTL {

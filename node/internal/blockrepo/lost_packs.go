@@ -25,7 +25,7 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 	}
 	records := map[ds.Key]bool{}
 	for _, block := range lost {
-		if has, _ := s.Has(ctx, block); !has { // a database may have a copy
+		if has, _ := s.Has(ctx, block); !has { // record the loss only if no database has a copy
 			records[recordKey(block)] = true
 		}
 	}

@@ -71,7 +71,7 @@ func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		garbage := 0.2
 		if last := failed.Load(); blobMissing.Load() || last != nil && time.Since(*last) < blobRewriteRetry {
-			garbage = 1 // disables rewrites
+			garbage = 1 // a garbage threshold of 100% disables blob rewrites
 		}
 		return pebble.ValueSeparationPolicy{
 			Enabled:     true,

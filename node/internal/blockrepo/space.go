@@ -37,8 +37,8 @@ func (d *writeSize) add(size int) {
 	}
 }
 
-// repairShare is the divisor for the part of the reserve that repairs may use. GC cannot run while
-// a pin is incomplete, because it needs the links of the missing block, so repair must work on a full disk.
+// repairShare lets repairs use 1/repairShare of the reserve. GC cannot run while a pin is
+// incomplete, because it needs the links of the missing block, so repair must work on a full disk.
 const repairShare = 4
 
 // maxCleanupWrite is the largest write that AllowCleanup admits. It covers a directory block, which

@@ -48,7 +48,7 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	if err := s.scanUsage(ctx, files, false); err != nil {
 		return err
 	}
-	// A file shorter than its indexed blocks is truncated. Copying them reports the loss.
+	// used exceeds size if the file was truncated. Compact it too, because copying its blocks reports the loss.
 	wasteful := func(u *usage) bool { return u.used <= u.size-u.size/garbageShare || u.used > u.size }
 	files = slices.DeleteFunc(files, func(u *usage) bool { return !wasteful(u) && u.size > s.fileBytes/smallShare })
 	if len(files) == 1 && !wasteful(files[0]) {

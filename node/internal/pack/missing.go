@@ -55,7 +55,7 @@ func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
 			m.files[number] = absent
 		case len(value) == 8 && uint64(length) >= binary.BigEndian.Uint64(value):
 			delete(m.files, number)
-			if uint64(length) > binary.BigEndian.Uint64(value) { // it may have been restored
+			if uint64(length) > binary.BigEndian.Uint64(value) { // longer than recorded: it may have been restored
 				longer[number] = length
 			}
 		}

@@ -102,7 +102,7 @@ func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) er
 		}
 	}
 	for f := range ended {
-		if f.indexed && needed[f.number] == 0 { // a nonzero length only grows, because blocks are appended
+		if f.indexed && needed[f.number] == 0 { // no new blocks, so keep the recorded length; a nonzero length is always larger than the recorded one
 			continue
 		}
 		if err := batch.Set(fileKey(f.number), encodeLength(needed[f.number]), nil); err != nil {

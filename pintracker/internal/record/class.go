@@ -31,8 +31,8 @@ const (
 
 var classOfRank = [rankCount]Class{rankOld: Backlog, rankYoung: Fresh, rankHigh: High, rankLow: Low}
 
-// rankOf returns the rank for the pin's priority, given the rank was that its age or previous
-// priority gave it.
+// rankOf returns the rank for the pin's priority. was is its previous rank, from its age or its
+// earlier priority.
 func rankOf(pin api.Pin, was rank) rank {
 	switch {
 	case pin.Priority == api.PriorityHigh:

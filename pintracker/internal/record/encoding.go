@@ -153,7 +153,7 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 	case fieldLane:
 		r.Lane = uint8(min(v, Lanes-1))
 	case fieldPart:
-		if v < uint64(partCount) { // otherwise the next diff sets it
+		if v < uint64(partCount) { // ignore an unknown value; the next diff sets it
 			r.Part = Part(v)
 		}
 	}

@@ -49,7 +49,7 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	rec = fixClockSkew(rec, now)
 	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // earlier releases did not store Part
 		if rec.setPin(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
-			rec.Due = now // a queue never rereads positions behind its cursor
+			rec.Due = now // requeue at the current time: a queue never rereads positions behind its cursor
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
 			if rec.Class == classOfRank[rec.rank] {
@@ -141,7 +141,7 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 	}
 	if rec.Class == Retry && rec.Code == api.CodeTooLarge { // a retry would fetch the same data and fail again
 		rec.Class, rec.Due, rec.rank = Idle, 0, rec.rank.aged()
-		if rec.Loss != "" { // it was complete here, and this may be the only replica
+		if rec.Loss != "" { // report it as incomplete: it was complete here, and this may be the only replica
 			rec.Reason = api.ReasonIncomplete
 		}
 		return rec

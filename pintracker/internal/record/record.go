@@ -73,7 +73,7 @@ func optionsHash(pin api.Pin) uint32 {
 		all = protowire.AppendVarint(all, protowire.EncodeZigZag(n))
 	}
 	sum := checksum(0, all)
-	if pin.AsksNew() { // otherwise the sum matches the records of earlier releases
+	if pin.AsksNew() { // hash new options only if set, so that other sums match the records of earlier releases
 		sum = checksum(sum, encodeNewOptions(pin.PinOptions))
 	}
 	return sum

@@ -36,7 +36,7 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace pace
 	var why error
 	if !kept[0] {
 		why = errPinGone
-		s.holes.remove(key) // no block was read
+		s.holes.remove(key) // the pin is gone, so there is no position to resume from
 	} else {
 		missing, err := s.node.Check(ctx, pin, from, count)
 		switch {

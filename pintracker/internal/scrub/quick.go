@@ -34,8 +34,8 @@ func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 		}
 		timer.Reset(corruptPollInterval)
 		corrupt := s.node.Damaged()
-		// A block that is still corrupt after a quick scrub is either unpinned or unavailable. Pins fetched
-		// later detect it themselves.
+		// A block that is still corrupt after a quick scrub is either unpinned or unavailable. Do not
+		// rescan for it: a later fetch of a pin that needs it detects it.
 		if len(corrupt) == 0 || time.Since(at) < rescanInterval && isSubset(corrupt, searched) || !backoff.Sleep(ctx, repairGrace) {
 			continue
 		}

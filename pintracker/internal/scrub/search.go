@@ -122,7 +122,7 @@ func (s search) searchPin(ctx context.Context, key string) error {
 	}
 	hit, err := s.findCorrupt(ctx, pin)
 	if err != nil && ctx.Err() == nil {
-		s.checkLater(key, 0) // background checks retry
+		s.checkLater(key, 0) // leave it to a background check, which retries on errors
 	}
 	if !hit.Defined() {
 		return nil

@@ -19,8 +19,8 @@ func (s *Selection) Newest(fn func(api.Pin) (bool, error)) error {
 	return s.eachInRange(timeRange(s.filter.CreatedAfter, s.filter.CreatedBefore), true, fn)
 }
 
-// BelowMax calls fn, until it returns false, with the pins that have fewer holders than both
-// their maximum and holders. Pins with the fewest come first.
+// BelowMax calls fn, until it returns false, with the pins whose number of holders is below both
+// their maximum and the argument holders. Pins with the fewest come first.
 func (s *Selection) BelowMax(holders int, fn func(api.Pin) (bool, error)) error {
 	end := layout.PeerKey(layout.PrefixBelowMax, uint32(min(holders, maxHolders)))
 	return s.eachInRange(keyRange{[]byte{layout.PrefixBelowMax}, end}, false, fn)
