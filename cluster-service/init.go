@@ -70,6 +70,20 @@ func (p program) warnSmallDisks(c *cli.Context, settings config.Config) {
 	}
 }
 
+// checkPrivate refuses --private if an existing service.json, which is never overwritten, would
+// leave the peer public. A failed join leaves such a file behind.
+func (p program) checkPrivate(c *cli.Context) error {
+	path := filepath.Join(c.String("dir"), datadir.ConfigFile)
+	if _, err := os.Stat(path); err != nil || !c.Bool("private") {
+		return nil
+	}
+	settings, err := p.settings(c)
+	if err == nil && settings.IPFSPublic {
+		err = fmt.Errorf(`--private has no effect because %s already exists; set "ipfs": {"public": false} there`, path)
+	}
+	return err
+}
+
 // writeSettings creates service.json from the migrated settings and the flags, unless the file exists.
 func writeSettings(c *cli.Context, migrated map[string]any) error {
 	dir := c.String("dir")

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -94,6 +95,16 @@ func TestPrivateNodesCanBeReached(t *testing.T) {
 			t.Errorf("the node listens on %v alone", line.Value)
 		}
 	}
+}
+
+func TestPrivateWithExistingSettings(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "service.json"), "{}")
+	if _, err := runWith(t, "init", "--dir", dir, "--private"); err == nil || !strings.Contains(err.Error(), "--private has no effect") {
+		t.Fatalf("init made a public peer despite --private: %v", err)
+	}
+	writeFile(t, filepath.Join(dir, "service.json"), `{"ipfs": {"public": false}}`)
+	mustRun(t, "init", "--dir", dir, "--private")
 }
 
 // Addresses of --join are separated by commas, repeated, or both.

@@ -26,6 +26,9 @@ const migrateFlag = "from-ipfs-cluster"
 // migrate collects the new peer's settings from an IPFS Cluster peer and from a Kubo repository or
 // external node. It writes nothing unless all of them can be read.
 func (p program) migrate(c *cli.Context) (config.TakenOver, error) {
+	if err := p.checkPrivate(c); err != nil {
+		return config.TakenOver{}, err
+	}
 	inspect := p.adopt
 	if c.String(nodeFlag) != "" {
 		inspect = p.probeNode
