@@ -961,7 +961,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: 'Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. Unauthenticated callers get only their names.'
+      summary: 'Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. Unauthenticated callers get only the names of the reasons.'
   /id:
     get:
       operationId: getId
@@ -1126,7 +1126,7 @@ paths:
     delete:
       operationId: deleteMaintenance
       parameters:
-        - description: 'the peer; default: the entire cluster'
+        - description: 'ID of the peer; default: the entire cluster'
           in: query
           name: peer
           schema:
@@ -1222,7 +1222,7 @@ paths:
     post:
       operationId: postMaintenance
       parameters:
-        - description: 'the peer; default: the entire cluster'
+        - description: 'ID of the peer; default: the entire cluster'
           in: query
           name: peer
           schema:
@@ -3337,7 +3337,7 @@ paths:
     get:
       operationId: getScrub
       parameters:
-        - description: 'only this peer; default: all peers'
+        - description: 'ID of the only peer to apply this to; default: all peers'
           in: query
           name: peer
           schema:
@@ -3397,7 +3397,7 @@ paths:
     post:
       operationId: postScrub
       parameters:
-        - description: 'only this peer; default: all peers'
+        - description: 'ID of the only peer to apply this to; default: all peers'
           in: query
           name: peer
           schema:
@@ -3458,7 +3458,7 @@ paths:
     post:
       operationId: postScrubPause
       parameters:
-        - description: 'only this peer; default: all peers'
+        - description: 'ID of the only peer to apply this to; default: all peers'
           in: query
           name: peer
           schema:
@@ -3596,7 +3596,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Confirms unpins that the unpin guard refused with this token. All unpins of that user are then allowed for a while, which helps clients that cannot send the token.
+      summary: Confirms unpins that the unpin guard refused with this token. All unpins of that user are then allowed for `unpins.window`, which helps clients that cannot send the token.
   /usage:
     get:
       operationId: getUsage
@@ -3682,13 +3682,13 @@ components:
         minimum: 0
         type: integer
     filter-created-after:
-      description: last pinned after this time; Unix seconds are also accepted
+      description: only pins last requested after this time; Unix seconds are also accepted
       in: query
       name: created-after
       schema:
         type: string
     filter-created-before:
-      description: last pinned before this time; Unix seconds are also accepted
+      description: only pins last requested before this time; Unix seconds are also accepted
       in: query
       name: created-before
       schema:
@@ -3712,7 +3712,7 @@ components:
       schema:
         type: string
     filter-peer:
-      description: a peer that the pin is allocated to
+      description: only pins allocated to this peer
       in: query
       name: peer
       schema:
@@ -4331,14 +4331,14 @@ components:
     Handover:
       properties:
         left:
-          description: pins left with the node, because the cluster does not cover them, or not yet
+          description: pins still owned by the node, because the cluster does not keep their content yet
           minimum: 0
           type: integer
         more:
           description: whether pins remain to be examined; if so, repeat the request
           type: boolean
         taken:
-          description: pins now managed only by the cluster
+          description: pins removed from the node because the cluster now keeps their content
           minimum: 0
           type: integer
       required:
@@ -4543,7 +4543,7 @@ components:
           description: a number, a string or JSON, encoded as a string
           type: string
         weight:
-          description: larger is better
+          description: how good the value is for placing pins; larger is better
           type: integer
       required:
         - name
@@ -5255,7 +5255,7 @@ components:
           type: integer
         read:
           $ref: '#/components/schemas/Amount'
-          description: the amount verified so far, out of the amount held. The amount held includes pins that have since lost blocks
+          description: the amount verified so far, and Held the total to verify. Held includes pins that have since lost blocks
         seconds_left:
           description: the estimated time remaining, at the rate since the scrub last resumed; absent if not yet known
           type: number
