@@ -39,8 +39,8 @@ func (c *Client) Capabilities(ctx context.Context) (api.Capabilities, error) {
 	return fetch[api.Capabilities](ctx, c.sender, call{method: http.MethodGet, path: "/capabilities"})
 }
 
-// checkSupported returns unsupported if the peer would ignore a parameter of the
-// call. It sends no request if every release that has the route reads them all.
+// checkSupported returns unsupported if the peer would ignore a parameter of the call. It skips the
+// query for capabilities if every release that has the route supports all the parameters.
 func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 	query := s.requiredParams(k)
 	if !k.recent && (len(query) == 0 || alwaysSupported(k.method, k.path, query)) {

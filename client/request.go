@@ -62,7 +62,7 @@ func (u *upload) Read(p []byte) (int, error) {
 // second or two.
 type retryPolicy struct {
 	attempts       int
-	maxElapsed     time.Duration // no attempt starts after this; each may itself wait for a leader
+	maxElapsed     time.Duration // no attempt starts after this much time; an attempt may itself wait for a leader
 	initialBackoff time.Duration // doubles up to maxBackoff
 	maxBackoff     time.Duration
 }

@@ -18,10 +18,11 @@ const unreachableGrace = 15 * time.Second
 // It polls immediately and then every interval, or every second if interval is 0 or the peer limits
 // the request rate.
 //
-// Peers with status remote do not count. A limit of 0, or above the number of other peers, means
-// all of them. WaitFor fails when too few peers can still reach the target. It gives up on a peer
-// after two consecutive results with pin_error or unpin_error (the first may predate the awaited
-// request), or after 15 seconds of being unreachable. If ctx ends first, the error matches ctx.Err().
+// Peers with status remote do not count. A limit of 0, or above the number of remaining peers,
+// means all of them. WaitFor fails when too few peers can still reach the target. It gives up on a
+// peer after two consecutive results with pin_error or unpin_error (the first may predate the
+// awaited request), or after 15 seconds of being unreachable. If ctx ends first, the error matches
+// ctx.Err().
 func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStatus, limit int, interval time.Duration) (api.GlobalPinInfo,
 	error) {
 	if interval <= 0 {
@@ -120,7 +121,7 @@ func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit in
 		need = min(limit, involved)
 	}
 	if involved == 0 {
-		// No peer is involved, which is the goal only when waiting for an unpin.
+		// No peer has a status for the CID. That is success only when waiting for an unpin.
 		v.reached = target.Match(api.StatusUnpinned)
 		return v
 	}

@@ -49,7 +49,7 @@ func stateImportCommand(p program) *cli.Command {
 			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"},
 				Usage: "override the maximum `NUMBER` of replicas of the imported pins (-1: every peer)"},
 			&cli.StringFlag{Name: "allocations", Aliases: []string{"allocs"},
-				Usage: "allocate the pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
+				Usage: "allocate new pins to these comma-separated `PEER-IDS` instead of the peers in the file"},
 			&cli.BoolFlag{Name: "unshard", Usage: "convert IPFS Cluster's sharded pins to regular pins, stored in full by each holder"},
 			&cli.StringFlag{Name: "skip-bad", Usage: "skip invalid entries and write them unchanged to `FILE`, instead of failing the import"},
 			&cli.BoolFlag{Name: "part", Usage: "accept a partial export, in which lines were removed or reordered"},

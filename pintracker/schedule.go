@@ -77,7 +77,7 @@ func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 	case record.High:
 		return &w.lanes[record.Lanes]
 	}
-	return &w.lanes[record.Lanes+1] // written but never used for scheduling
+	return &w.lanes[record.Lanes+1] // shared by the other classes; counted but never used for scheduling
 }
 
 // laneLoad returns the number of probing fetches in a fresh lane, and whether the lane may start

@@ -234,7 +234,7 @@ func (s *server) unpinOperations() []operation {
 		op("POST", "/unpins/{token}", noParams(s.confirmUnpins), route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Confirms unpins that the unpin guard refused with this token. " +
-				"All unpins of that user are then allowed for a while, which helps clients that cannot send the token.",
+				"All unpins of that user are then allowed for `unpins.window`, which helps clients that cannot send the token.",
 			Responses: []any{api.UnpinsConfirmed{}}, Errors: targetErrors}),
 	}
 }

@@ -29,7 +29,7 @@ type txPin struct {
 	owners            []layout.ClaimRef // the claims on the pin, if a command has read or changed them
 }
 
-// commandCID returns the binary CID.
+// cidBytes returns the binary CID.
 func (s *txPin) cidBytes() []byte { return s.key[1:] }
 
 // txPins holds the pins that an entry's commands refer to.

@@ -44,7 +44,8 @@ func (d *digest) sum() uint64 { return d.pins + d.cluster + d.tenancy }
 // tenancySum covers claims, namespaces, usage, API tokens and the audit log. It is 0 if there never were any.
 func tenancySum(meta *statepb.Meta) uint64 { return meta.RecordSum + meta.AuditSum + meta.AuditFloor }
 
-// sample records the digest before an Apply, which held from the index applied to next-1.
+// sample records the current digest at the sampled indexes from applied to next-1, over which it
+// did not change. Call it before an Apply changes the digest.
 func (d *digest) sample(applied, next uint64) {
 	for i, step := range sampleSteps {
 		if index := (next - 1) / step * step; d.known && index >= applied {

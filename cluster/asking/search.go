@@ -11,7 +11,7 @@ import (
 
 const (
 	searchBatch   = 256  // pins per status request
-	maxCandidates = 4096 // pins that one search may read without getting results from them
+	maxCandidates = 4096 // pins that one search may read only to filter or count them
 	// maxCountScan limits the pins read to count matches for a name pattern that has no index. Every
 	// page of a listing repeats that count.
 	maxCountScan = 100_000
@@ -206,7 +206,8 @@ func (s searcher) eachUnpinned(ctx context.Context, q query, fn func([]entry, []
 // pins are checked for an unwanted status and subtracted.
 func (s searcher) total(ctx context.Context, q query, found int) (int, error) {
 	n, err := s.countByIndex(ctx, q)
-	// The indexes also count replaced pins, so count a short list by reading it.
+	// The index count includes replaced pins and ignores name patterns. Recount by reading the pins if
+	// they are few or there is a pattern.
 	if err == nil && (n <= searchBatch || q.Name != "" && q.Match != api.MatchExact) {
 		if n > maxCountScan {
 			return found, nil

@@ -150,7 +150,8 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 		again, err = d.propose(ctx, proposed, commands)
 		d.c.Unpins.credit(d.by, created, now)
 	} else if len(unchanged) > 0 {
-		// "Unchanged" is a valid answer only if this peer still leads.
+		// Lines that needed no change commit nothing, so confirm that this peer still leads before
+		// answering them.
 		_, err = d.c.deps.Log.ReadIndex(ctx)
 	}
 	d.c.Unpins.release(d.by, unpinned)

@@ -222,8 +222,8 @@ const (
 	creationSpacing = 100 * time.Microsecond
 )
 
-// next returns now, or a slightly later time if now was already used. It never returns an exact
-// second, which marks a time without sub-second precision.
+// next returns now, or a slightly later time if now was already used. It avoids whole seconds,
+// which are reserved for times stored without sub-second precision.
 func (m *creationClock) next(now time.Time) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -150,7 +150,7 @@ func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) (counted bo
 	switch {
 	case u.cfg.Percent >= 100, now.Before(a.Meant):
 	case u.validToken(a, confirm, now):
-		// A confirmed unpin also forgives one earlier unpin.
+		// A confirmed unpin is not counted, and also cancels one earlier unpin from the count.
 		a.Used = now
 		a.Net = max(a.Net-1, min(a.Net, 0))
 	case a.Asked.IsZero() && a.Net+1 <= limit:

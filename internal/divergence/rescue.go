@@ -51,7 +51,7 @@ type marker struct {
 	Saved string `json:"saved,omitempty"`
 }
 
-// Rescue keeps the pins of a diverged pinset while that is replaced.
+// Rescue saves a diverged pinset to a file and tracks its replacement, so that no pin is lost.
 type Rescue struct {
 	fs     vfs.FS
 	dir    string
