@@ -54,8 +54,8 @@ type BulkLine struct {
 // Import holds what an export records about a pin besides its options. For an imported pin, the
 // PinUpdate option is stored but not acted on.
 type Import struct {
-	Timestamp   time.Time // zero means now
-	Allocations []peer.ID `codec:",omitempty"` // kept for those peers that are members
+	Timestamp   time.Time // the pin's creation time; zero means now
+	Allocations []peer.ID `codec:",omitempty"` // holders in the export; only those that are members of this cluster are kept
 	// Claim, if set, makes the line restore a claim, without checking the quota. Its CID and options are
 	// taken from the line. Only administrators may set it.
 	Claim *Claim `codec:",omitempty"`

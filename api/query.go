@@ -97,9 +97,9 @@ type PinChange struct {
 // BelowQuery is a request to a peer for indirectly pinned blocks: those in the DAG of a pin, other
 // than its root.
 type BelowQuery struct {
-	Sought []Cid     // blocks to look for, each reported with one pin; empty lists all blocks
-	Among  []peer.ID // when listing all, use only pins whose first holder among these peers is the queried peer
-	Whole  bool      `json:",omitempty"` // use only fully recursive pins
+	Sought []Cid     // blocks to look for; each is reported with one pin that contains it. Empty lists all blocks
+	Among  []peer.ID // when listing all, each pin is listed only by the first of its holders that is in Among
+	Whole  bool      `json:",omitempty"` // skip depth-limited pins
 	// Namespace, if set, uses only the pins of that namespace.
 	Namespace string `json:",omitempty" codec:",omitempty"`
 }

@@ -66,7 +66,8 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 func (s *sender) requiredParams(k call) url.Values {
 	optional := slices.Clip(k.optional)
 	if k.method == http.MethodGet && s.config.Read != (api.ReadPoint{}) {
-		// do adds the read point to every GET, also where no pinset is read.
+		// sender.do adds these parameters to every GET, even where no pinset is read, so do not require
+		// support for them.
 		optional = append(optional, "consistent", "wait-index")
 	}
 	// A peer without namespaces acts in the default one. Probes must work without the credentials that

@@ -95,7 +95,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 	}
 	key := ""
 	if k.method != http.MethodGet && !k.removes && !k.once {
-		key = rand.Text() // net/http silently retries requests that have a key
+		key = rand.Text() // with an Idempotency-Key, net/http resends the request if a reused connection turns out to be closed
 	}
 	uncertain := false // a peer may have executed the request without responding
 	delay := backoff.New(s.retry.initialBackoff, s.retry.maxBackoff)

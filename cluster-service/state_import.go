@@ -201,7 +201,7 @@ type importer struct {
 
 	// Found by check.
 	lineOf       map[entryKey]int  // line of each pin and claim
-	listed       map[entryKey]bool // pins with backup.Entry.Listed set; true if already in the cluster
+	listed       map[entryKey]bool // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
 	depthLimited map[string]int    // per namespace of the file, a line whose depth the target namespace cannot have
 	tenants      backup.Tenants    // the namespaces and tokens to store
 	hasClaims    bool              // the input has claim records
@@ -344,7 +344,7 @@ func (i *importer) store(ctx context.Context) error {
 		switch {
 		case !i.scope.selects(namespaceOf(e)):
 			return nil
-		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // storing it would erase the options that the list lacks
+		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // the file has no options for this pin, so storing it would erase the existing ones
 			present++
 			return nil
 		case e.Known && !i.scope.moves():

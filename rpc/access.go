@@ -52,7 +52,7 @@ var accessRules = map[string]rule{
 	"Cluster.Unpin":              {roles: members, doc: "unpins"},
 	"Cluster.Bulk":               {roles: members, doc: "applies lines of a bulk write"},
 	"Cluster.Allocate":           {roles: members, doc: "chooses the peers for content that is about to be added"},
-	"Cluster.ConfirmUnpins":      {roles: members, doc: "confirms a mass unpin that the unpin guard stopped"},
+	"Cluster.ConfirmUnpins":      {roles: members, doc: "confirms a mass unpin that was refused as a possible accident"},
 	"Cluster.Manage":             {roles: members, doc: "changes a namespace or an API token, or adds a record to the audit log"},
 	"Cluster.ReadIndex":          {roles: members, doc: "returns a log index that covers every acknowledged write"},
 	"Cluster.RemovePeer":         {roles: members, doc: "removes a member"},

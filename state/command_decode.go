@@ -29,7 +29,8 @@ func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
 			return fmt.Errorf("command has an unknown field in %s", m.Descriptor().Name())
 		}
 	}
-	// An older release would fail on the unknown field, and all replicas must agree.
+	// Reject a command that uses a feature newer than its version: an older release would fail on it,
+	// and all replicas must agree.
 	if v := requiredVersion(c); v > c.Version {
 		return fmt.Errorf("command has version %d but uses a feature of version %d", c.Version, v)
 	}

@@ -161,7 +161,7 @@ func (s searcher) searchPages(ctx context.Context, q query, found *topN, next pa
 const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned |
 	api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
-// searchUnpinned searches the pins that are unfinished on some peer.
+// searchUnpinned searches the pins that are queued, being fetched or failed on some peer.
 func (s searcher) searchUnpinned(ctx context.Context, q query, found *topN) error {
 	return s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
 		for i, pin := range pins {

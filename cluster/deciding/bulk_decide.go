@@ -219,7 +219,7 @@ func (d *bulkDecision) decidePlain(ctx context.Context, line *api.BulkLine, curr
 			return nil, agreement.ErrNothingToDo
 		}
 	}
-	d.c.overReplicated.track(cmd.Pin) // now, because the commit may go unacknowledged
+	d.c.overReplicated.track(cmd.Pin) // track before the commit, which may succeed without being acknowledged
 	return cmd, nil
 }
 

@@ -239,9 +239,9 @@ func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 	return cmd, nil
 }
 
-// reallocate moves a pin off the unable peers. If its size is known, it accepts fewer replicas than
-// the minimum. Otherwise it requires the minimum, because a pin that fits nowhere would fill one
-// peer after another.
+// reallocate moves a pin off the peers that cannot store it. If the pin's size is known, it accepts
+// fewer replicas than the minimum. Otherwise it requires the minimum, because a pin that fits
+// nowhere would fill one peer after another.
 func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
 	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)

@@ -119,7 +119,7 @@ type wait struct {
 
 	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
-	stalledSince time.Time             // since when no holder is fetching a missing copy; zero: one is
+	stalledSince time.Time             // since when no holder has been fetching a missing copy; zero while one is
 	stoppedSince time.Time             // since when all holders report too_large; zero: they do not
 	nextRequest  time.Time             // no holders are requested before then
 }
