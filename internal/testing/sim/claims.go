@@ -88,9 +88,13 @@ func (m *claimModel) check(pinset *state.Pinset, settled bool) (replicas int, er
 	}
 	s, possible := m.find(claim.Options.Name, settled)
 	if !possible && !claim.ID.Defined() {
-		if possible, err = m.droppedForQuota(pinset); err != nil {
-			return 0, err
-		}
+		possible, err = m.droppedForQuota(pinset)
+	} else if !possible {
+		s = m.acknowledged
+		possible, err = m.outlivedReplacement(pinset, claim)
+	}
+	if err != nil {
+		return 0, err
 	}
 	m.wasComplete = m.wasComplete || claim.ID.Key != "" && !claim.Pending
 	switch {
@@ -104,6 +108,17 @@ func (m *claimModel) check(pinset *state.Pinset, settled bool) (replicas int, er
 	return 0, nil
 }
 
+// outlivedReplacement reports whether a replaced claim may have stayed because the cluster removed its
+// replacement before that was complete.
+func (m *claimModel) outlivedReplacement(pinset *state.Pinset, claim api.Claim) (bool, error) {
+	next := m.acknowledged.until
+	if next == nil || claim.Options.Name != m.acknowledged.name || claim.ReplacedBy.Defined() {
+		return false, nil
+	}
+	stored, err := next.stored(pinset)
+	return !stored.ID.Defined(), err
+}
+
 // checkReplacement checks that a replaced claim did not go before next was complete.
 func (m *claimModel) checkReplacement(pinset *state.Pinset, next *claimModel) error {
 	claim, err := next.stored(pinset)
@@ -111,6 +126,7 @@ func (m *claimModel) checkReplacement(pinset *state.Pinset, next *claimModel) er
 		return err
 	}
 	refused, err := next.droppedForQuota(pinset)
+	refused = refused && next.acknowledged.until == nil && len(next.inDoubt) == 0 // or m waited for a later replacement
 	if err != nil || !claim.Pending && !refused {
 		return err
 	}

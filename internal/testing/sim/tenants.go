@@ -230,12 +230,9 @@ func (t *tenant) unpinAll(content int) {
 
 // replace has old removed once next is complete.
 func (t *tenant) replace(old, next *claimModel) {
-	certain := len(old.inDoubt) == 0
 	outcome := t.sendUnpin("replace", api.UnpinRequest{Cid: old.id.Cid, Claim: &old.id.Key, After: &next.id})
 	replaced := old.acknowledged
-	if replaced.passing = true; certain {
-		replaced.until = next
-	}
+	replaced.passing, replaced.until = true, next
 	old.record(replaced, outcome)
 	if outcome == applied { // it may also have marked the claim that an unanswered pin wrote
 		for i := range old.inDoubt {

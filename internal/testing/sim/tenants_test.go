@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -89,4 +90,39 @@ func (c *Cluster) wantNoNamespaces() {
 			}
 		}
 	}
+}
+
+// A pin that the byte quota removes replaces nothing: the customer keeps the old content.
+func TestReplacementOverQuota(t *testing.T) {
+	const old, next = 0, 1
+	simulate(t, three, func(c *Cluster) {
+		c.createNamespace(api.Namespace{Name: "small", Quota: api.Quota{MaxBytes: blockBytes * 3 / 2}})
+		pin := func(ctx context.Context, via *cluster.Cluster, content int) error {
+			_, err := via.Pin(ctx, api.PinRequest{Cid: Cid(content), Claim: "k", Options: api.PinOptions{Origins: c.Origin.addresses()}})
+			return err
+		}
+		c.must(c.Use(c.Leader(), time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
+			ctx = api.WithCaller(ctx, api.Caller{Namespace: "small"})
+			if err := pin(ctx, via, old); err != nil {
+				return err
+			}
+			time.Sleep(10 * time.Second)
+			if err := pin(ctx, via, next); err != nil {
+				return err
+			}
+			_, err := via.Unpin(ctx, api.UnpinRequest{Cid: Cid(old), After: &api.ClaimID{Cid: Cid(next), Key: "k"}})
+			return err
+		}))
+		time.Sleep(10 * time.Second)
+		c.Pin(c.Leader(), next, api.PinOptions{}) // completes the content, whose size is then known
+		time.Sleep(time.Minute)
+		c.must(c.withPinset(c.Leader(), func(pinset *state.Pinset) error {
+			kept, err1 := pinset.ClaimsOf("small", Cid(old).Cid)
+			dropped, err2 := pinset.ClaimsOf("small", Cid(next).Cid)
+			if len(kept) != 1 || len(dropped) != 0 {
+				t.Errorf("INV-CLAIM: the namespace has %d claims on the old content and %d on the new, want 1 and 0", len(kept), len(dropped))
+			}
+			return errors.Join(err1, err2)
+		}))
+	})
 }
