@@ -98,7 +98,7 @@ type JoinRequest struct {
 	IPFS       string // ID of the new peer's IPFS node; empty if it has none yet, and from older versions
 }
 
-// Validate checks the size limits of the request.
+// Validate checks that the request has a peer ID, no empty address, and no oversized field.
 func (r JoinRequest) Validate() error {
 	if len(r.Credential) > maxCredentialBytes || len(r.ClusterID) > maxClusterIDBytes || len(r.Version) > maxVersionBytes ||
 		len(r.Protocol) > maxVersionBytes || len(r.IPFS) > maxVersionBytes {

@@ -66,7 +66,7 @@ func benchCommand(p *program) *cli.Command {
 	seed := &cli.Uint64Flag{Name: "seed", Value: uint64(time.Now().UnixNano()), DefaultText: "the current time",
 		Usage: "random seed for the generated content"}
 	keep := &cli.BoolFlag{Name: "keep",
-		Usage: "keep the benchmark's pins; otherwise they are removed, or expire within an hour if the command is killed"}
+		Usage: "keep the benchmark's pins; otherwise they are removed, or expire (by default within an hour) if the command is killed"}
 	return group("bench", "Benchmark a running cluster",
 		&cli.Command{
 			Name:  "pins",

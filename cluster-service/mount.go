@@ -15,7 +15,7 @@ func mountCommand(p program) *cli.Command {
 		Name:      "mount",
 		Usage:     "Mount the running peer's content as a file system (FUSE)",
 		ArgsUsage: "[DIR]",
-		Description: "Creates three directories in DIR, which must be empty or not exist: 'ipfs' (content by CID), 'ipns' (content by " +
+		Description: "Mounts three subdirectories of DIR, each of which must be empty or absent: 'ipfs' (content by CID), 'ipns' (content by " +
 			"name) and 'mfs' (the writable file tree of 'ipfs files'). DIR defaults to the setting ipfs.mount, or to / as with " +
 			"'ipfs mount'.\n\n" +
 			"The mount lasts until 'cluster-service unmount' or until the peer stops; set ipfs.mount to mount at every start. " +

@@ -119,7 +119,9 @@ func TestClaimsThatCannotBePlaced(t *testing.T) {
 			"it would cost two replicas": {Avoid: []string{"disk=hdd"}},
 			"no peer has the tag":        {Require: []string{"disk=tape"}},
 		} {
-			wantCode(t, what, w.tryPin("b", 1, options), api.CodeNotEnoughPeers)
+			admin := api.WithCaller(t.Context(), api.Caller{User: "root", Namespace: "b"})
+			_, err := w.cluster.Pin(admin, pinRequest(testCid(1), options))
+			wantCode(t, what, err, api.CodeNotEnoughPeers)
 		}
 		if after := w.get(testCid(1)); after.Revision != before.Revision || len(w.claims("b", 1)) > 0 {
 			t.Errorf("a refused claim changed the pin to %+v", after)
@@ -147,6 +149,39 @@ func TestAddKeepsTheHoldersOfOtherClaims(t *testing.T) {
 		w.others[testPeer(2)].silent.Store(true)
 		if err := w.add("a", 1, 100); err != nil || len(w.get(testCid(1)).Allocations) != 3 {
 			t.Errorf("it is on %v: %v", w.get(testCid(1)).Allocations, err)
+		}
+	})
+}
+
+// A tenant cannot use the options that would change another namespace's replicas of a shared CID.
+func TestOptionsThatTenantsCannotUse(t *testing.T) {
+	tenants(t, 3, nil, func(t *testing.T, w *tenantWorld) {
+		for what, options := range map[string]api.PinOptions{
+			"require":          {Require: []string{"host=a"}},
+			"avoid":            {Avoid: []string{"host=a"}},
+			"spread-by":        {SpreadBy: []string{"other"}},
+			"every peer":       factors(-1, -1),
+			"replicated block": {Mode: api.ModeDirect, ReplicationFactorMax: 3},
+		} {
+			wantCode(t, what, w.tryPin("a", 1, options), api.CodeForbidden)
+		}
+		w.pin(defaultNS, 2, api.PinOptions{Mode: "recursive-1"})
+		w.maxBytes("a", 1000)
+		wantCode(t, "deepening a depth-limited pin", w.tryPin("a", 2, api.PinOptions{}), api.CodeForbidden)
+	})
+}
+
+// An earlier expiry removes a pin, so the scope pin alone does not allow it.
+func TestEarlierExpiryNeedsTheScopeUnpin(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		soon := api.PinOptions{ExpireAt: time.Now().Add(time.Minute)}
+		for i, namespace := range []string{defaultNS, "a"} {
+			pinOnly := api.WithCaller(t.Context(), api.Caller{Namespace: namespace, Token: "t", Scopes: api.NewScopes(api.ScopePin)})
+			w.pin(namespace, i, api.PinOptions{})
+			_, err := w.cluster.Pin(pinOnly, pinRequest(testCid(i), soon))
+			wantCode(t, "existing pin", err, api.CodeForbidden)
+			_, err = w.cluster.Pin(pinOnly, pinRequest(testCid(10+i), soon))
+			wantCode(t, "new pin", err, "")
 		}
 	})
 }

@@ -224,7 +224,7 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool
 		timeout = 0
 	}
 	if old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
-		return p.replaceClaims(ctx, old.Cid, change, timeout)
+		return p.replaceClaims(ctx, old, change, timeout)
 	}
 	old = p.deps.Replacements.Begin(ctx, old, to)
 	if err := p.await(ctx, []pinChange{change}, true, nil); err != nil {
@@ -242,9 +242,13 @@ const removalPollInterval = 50 * time.Millisecond
 
 // replaceClaims has the leader remove the caller's claims on old once the new claim is complete. It
 // waits for that for at most timeout, because clients expect the old pin to be gone.
-func (p *proxy) replaceClaims(ctx context.Context, old api.Cid, next pinChange, timeout time.Duration) error {
+func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, next pinChange, timeout time.Duration) error {
 	if err := p.await(ctx, []pinChange{next}, true, nil); err != nil {
 		return err
+	}
+	old := before.Cid
+	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.Timestamp.Equal(before.Timestamp) {
+		return nil // it was pinned again while the new pin was fetched, so it stays
 	}
 	_, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, After: &api.ClaimID{Cid: next.pin.Cid}})
 	if err != nil && !errors.Is(err, api.ErrNotFound) {

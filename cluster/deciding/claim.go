@@ -66,6 +66,10 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		}
 	}
 	claim = charge(ctx, by, set, namespace, claim, req.Size)
+	if claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
+		// The depth-limited claim has no size limit, so the fetch of the entire DAG would have none either.
+		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
+	}
 	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
 	merged := *cmd.Pin

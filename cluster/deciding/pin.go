@@ -172,6 +172,8 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 		open = current.Inherited.Still(current.PinOptions, options)
 	case current.Protect && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
 		err = earlierExpiryError(current)
+	case current.Revision != 0 && !req.By.May(api.ScopeUnpin) && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
+		err = api.Errorf(api.CodeForbidden, "%s is already pinned for longer; an earlier expiry needs the scope unpin", req.Cid)
 	case !req.Force:
 		err = checkModeCovers(current, options.Mode)
 	}

@@ -2,6 +2,7 @@ package deciding
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
@@ -38,7 +39,29 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 				"lower it, or have max-replication raised", namespace.Name, namespace.Quota.MaxReplication, factor)
 		}
 	}
+	if explicit && !by.May(api.ScopeAdmin) {
+		return namespace, c.checkSharedOptions(options)
+	}
 	return namespace, nil
+}
+
+// checkSharedOptions rejects the options with which a tenant could move or multiply the replicas of
+// another namespace that pins the same CID. It ignores whether one does, which must stay hidden. The
+// cluster's defaults pass, because a replacement copies them.
+func (c *Decider) checkSharedOptions(options api.PinOptions) error {
+	differs := func(tags, defaults []string) bool { return len(tags) > 0 && !slices.Equal(tags, defaults) }
+	lo, hi := options.ReplicationFactorMin, options.ReplicationFactorMax
+	switch {
+	case differs(options.Require, c.cfg.Require) || differs(options.Avoid, c.cfg.Avoid) || differs(options.SpreadBy, c.cfg.SpreadBy):
+		return api.Errorf(api.CodeForbidden, "only administrators can constrain the placement of a pin; omit require, avoid and spread-by")
+	case c.cfg.DefaultMin == api.Everywhere:
+		return nil
+	case lo == api.Everywhere || hi == api.Everywhere:
+		return api.Errorf(api.CodeForbidden, "only administrators can pin on every peer; give a number of replicas")
+	case options.Mode == api.ModeDirect && max(lo, hi) > c.cfg.DefaultMax:
+		return api.Errorf(api.CodeForbidden, "only administrators can give a direct pin more than %d replicas", c.cfg.DefaultMax)
+	}
+	return nil
 }
 
 // charge sets the size of a claim if it is known, and otherwise makes the claim pending and limits it

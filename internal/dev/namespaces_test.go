@@ -63,7 +63,7 @@ func testSharedCid(t *testing.T, peers []Peer) {
 	id := amber.store("content that three namespaces pin")
 	for name, c := range callers {
 		origins := must(api.ParseOrigins([]string{"/ip4/127.0.0.1/tcp/1/tls/sni/" + name + "/ws/p2p/" + peers[0].ID}))
-		c.pinAndWait(id, api.PinOptions{Name: name, Metadata: map[string]string{name: name}, Avoid: []string{"rack=" + name}, Origins: origins(t)})
+		c.pinAndWait(id, api.PinOptions{Name: name, Metadata: map[string]string{name: name}, Origins: origins(t)})
 	}
 	for name, c := range callers {
 		seen := c.everything(id)
@@ -80,8 +80,8 @@ func testSharedCid(t *testing.T, peers []Peer) {
 		}
 	}
 	all := connectAs(t, peers[0], api.Token{}).In(api.AllNamespaces)
-	if pin := must(all.Allocation(ctx, id))(t); len(pin.Avoid) != 3 {
-		t.Errorf("the placement record avoids %v", pin.Avoid)
+	if pin := must(all.Allocation(ctx, id))(t); len(pin.Origins) != 3 {
+		t.Errorf("the placement record has the origins %v", pin.Origins)
 	}
 	must(amber.Unpin(ctx, id))(t)
 	must(usual.Unpin(ctx, id))(t)
@@ -147,7 +147,7 @@ func testOwnLimits(t *testing.T, peers []Peer) {
 	if retried := must(collect(poor.RecoverAll(ctx, false)))(t); len(retried) != 1 {
 		t.Errorf("recovered %+v", retried)
 	}
-	rich.pinAndWait(id, api.PinOptions{ReplicationFactorMin: api.Everywhere, ReplicationFactorMax: api.Everywhere})
+	rich.pinAndWait(id, api.PinOptions{ReplicationFactorMin: len(peers), ReplicationFactorMax: len(peers)})
 	shallow.pinAndWait(id, api.PinOptions{Mode: api.ModeDirect})
 	if sized := must(collect(shallow.Sizes(ctx, api.PinFilter{})))(t); len(sized) != 1 || sized[0].Blocks == nil || *sized[0].Blocks != 1 {
 		t.Errorf("a direct pin has the sizes %+v", sized)

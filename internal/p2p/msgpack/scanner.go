@@ -159,7 +159,7 @@ func (s *Scanner) bytes(length uint64) (ended bool, err error) {
 
 func (s *Scanner) container(length uint64, entries bool) (ended bool, err error) {
 	if len(s.open) >= s.limits.Depth {
-		return false, fmt.Errorf("%w: more than %d levels", ErrTooDeep, s.limits.Depth)
+		return false, fmt.Errorf("%w: more than %d levels of arrays and maps", ErrTooDeep, s.limits.Depth)
 	}
 	cost := int64(elementCost)
 	if entries {
@@ -180,7 +180,7 @@ func (s *Scanner) container(length uint64, entries bool) (ended bool, err error)
 
 func (s *Scanner) charge(cost int64) error {
 	if s.cost += cost; s.cost > s.limits.Cost {
-		return fmt.Errorf("%w: more than %d bytes", ErrTooLarge, s.limits.Cost)
+		return fmt.Errorf("%w: decoding it would need more than %d bytes", ErrTooLarge, s.limits.Cost)
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func (m *Missing) Forget() error {
 		}
 	}
 	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
-		return fmt.Errorf("remove missing packs from the index: %w", err)
+		return fmt.Errorf("record missing or truncated packs in the index: %w", err)
 	}
 	clear(m.files)
 	return nil
