@@ -16,6 +16,7 @@ security:
 paths:
   /add:
     post:
+      description: 'Scope: `add`.'
       operationId: postAdd
       parameters:
         - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
@@ -98,6 +99,11 @@ paths:
           name: nocopy
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/pin-name'
         - $ref: '#/components/parameters/pin-mode'
         - $ref: '#/components/parameters/pin-max-depth'
@@ -143,6 +149,12 @@ paths:
           description: one JSON value per line; the schema describes one line
         "204":
           description: success, no content
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
         "409":
           content:
             application/json:
@@ -194,6 +206,7 @@ paths:
       summary: Adds files and pins them. Each file and directory is reported when it is complete, the root last.
   /allocations:
     get:
+      description: 'Scope: `read`.'
       operationId: getAllocations
       parameters:
         - description: synonym of `type`
@@ -206,6 +219,11 @@ paths:
           name: size
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/filter-name'
         - $ref: '#/components/parameters/filter-name-prefix'
         - $ref: '#/components/parameters/filter-meta-KEY'
@@ -266,11 +284,17 @@ paths:
       summary: Lists the pinset in CID byte order.
   /allocations/{cid}:
     get:
+      description: 'Scope: `read`.'
       operationId: getAllocationsCid
       parameters:
         - in: path
           name: cid
           required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
@@ -322,8 +346,78 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Returns the pinset entry of a CID.
+  /audit:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getAudit
+      parameters:
+        - description: only records about this CID
+          in: query
+          name: cid
+          schema:
+            type: string
+        - description: 'only records of this namespace, which may have been removed; default: all'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - description: only changes made with the token of this ID
+          in: query
+          name: token
+          schema:
+            type: string
+        - description: only records from this time on
+          in: query
+          name: since
+          schema:
+            type: string
+        - description: start after this log index, the `index` of the last record of the previous page
+          in: query
+          name: after
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'stop after this many records and any others with the same `index`; default: no limit'
+          in: query
+          name: limit
+          schema:
+            minimum: 0
+            type: integer
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                action: pin
+                cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                from: 192.0.2.1
+                index: 12
+                namespace: acme
+                time: "2026-11-20T23:35:21Z"
+                token: 3f9a1c0b7d2e4856
+              schema:
+                $ref: '#/components/schemas/AuditRecord'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists who changed what and when, oldest first. Without the scope `admin`, a token gets the records of its own namespace.
   /capabilities:
     get:
+      description: 'Scope: any.'
       operationId: getCapabilities
       responses:
         "200":
@@ -334,10 +428,12 @@ paths:
                   - method: POST
                     parameters:
                       - local
+                      - namespace
                     path: /pins/recover
                   - method: POST
                     parameters:
                       - local
+                      - namespace
                     path: /pins/sync
                   - method: POST
                     parameters:
@@ -361,11 +457,13 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - namespace
                     path: /pins/{cid}
                   - method: POST
                     parameters:
                       - line
                       - dry-run
+                      - namespace
                     path: /pins
                   - method: POST
                     parameters:
@@ -404,6 +502,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - namespace
                     path: /add
                   - method: POST
                     parameters:
@@ -427,6 +526,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - namespace
                     path: /pins/ipfs/{path...}
                   - method: POST
                     parameters:
@@ -450,6 +550,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - namespace
                     path: /pins/ipns/{path...}
                   - method: POST
                     parameters:
@@ -473,41 +574,49 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - namespace
                     path: /pins/ipld/{path...}
                   - method: POST
                     parameters:
                       - local
+                      - namespace
                     path: /pins/{cid}/recover
                   - method: POST
                     parameters:
                       - local
+                      - namespace
                     path: /pins/{cid}/sync
                   - method: DELETE
                     parameters:
                       - force
                       - confirm
                       - dry-run
+                      - namespace
                     path: /pins/{cid}
                   - method: DELETE
                     parameters:
                       - force
                       - confirm
                       - dry-run
+                      - namespace
                     path: /pins/ipfs/{path...}
                   - method: DELETE
                     parameters:
                       - force
                       - confirm
                       - dry-run
+                      - namespace
                     path: /pins/ipns/{path...}
                   - method: DELETE
                     parameters:
                       - force
                       - confirm
                       - dry-run
+                      - namespace
                     path: /pins/ipld/{path...}
                   - method: POST
-                    parameters: []
+                    parameters:
+                      - namespace
                     path: /unpins/{token}
                   - method: GET
                     parameters:
@@ -525,6 +634,7 @@ paths:
                       - count
                       - consistent
                       - wait-index
+                      - namespace
                     path: /allocations
                   - method: GET
                     parameters:
@@ -542,11 +652,13 @@ paths:
                       - count
                       - consistent
                       - wait-index
+                      - namespace
                     path: /pinlist
                   - method: GET
                     parameters:
                       - consistent
                       - wait-index
+                      - namespace
                     path: /allocations/{cid}
                   - method: GET
                     parameters:
@@ -565,17 +677,20 @@ paths:
                       - count
                       - consistent
                       - wait-index
+                      - namespace
                     path: /pins
                   - method: GET
                     parameters:
                       - local
                       - consistent
                       - wait-index
+                      - namespace
                     path: /pins/{cid}
                   - method: GET
                     parameters:
                       - consistent
                       - wait-index
+                      - namespace
                     path: /pins/{cid}/explain
                   - method: GET
                     parameters:
@@ -583,6 +698,7 @@ paths:
                       - follow
                       - consistent
                       - wait-index
+                      - namespace
                     path: /changes
                   - method: GET
                     parameters:
@@ -685,6 +801,7 @@ paths:
                   - method: GET
                     parameters:
                       - nonce
+                      - namespace
                     path: /pins/{cid}/proof
                   - method: GET
                     parameters:
@@ -695,6 +812,7 @@ paths:
                       - type
                       - created-after
                       - created-before
+                      - namespace
                     path: /usage
                   - method: GET
                     parameters: []
@@ -740,6 +858,168 @@ paths:
                   - method: GET
                     parameters: []
                     path: /monitor/metrics/{name}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /namespaces
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /namespaces/{name}
+                  - method: POST
+                    parameters:
+                      - max-bytes
+                      - max-pins
+                      - max-pending
+                      - max-rate
+                      - max-replication
+                      - unpin-guard
+                    path: /namespaces/{name}
+                  - method: PATCH
+                    parameters:
+                      - max-bytes
+                      - max-pins
+                      - max-pending
+                      - max-rate
+                      - max-replication
+                      - unpin-guard
+                    path: /namespaces/{name}
+                  - method: DELETE
+                    parameters:
+                      - force
+                    path: /namespaces/{name}
+                  - method: GET
+                    parameters:
+                      - since
+                      - format
+                      - consistent
+                      - wait-index
+                    path: /namespaces/{name}/usage
+                  - method: GET
+                    parameters:
+                      - since
+                      - format
+                      - consistent
+                      - wait-index
+                    path: /usage/namespaces
+                  - method: POST
+                    parameters:
+                      - namespace
+                      - scope
+                      - name
+                      - expire-in
+                      - expire-at
+                    path: /tokens
+                  - method: GET
+                    parameters:
+                      - namespace
+                      - consistent
+                      - wait-index
+                    path: /tokens
+                  - method: DELETE
+                    parameters: []
+                    path: /tokens/{id}
+                  - method: GET
+                    parameters:
+                      - cid
+                      - namespace
+                      - token
+                      - since
+                      - after
+                      - limit
+                      - consistent
+                      - wait-index
+                    path: /audit
+                  - method: POST
+                    parameters:
+                      - expiry
+                      - format
+                      - layout
+                      - chunker
+                      - raw-leaves
+                      - cid-version
+                      - hash
+                      - wrap-with-directory
+                      - local
+                      - no-pin
+                      - only-hash
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /upload-urls
+                  - method: POST
+                    parameters:
+                      - filename
+                    path: /upload/{secret}
+                  - method: OPTIONS
+                    parameters:
+                      - namespace
+                    path: /uploads
+                  - method: POST
+                    parameters:
+                      - filename
+                      - format
+                      - layout
+                      - chunker
+                      - raw-leaves
+                      - cid-version
+                      - hash
+                      - wrap-with-directory
+                      - local
+                      - no-pin
+                      - only-hash
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /uploads
+                  - method: HEAD
+                    parameters:
+                      - namespace
+                    path: /uploads/{id}
+                  - method: PATCH
+                    parameters:
+                      - namespace
+                    path: /uploads/{id}
+                  - method: DELETE
+                    parameters:
+                      - namespace
+                    path: /uploads/{id}
               schema:
                 $ref: '#/components/schemas/Capabilities'
           description: success
@@ -752,6 +1032,7 @@ paths:
       summary: Lists this peer's routes and the query parameters that each supports. Unknown parameters are ignored, so check here before you rely on a new one.
   /changes:
     get:
+      description: 'Scope: `read`.'
       operationId: getChanges
       parameters:
         - description: log index (required); 0 works until the feed is first trimmed
@@ -765,6 +1046,11 @@ paths:
           name: follow
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -821,6 +1107,7 @@ paths:
       summary: Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).
   /health:
     get:
+      description: 'Scope: none; the route needs no credentials.'
       operationId: getHealth
       responses:
         "204":
@@ -834,6 +1121,7 @@ paths:
       summary: 'Liveness probe: succeeds while the process is serving. Needs no credentials.'
   /health/alerts:
     get:
+      description: 'Scope: `metrics`.'
       operationId: getHealthAlerts
       parameters:
         - description: list the last 1,000 alerts that this peer has seen, including resolved ones
@@ -875,6 +1163,7 @@ paths:
       summary: Lists the active alerts, newest first.
   /health/bandwidth:
     get:
+      description: 'Scope: `metrics`.'
       operationId: getHealthBandwidth
       responses:
         "200":
@@ -900,6 +1189,7 @@ paths:
       summary: Shows this peer's traffic in the cluster swarm since it started, by protocol.
   /health/graph:
     get:
+      description: 'Scope: `admin`.'
       operationId: getHealthGraph
       responses:
         "200":
@@ -938,6 +1228,7 @@ paths:
       summary: Shows the connections between peers and between their IPFS nodes. A peer that does not respond has no links.
   /health/ready:
     get:
+      description: 'Scope: none; the route needs no credentials.'
       operationId: getHealthReady
       responses:
         "200":
@@ -961,9 +1252,10 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: 'Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. Unauthenticated callers get only the names of the reasons.'
+      summary: 'Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. Callers without the `metrics` scope get only their names.'
   /id:
     get:
+      description: 'Scope: any.'
       operationId: getId
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
@@ -1010,9 +1302,10 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Describes this peer.
+      summary: Describes this peer. A token without the `metrics` scope gets only its identity and version.
   /ipfs/gc:
     post:
+      description: 'Scope: `admin`.'
       operationId: postIpfsGc
       parameters:
         - description: only this peer
@@ -1050,6 +1343,7 @@ paths:
       summary: Runs garbage collection on the IPFS nodes, one at a time. If the client disconnects, the run stops.
   /ipfs/pins:
     get:
+      description: 'Scope: `admin`.'
       operationId: getIpfsPins
       responses:
         "200":
@@ -1073,6 +1367,7 @@ paths:
       summary: 'Lists the pre-existing pins of this peer''s IPFS node: those that the cluster did not create, such as the pins of a repository taken over from Kubo.'
   /ipfs/pins/{cid}:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deleteIpfsPinsCid
       parameters:
         - in: path
@@ -1098,6 +1393,7 @@ paths:
       summary: Removes a pre-existing pin from this peer's IPFS node. Content in the cluster's pinset is not affected.
   /ipfs/pins/handover:
     post:
+      description: 'Scope: `admin`.'
       operationId: postIpfsPinsHandover
       responses:
         "200":
@@ -1124,6 +1420,7 @@ paths:
       summary: Removes the pre-existing pins that the cluster now covers, either on this peer or with enough complete copies on other peers.
   /maintenance:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deleteMaintenance
       parameters:
         - description: 'ID of the peer; default: the entire cluster'
@@ -1184,6 +1481,7 @@ paths:
           description: error
       summary: Ends a maintenance window.
     get:
+      description: 'Scope: `admin`.'
       operationId: getMaintenance
       responses:
         "200":
@@ -1220,6 +1518,7 @@ paths:
           description: error
       summary: Lists the active maintenance windows and those that expired within the last day.
     post:
+      description: 'Scope: `admin`.'
       operationId: postMaintenance
       parameters:
         - description: 'ID of the peer; default: the entire cluster'
@@ -1286,6 +1585,7 @@ paths:
       summary: Starts or extends a maintenance window, during which no replicas are moved off the peer (or off any peer). New pins are still allocated. Cluster-wide maintenance still repairs pins below their minimum replication.
   /metrics:
     get:
+      description: 'Scope: `metrics`.'
       operationId: getMetrics
       responses:
         "200":
@@ -1303,6 +1603,7 @@ paths:
       summary: Returns this peer's Prometheus metrics.
   /monitor/metrics:
     get:
+      description: 'Scope: `metrics`.'
       operationId: getMonitorMetrics
       responses:
         "200":
@@ -1329,6 +1630,7 @@ paths:
       summary: 'Lists the metric names: `freespace`, `reposize`, `pinqueue`, `numpin`, `ping`, and `tag:KEY` for each tag.'
   /monitor/metrics/{name}:
     get:
+      description: 'Scope: `metrics`.'
       operationId: getMonitorMetricsName
       parameters:
         - in: path
@@ -1361,8 +1663,341 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Shows the latest value of a metric for each peer that is not down.
+  /namespaces:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getNamespaces
+      parameters:
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                name: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                unpin_guard: false
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the namespaces by name, with their quotas and usage. Without the scope `admin`, a token gets only its own.
+  /namespaces/{name}:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deleteNamespacesName
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: first unpin everything in the namespace
+          in: query
+          name: force
+          schema:
+            type: boolean
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes a namespace that has no pins, with its tokens and usage history.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getNamespacesName
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                name: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                unpin_guard: false
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns a namespace with its quota and usage. Without the scope `admin`, a token can read only its own.
+    patch:
+      description: 'Scope: `admin`.'
+      operationId: patchNamespacesName
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/namespace-max-bytes'
+        - $ref: '#/components/parameters/namespace-max-pins'
+        - $ref: '#/components/parameters/namespace-max-pending'
+        - $ref: '#/components/parameters/namespace-max-rate'
+        - $ref: '#/components/parameters/namespace-max-replication'
+        - $ref: '#/components/parameters/namespace-unpin-guard'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                name: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                unpin_guard: false
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Changes the given settings of a namespace. A limit below the current usage removes no pins.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postNamespacesName
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/namespace-max-bytes'
+        - $ref: '#/components/parameters/namespace-max-pins'
+        - $ref: '#/components/parameters/namespace-max-pending'
+        - $ref: '#/components/parameters/namespace-max-rate'
+        - $ref: '#/components/parameters/namespace-max-replication'
+        - $ref: '#/components/parameters/namespace-unpin-guard'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                name: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                unpin_guard: false
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates a namespace, or fails if the name is taken. Without settings it has no limits and no unpin guard. See [namespaces](../guides/namespaces.md).
+  /namespaces/{name}/usage:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getNamespacesNameUsage
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/usage-since'
+        - $ref: '#/components/parameters/usage-format'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                days:
+                  - byte_hours: 98304
+                    day: "2026-11-01"
+                namespace: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/UsageReport'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the usage of a namespace, with byte-hours per day. Without the scope `admin`, a token can read only its own.
   /peers:
     get:
+      description: 'Scope: `admin`.'
       operationId: getPeers
       parameters:
         - $ref: '#/components/parameters/consistency-consistent'
@@ -1413,6 +2048,7 @@ paths:
           description: error
       summary: Lists the peers. A peer that does not respond has an `error`.
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeers
       responses:
         "501":
@@ -1430,6 +2066,7 @@ paths:
       summary: Always fails, with instructions for joining a peer with a token.
   /peers/{peer}:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deletePeersPeer
       parameters:
         - in: path
@@ -1478,6 +2115,7 @@ paths:
       summary: Removes a peer from the cluster and reallocates its pins.
   /peers/{peer}/auto:
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeersPeerAuto
       parameters:
         - in: path
@@ -1521,6 +2159,7 @@ paths:
       summary: Lets the leader decide whether a peer votes.
   /peers/{peer}/demote:
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeersPeerDemote
       parameters:
         - in: path
@@ -1564,6 +2203,7 @@ paths:
       summary: Requests that a peer be a learner, which never votes.
   /peers/{peer}/drain:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deletePeersPeerDrain
       parameters:
         - in: path
@@ -1621,6 +2261,7 @@ paths:
           description: error
       summary: Cancels a drain. The peer keeps the pins that it still has.
     get:
+      description: 'Scope: `admin`.'
       operationId: getPeersPeerDrain
       parameters:
         - in: path
@@ -1672,6 +2313,7 @@ paths:
           description: error
       summary: Shows the progress of a drain, which moves a peer's pins to other peers so that it can be removed.
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeersPeerDrain
       parameters:
         - in: path
@@ -1730,6 +2372,7 @@ paths:
       summary: Starts draining a peer and returns the progress.
   /peers/{peer}/lead:
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeersPeerLead
       parameters:
         - in: path
@@ -1773,6 +2416,7 @@ paths:
       summary: Transfers leadership to a voter.
   /peers/{peer}/promote:
     post:
+      description: 'Scope: `admin`.'
       operationId: postPeersPeerPromote
       parameters:
         - in: path
@@ -1816,6 +2460,7 @@ paths:
       summary: Requests that a peer be a Raft voter.
   /pinlist:
     get:
+      description: 'Scope: `read`.'
       operationId: getPinlist
       parameters:
         - description: synonym of `type`
@@ -1828,6 +2473,11 @@ paths:
           name: size
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/filter-name'
         - $ref: '#/components/parameters/filter-name-prefix'
         - $ref: '#/components/parameters/filter-meta-KEY'
@@ -1888,6 +2538,7 @@ paths:
       summary: Former IPFS Cluster name of `GET /allocations`.
   /pins:
     get:
+      description: 'Scope: `read`.'
       operationId: getPins
       parameters:
         - description: 'only pins that have one of these statuses on some peer: cluster_error, pin_error, unpin_error, error, pinned, pinning, unpinning, unpinned, remote, pin_queued, unpin_queued, queued, sharded, unexpectedly_unpinned, stuck'
@@ -1905,6 +2556,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/filter-name'
         - $ref: '#/components/parameters/filter-name-prefix'
         - $ref: '#/components/parameters/filter-meta-KEY'
@@ -1975,6 +2631,7 @@ paths:
           description: error
       summary: Lists the status of pins on their peers, in CID byte order.
     post:
+      description: 'Scope: `pin` or `unpin`.'
       operationId: postPins
       parameters:
         - description: 'number of the first line, when an input is sent in several requests; default: 1'
@@ -1988,6 +2645,11 @@ paths:
           name: dry-run
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       requestBody:
         content:
           application/x-ndjson:
@@ -2034,9 +2696,10 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Pins or unpins one CID or path per line, and returns one pin or error per line, in order. See [bulk operations](../guides/bulk.md).
+      summary: Pins or unpins one CID or path per line, and returns one pin or error per line, in order. Each line needs the scope of its operation. See [bulk operations](../guides/bulk.md).
   /pins/{cid}:
     delete:
+      description: 'Scope: `unpin`.'
       operationId: deletePinsCid
       parameters:
         - in: path
@@ -2059,6 +2722,11 @@ paths:
           name: dry-run
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2133,6 +2801,7 @@ paths:
           description: error
       summary: Unpins a CID and returns the removed pin.
     get:
+      description: 'Scope: `read`.'
       operationId: getPinsCid
       parameters:
         - in: path
@@ -2145,6 +2814,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -2201,6 +2875,7 @@ paths:
           description: error
       summary: Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsCid
       parameters:
         - in: path
@@ -2208,11 +2883,16 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth
+        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too
           in: query
           name: force
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/pin-name'
         - $ref: '#/components/parameters/pin-mode'
         - $ref: '#/components/parameters/pin-max-depth'
@@ -2260,6 +2940,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Pin'
           description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
         "409":
           content:
             application/json:
@@ -2299,11 +2985,17 @@ paths:
       summary: Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.
   /pins/{cid}/explain:
     get:
+      description: 'Scope: `read`.'
       operationId: getPinsCidExplain
       parameters:
         - in: path
           name: cid
           required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
           schema:
             type: string
         - $ref: '#/components/parameters/consistency-consistent'
@@ -2380,6 +3072,7 @@ paths:
       summary: Explains a pin's placement and, for each peer, its current activity, last error and next retry.
   /pins/{cid}/proof:
     get:
+      description: 'Scope: `read`.'
       operationId: getPinsCidProof
       parameters:
         - in: path
@@ -2390,6 +3083,11 @@ paths:
         - description: 'unpredictable string of 8 to 256 bytes that selects the blocks; default: random'
           in: query
           name: nonce
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
           schema:
             type: string
       responses:
@@ -2434,6 +3132,7 @@ paths:
       summary: Challenges the holders of a pin and returns their signed storage proofs with the sampled blocks. Verify the result offline with `cluster-ctl proof verify`.
   /pins/{cid}/recover:
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsCidRecover
       parameters:
         - in: path
@@ -2446,6 +3145,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2495,6 +3199,7 @@ paths:
       summary: Retries a pin now.
   /pins/{cid}/sync:
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsCidSync
       parameters:
         - in: path
@@ -2507,6 +3212,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2556,6 +3266,7 @@ paths:
       summary: Former IPFS Cluster name of `POST /pins/{cid}/recover`.
   /pins/{space}/{path}:
     delete:
+      description: 'Scope: `unpin`.'
       operationId: deletePinsSpacePath
       parameters:
         - in: path
@@ -2587,6 +3298,11 @@ paths:
           name: dry-run
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2661,6 +3377,7 @@ paths:
           description: error
       summary: Resolves a path and unpins the resulting CID.
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsSpacePath
       parameters:
         - in: path
@@ -2677,11 +3394,16 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth
+        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too
           in: query
           name: force
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/pin-name'
         - $ref: '#/components/parameters/pin-mode'
         - $ref: '#/components/parameters/pin-max-depth'
@@ -2729,6 +3451,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Pin'
           description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
         "404":
           content:
             application/json:
@@ -2774,6 +3502,7 @@ paths:
       summary: Resolves a path and pins the resulting CID.
   /pins/recover:
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsRecover
       parameters:
         - description: only this peer
@@ -2781,6 +3510,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2832,6 +3566,7 @@ paths:
       summary: Retries all failed pins now and lists them.
   /pins/sync:
     post:
+      description: 'Scope: `pin`.'
       operationId: postPinsSync
       parameters:
         - description: only this peer
@@ -2839,6 +3574,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2890,6 +3630,7 @@ paths:
       summary: Former IPFS Cluster name of `POST /pins/recover`.
   /policy:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deletePolicy
       responses:
         "200":
@@ -2941,6 +3682,7 @@ paths:
           description: error
       summary: Stops applying the defaults. Pins that have changed stay as they are.
     get:
+      description: 'Scope: `admin`.'
       operationId: getPolicy
       responses:
         "200":
@@ -2980,6 +3722,7 @@ paths:
           description: error
       summary: Shows the default replication factors and placement constraints, and the progress of applying them to existing pins.
     post:
+      description: 'Scope: `admin`.'
       operationId: postPolicy
       parameters:
         - description: 'with `from-max`, also change pins that have exactly these replication factors, even if they were set explicitly; default: only pins that inherited theirs'
@@ -3049,6 +3792,7 @@ paths:
       summary: Starts applying the defaults to existing pins, within the repair rate limit. Explicitly set options are kept.
   /policy/diff:
     get:
+      description: 'Scope: `admin`.'
       operationId: getPolicyDiff
       parameters:
         - description: 'with `from-max`, also change pins that have exactly these replication factors, even if they were set explicitly; default: only pins that inherited theirs'
@@ -3109,6 +3853,7 @@ paths:
       summary: Shows what applying the defaults to existing pins would change, without changing anything.
   /rebalance:
     delete:
+      description: 'Scope: `admin`.'
       operationId: deleteRebalance
       responses:
         "200":
@@ -3159,6 +3904,7 @@ paths:
           description: error
       summary: Cancels the rebalance. Pins that have moved stay where they are.
     get:
+      description: 'Scope: `admin`.'
       operationId: getRebalance
       responses:
         "200":
@@ -3197,6 +3943,7 @@ paths:
           description: error
       summary: Shows the utilization of the peers and the progress of a rebalance.
     post:
+      description: 'Scope: `admin`.'
       operationId: postRebalance
       responses:
         "200":
@@ -3248,6 +3995,7 @@ paths:
       summary: Starts moving pins from fuller peers to emptier ones, within the repair rate limit. A peer keeps its copy until the new one is complete.
   /rebalance/plan:
     get:
+      description: 'Scope: `admin`.'
       operationId: getRebalancePlan
       responses:
         "200":
@@ -3287,6 +4035,7 @@ paths:
       summary: Shows what a rebalance would move and the resulting utilization, without changing anything.
   /repair:
     get:
+      description: 'Scope: `admin`.'
       operationId: getRepair
       responses:
         "200":
@@ -3335,6 +4084,7 @@ paths:
       summary: 'Shows repair progress: the pins waiting to move, how many have moved, the rate, and what is blocking moves.'
   /scrub:
     get:
+      description: 'Scope: `admin`.'
       operationId: getScrub
       parameters:
         - description: 'ID of the only peer to apply this to; default: all peers'
@@ -3395,6 +4145,7 @@ paths:
           description: error
       summary: Shows scrub progress. A scrub verifies every pinned block and refetches corrupt or missing ones from other peers.
     post:
+      description: 'Scope: `admin`.'
       operationId: postScrub
       parameters:
         - description: 'ID of the only peer to apply this to; default: all peers'
@@ -3456,6 +4207,7 @@ paths:
       summary: Starts a scrub now, limited by `scrub.bytes_per_second`, or resumes a paused one.
   /scrub/pause:
     post:
+      description: 'Scope: `admin`.'
       operationId: postScrubPause
       parameters:
         - description: 'ID of the only peer to apply this to; default: all peers'
@@ -3522,6 +4274,7 @@ paths:
       summary: Pauses scrubbing. It resumes automatically when the pause ends.
   /token:
     post:
+      description: 'Scope: `admin`.'
       operationId: postToken
       responses:
         "200":
@@ -3545,14 +4298,174 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Issues a bearer token for the request's user name and password. It is valid for a day on every peer that has this user.
+      summary: Issues a bearer token for the request's user name and password. It is valid for a day on every peer that has this user. An API token cannot be exchanged for one.
+  /tokens:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getTokens
+      parameters:
+        - description: 'only tokens of this namespace; default: all'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 3f9a1c0b7d2e4856
+                name: ci
+                namespace: acme
+                scopes: read,add
+              schema:
+                $ref: '#/components/schemas/Token'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the API tokens, without their secrets.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postTokens
+      parameters:
+        - description: the namespace that the token acts in (required)
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - description: '`read`, `pin`, `unpin`, `add`; in the namespace `default` also `metrics`, `node`, `admin` (required)'
+          in: query
+          name: scope
+          schema:
+            type: string
+        - description: a label for the token
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: 'lifetime of the token, such as `30d`; default: unlimited'
+          in: query
+          name: expire-in
+          schema:
+            type: string
+        - description: when the token expires; an alternative to `expire-in`
+          in: query
+          name: expire-at
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 3f9a1c0b7d2e4856
+                name: ci
+                namespace: acme
+                scopes: read,add
+                secret: hf_3f9a1c0b7d2e4856_SECRET
+              schema:
+                $ref: '#/components/schemas/Token'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates an API token. Only this response has its `secret`. Each request creates another token, even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it.
+  /tokens/{id}:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deleteTokensId
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Revokes an API token on all peers, with the upload URLs that it created.
   /unpins/{token}:
     post:
+      description: 'Scope: `unpin`.'
       operationId: postUnpinsToken
       parameters:
         - in: path
           name: token
           required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
           schema:
             type: string
       responses:
@@ -3597,10 +4510,491 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Confirms unpins that the unpin guard refused with this token. All unpins of that user are then allowed for `unpins.window`, which helps clients that cannot send the token.
+  /upload-urls:
+    post:
+      description: 'Scope: `add`.'
+      operationId: postUploadUrls
+      parameters:
+        - description: 'time within which the upload must begin, at most `7d`; default: `15m`'
+          in: query
+          name: expiry
+          schema:
+            type: string
+        - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
+          in: query
+          name: format
+          schema:
+            type: string
+        - description: '`balanced` or `trickle`; default: `balanced`'
+          in: query
+          name: layout
+          schema:
+            type: string
+        - description: '`size-N`, `rabin-MIN-AVG-MAX` or `buzhash`; default: `size-262144`'
+          in: query
+          name: chunker
+          schema:
+            type: string
+        - description: 'store leaves as raw blocks; default: true with CID version 1'
+          in: query
+          name: raw-leaves
+          schema:
+            type: boolean
+        - description: '`0` or `1`; default: 0, or 1 if the hash is not `sha2-256`'
+          in: query
+          name: cid-version
+          schema:
+            type: integer
+        - description: 'name of the hash function; default: `sha2-256`'
+          in: query
+          name: hash
+          schema:
+            type: string
+        - description: wrap the files in a directory
+          in: query
+          name: wrap-with-directory
+          schema:
+            type: boolean
+        - description: write to one holder only, preferably this peer; the other holders fetch from it
+          in: query
+          name: local
+          schema:
+            type: boolean
+        - description: write the blocks without pinning them
+          in: query
+          name: no-pin
+          schema:
+            type: boolean
+        - description: compute the CIDs without writing anything
+          in: query
+          name: only-hash
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                expires_at: "2030-01-31T12:15:00Z"
+                id: example
+                max_size: 1.048576e+07
+                path: /upload/hf_example_secret
+                url: http://127.0.0.1:9094/upload/hf_example_secret
+              schema:
+                $ref: '#/components/schemas/UploadURL'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates a URL that adds content once, with the options given here and without other credentials. `max-size` limits the bytes of file content. See [uploads](../guides/uploads.md).
+  /upload/{secret}:
+    post:
+      description: 'Scope: none; the route needs no credentials.'
+      operationId: postUploadSecret
+      parameters:
+        - in: path
+          name: secret
+          required: true
+          schema:
+            type: string
+        - description: 'name of the file; default: its CID'
+          in: query
+          name: filename
+          schema:
+            type: string
+      requestBody:
+        content:
+          multipart/form-data:
+            schema:
+              type: object
+        description: one file, or several if the URL has `wrap-with-directory`
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                copies: 2
+                name: hello.txt
+                size: 13
+              schema:
+                $ref: '#/components/schemas/AddedOutput'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        "507":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_space
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Uses an upload URL, from any origin, and returns the root that was added. A body of any other media type is the content of one file.
+  /uploads:
+    options:
+      description: 'Scope: `add`.'
+      operationId: optionsUploads
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the supported version and extensions of the [tus protocol](https://tus.io/protocols/resumable-upload) in headers.
+    post:
+      description: 'Scope: `add`.'
+      operationId: postUploads
+      parameters:
+        - description: 'name of the file; default: its CID'
+          in: query
+          name: filename
+          schema:
+            type: string
+        - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
+          in: query
+          name: format
+          schema:
+            type: string
+        - description: '`balanced` or `trickle`; default: `balanced`'
+          in: query
+          name: layout
+          schema:
+            type: string
+        - description: '`size-N`, `rabin-MIN-AVG-MAX` or `buzhash`; default: `size-262144`'
+          in: query
+          name: chunker
+          schema:
+            type: string
+        - description: 'store leaves as raw blocks; default: true with CID version 1'
+          in: query
+          name: raw-leaves
+          schema:
+            type: boolean
+        - description: '`0` or `1`; default: 0, or 1 if the hash is not `sha2-256`'
+          in: query
+          name: cid-version
+          schema:
+            type: integer
+        - description: 'name of the hash function; default: `sha2-256`'
+          in: query
+          name: hash
+          schema:
+            type: string
+        - description: wrap the files in a directory
+          in: query
+          name: wrap-with-directory
+          schema:
+            type: boolean
+        - description: write to one holder only, preferably this peer; the other holders fetch from it
+          in: query
+          name: local
+          schema:
+            type: boolean
+        - description: write the blocks without pinning them
+          in: query
+          name: no-pin
+          schema:
+            type: boolean
+        - description: compute the CIDs without writing anything
+          in: query
+          name: only-hash
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      responses:
+        "201":
+          description: success, no content
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "507":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_space
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).
+  /uploads/{id}:
+    delete:
+      description: 'Scope: `add`.'
+      operationId: deleteUploadsId
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Discards a resumable upload. If it was added, its pin stays.
+    head:
+      description: 'Scope: `add`.'
+      operationId: headUploadsId
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.
+    patch:
+      description: 'Scope: `add`.'
+      operationId: patchUploadsId
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        "507":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_space
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, when the file is added; if the add fails, send that byte again.
   /usage:
     get:
+      description: 'Scope: `read`.'
       operationId: getUsage
       parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
         - $ref: '#/components/parameters/filter-name'
         - $ref: '#/components/parameters/filter-name-prefix'
         - $ref: '#/components/parameters/filter-meta-KEY'
@@ -3647,8 +5041,55 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; with one, the peers are queried for each pin.
+  /usage/namespaces:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getUsageNamespaces
+      parameters:
+        - $ref: '#/components/parameters/usage-since'
+        - $ref: '#/components/parameters/usage-format'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                days:
+                  - byte_hours: 98304
+                    day: "2026-11-01"
+                namespace: acme
+                quota:
+                  max_bytes: 1.073741824e+10
+                  max_pending: 100
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                usage:
+                  bytes: 4096
+                  pending: 0
+                  pins: 1
+              schema:
+                $ref: '#/components/schemas/UsageReport'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the usage of every namespace but `default`, for a billing run. Without the scope `admin`, a token gets only its own.
   /version:
     get:
+      description: 'Scope: any.'
       operationId: getVersion
       responses:
         "200":
@@ -3723,6 +5164,46 @@ components:
       name: type
       schema:
         type: string
+    namespace-max-bytes:
+      description: 'limit on the size of all pins, such as `10GiB`, not counting replicas; 0: none'
+      in: query
+      name: max-bytes
+      schema:
+        type: string
+    namespace-max-pending:
+      description: 'limit on the pins whose content is not complete yet; 0: none'
+      in: query
+      name: max-pending
+      schema:
+        minimum: 0
+        type: integer
+    namespace-max-pins:
+      description: 'limit on the number of pins; 0: none'
+      in: query
+      name: max-pins
+      schema:
+        minimum: 0
+        type: integer
+    namespace-max-rate:
+      description: 'limit on the requests per second on each peer; 0: none'
+      in: query
+      name: max-rate
+      schema:
+        minimum: 0
+        type: integer
+    namespace-max-replication:
+      description: 'limit on the replication factor of a pin; 0: none'
+      in: query
+      name: max-replication
+      schema:
+        minimum: 0
+        type: integer
+    namespace-unpin-guard:
+      description: require confirmation of mass unpins
+      in: query
+      name: unpin-guard
+      schema:
+        type: boolean
     pagination-after:
       description: start after this CID, the last one of the previous page
       in: query
@@ -3855,6 +5336,18 @@ components:
       description: peers to prefer as holders
       in: query
       name: user-allocations
+      schema:
+        type: string
+    usage-format:
+      description: '`json`, or `csv` with the columns `namespace`, `day` and `byte_hours`; default: `json`'
+      in: query
+      name: format
+      schema:
+        type: string
+    usage-since:
+      description: 'start with the day (UTC) of this time; default: the first recorded day'
+      in: query
+      name: since
       schema:
         type: string
   schemas:
@@ -4026,6 +5519,40 @@ components:
         - blocks
         - bytes
       type: object
+    AuditRecord:
+      properties:
+        action:
+          description: such as pin, unpin, expire, token_create or namespace_update
+          type: string
+        cid:
+          type: string
+        detail:
+          description: the token, claim or request that the action concerns
+          type: string
+        from:
+          description: the caller's address
+          type: string
+        index:
+          description: log index of the change
+          minimum: 0
+          type: integer
+        namespace:
+          type: string
+        time:
+          format: date-time
+          type: string
+        token:
+          description: ID of the caller's token
+          type: string
+        user:
+          description: authenticated user; absent for tokens and anonymous callers
+          type: string
+      required:
+        - index
+        - time
+        - action
+        - namespace
+      type: object
     Bandwidth:
       properties:
         rate_in:
@@ -4184,6 +5711,19 @@ components:
       required:
         - count
       type: object
+    DailyUsage:
+      properties:
+        byte_hours:
+          description: logical bytes multiplied by the hours for which they were stored
+          minimum: 0
+          type: integer
+        day:
+          description: date in UTC, such as 2030-01-31
+          type: string
+      required:
+        - day
+        - byte_hours
+      type: object
     Drain:
       properties:
         done:
@@ -4301,6 +5841,9 @@ components:
             - object
             - "null"
         name:
+          type: string
+        namespace:
+          description: the namespace that the pin belongs to; absent for the default namespace
           type: string
         origins:
           items:
@@ -4555,6 +6098,46 @@ components:
         - partitionable
         - received_at
       type: object
+    Namespace:
+      properties:
+        created:
+          description: absent for the default namespace
+          format: date-time
+          type: string
+        name:
+          type: string
+        quota:
+          $ref: '#/components/schemas/Quota'
+        unpin_guard:
+          description: whether mass unpins need confirmation
+          type: boolean
+        usage:
+          $ref: '#/components/schemas/NamespaceUsage'
+      required:
+        - name
+        - quota
+        - unpin_guard
+        - usage
+      type: object
+    NamespaceUsage:
+      properties:
+        bytes:
+          description: 'logical bytes: the sum of the claims'' sizes, not counting replicas'
+          minimum: 0
+          type: integer
+        pending:
+          description: claims whose content is not complete yet
+          minimum: 0
+          type: integer
+        pins:
+          description: number of claims
+          minimum: 0
+          type: integer
+      required:
+        - pins
+        - pending
+        - bytes
+      type: object
     NodePin:
       properties:
         cid:
@@ -4698,6 +6281,9 @@ components:
         mode:
           type: string
         name:
+          type: string
+        namespace:
+          description: the namespace that the pin belongs to; absent for the default namespace. In a listing of all namespaces it is that of the oldest claim, unless the default namespace has one
           type: string
         origins:
           description: nodes known to have the content; each address ends in /p2p/<id>
@@ -4998,6 +6584,33 @@ components:
       required:
         - cid
         - data
+      type: object
+    Quota:
+      properties:
+        max_bytes:
+          description: logical bytes, not counting replicas
+          minimum: 0
+          type: integer
+        max_pending:
+          description: number of claims whose content is not complete yet
+          minimum: 0
+          type: integer
+        max_pins:
+          description: number of claims
+          minimum: 0
+          type: integer
+        max_rate:
+          description: requests per second on each peer
+          type: integer
+        max_replication:
+          description: highest replication factor of a pin
+          type: integer
+      required:
+        - max_bytes
+        - max_pins
+        - max_pending
+        - max_rate
+        - max_replication
       type: object
     Readiness:
       properties:
@@ -5331,6 +6944,9 @@ components:
           type: string
         name:
           type: string
+        namespace:
+          description: the namespace that the pin belongs to; absent for the default namespace. In a listing of all namespaces it is that of the oldest claim, unless the default namespace has one
+          type: string
         origins:
           description: nodes known to have the content; each address ends in /p2p/<id>
           items:
@@ -5407,6 +7023,35 @@ components:
         - reference
         - timestamp
       type: object
+    Token:
+      properties:
+        created:
+          format: date-time
+          type: string
+        creator:
+          type: string
+        expires_at:
+          description: absent if the token never expires
+          format: date-time
+          type: string
+        id:
+          description: public identifier, shown in logs and used to revoke the token
+          type: string
+        name:
+          type: string
+        namespace:
+          type: string
+        scopes:
+          type: string
+        secret:
+          description: the credential. It is returned once, when the token is created, and is never stored
+          type: string
+      required:
+        - id
+        - namespace
+        - scopes
+        - created
+      type: object
     UnpinPreview:
       properties:
         kept_by:
@@ -5444,6 +7089,30 @@ components:
         - from
         - until
       type: object
+    UploadURL:
+      properties:
+        expires_at:
+          format: date-time
+          type: string
+        id:
+          description: public identifier, shown in the audit log and used to revoke the URL like a token
+          type: string
+        max_size:
+          description: limit on the bytes of file content; absent if there is none
+          minimum: 0
+          type: integer
+        path:
+          description: path of the URL, which every peer accepts; it contains the secret
+          type: string
+        url:
+          description: the path on the host to which the request was sent
+          type: string
+      required:
+        - id
+        - path
+        - url
+        - expires_at
+      type: object
     Usage:
       properties:
         content:
@@ -5469,6 +7138,25 @@ components:
         - copies
         - peers
         - note
+      type: object
+    UsageReport:
+      properties:
+        days:
+          description: oldest first; the last day may be incomplete
+          items:
+            $ref: '#/components/schemas/DailyUsage'
+          type: array
+        namespace:
+          type: string
+        quota:
+          $ref: '#/components/schemas/Quota'
+        usage:
+          $ref: '#/components/schemas/NamespaceUsage'
+      required:
+        - namespace
+        - usage
+        - quota
+        - days
       type: object
     Version:
       properties:

@@ -46,6 +46,14 @@ func (i *importer) planNamespaces(current []backup.Namespace, needed []string) e
 	for _, namespace := range current {
 		existing[namespace.Name], known[namespace.Name] = namespace, true
 	}
+	for _, saved := range i.tenants.Namespaces {
+		// A name can be reused for another customer, who must not get the old one's pins and audit log.
+		if now, exists := existing[saved.Name]; exists && !saved.Created.IsZero() && saved.Created.Unix() != now.Created.Unix() {
+			return api.Errorf(api.CodeConflict, "namespace %s in the file has another creation time than that of the cluster, "+
+				"so it may be another customer's; remove that one first, "+
+				"or import the pins into another namespace with --from-namespace and --namespace", saved.Name)
+		}
+	}
 	i.tenants.Namespaces = slices.DeleteFunc(i.tenants.Namespaces, func(saved backup.Namespace) bool {
 		known[saved.Name] = true
 		now, exists := existing[saved.Name]

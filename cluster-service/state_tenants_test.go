@@ -210,6 +210,19 @@ func TestRefusedImportsChangeNothing(t *testing.T) {
 	}
 }
 
+func TestImportRefusesAReusedNamespaceName(t *testing.T) {
+	t.Parallel()
+	p := newStoppedPeer(t)
+	p.mustImport(strings.Replace(namespaceLine("a"), "2020-01-01", "2021-01-01", 1)+claimLine(t, "a", 1, ""), "")
+	before := p.export()
+	if _, err := p.tryImport(namespaceLine("a") + claimLine(t, "a", 2, "")); err == nil || !strings.Contains(err.Error(), "another customer's") {
+		t.Errorf("error %v", err)
+	}
+	if after := p.export(); strings.Count(after, "\n") != strings.Count(before, "\n") {
+		t.Errorf("the import added lines:\n%s", after)
+	}
+}
+
 // tokenHolder is a running cluster with the token "kept". Its other methods are not called.
 type tokenHolder struct{ admin.Pinset }
 

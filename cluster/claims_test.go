@@ -91,11 +91,11 @@ func TestRemovingAClaimKeepsCopies(t *testing.T) {
 		tenants(t, 3, nil, func(t *testing.T, w *tenantWorld) {
 			w.provide(1, 100)
 			w.pin("a", 1, factors(2, 2))
-			w.pin("b", 1, factors(wide, wide))
+			w.pin(defaultNS, 1, factors(wide, wide))
 			for i := range 3 {
 				w.setState(i, api.PeerSuspect)
 			}
-			if w.unpin("b", 1); len(w.get(testCid(1)).Allocations) != 3 {
+			if w.unpin(defaultNS, 1); len(w.get(testCid(1)).Allocations) != 3 {
 				t.Fatalf("after the unpin it is on %v", w.get(testCid(1)).Allocations)
 			}
 			for i := range 3 {

@@ -29,6 +29,9 @@ func (a *Authenticator) CountRequest(caller api.Caller) *Refusal {
 		caller.In(), rate, max(time.Millisecond, wait.Round(time.Millisecond)))}
 }
 
+// minBurst is the smallest bucket, because one client command can send several requests.
+const minBurst = 4
+
 // rateLimiter has a token bucket for each namespace. A bucket holds the requests of one second, and
 // is stored as the time at which it will be full again.
 type rateLimiter struct {
@@ -47,9 +50,10 @@ func (l *rateLimiter) take(namespace string, rate uint32, now time.Time) time.Du
 		maps.DeleteFunc(l.fullAt, func(_ string, at time.Time) bool { return at.Before(now) })
 		l.prunedAt = now
 	}
-	debt := max(0, l.fullAt[namespace].Sub(now)) + time.Second/time.Duration(rate)
-	if debt > time.Second {
-		return debt - time.Second
+	interval := time.Second / time.Duration(rate)
+	debt := max(0, l.fullAt[namespace].Sub(now)) + interval
+	if capacity := max(time.Second, minBurst*interval); debt > capacity {
+		return debt - capacity
 	}
 	l.fullAt[namespace] = now.Add(debt)
 	return 0

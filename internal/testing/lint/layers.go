@@ -88,7 +88,7 @@ var layers = []layer{
 
 	{pkg: "internal/adopt", may: []string{"config", "node", "internal/denylist"}, why: whyFeature},
 	{pkg: "internal/alertlog", may: storage, why: whyFeature},
-	{pkg: "internal/backup", may: with(storage, "internal/parse"), why: whyFeature},
+	{pkg: "internal/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/divergence", may: with(storage, "internal/backup"), why: whyFeature},
@@ -119,7 +119,7 @@ var layers = []layer{
 	{pkg: "internal/join", why: "it runs before the peer's components exist",
 		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
 	{pkg: "internal/admin", why: "it also works on a stopped peer", may: []string{
-		"cluster", "config", "consensus", "restapi", "state", "internal/httpserver", "internal/join",
+		"cluster", "config", "consensus", "restapi", "state", "internal/backup", "internal/httpserver", "internal/join",
 		"internal/reserve", "internal/storage", "internal/util"}},
 	{pkg: "internal/reload", why: whyFeature,
 		may: []string{"config", "internal/admin", "internal/auth", "internal/httpserver", "internal/util"}},
