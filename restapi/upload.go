@@ -54,7 +54,7 @@ func (s *server) uploadOperations() []operation {
 		return nil
 	}
 	u := uploadAPI{s.responder, s.config.Uploads}
-	addErrors := withCodes(allocateErrors, api.CodeOverQuota, api.CodeNoSpace, api.CodeTooLarge)
+	addErrors := withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge)
 	return []operation{
 		op("POST", "/upload-urls", u.createURL, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
