@@ -56,7 +56,11 @@ func (p *program) listPins(c *cli.Context) error {
 			return p.Count(n, err)
 		}
 		if c.Bool("size") {
-			return show.Sizes(&p.Screen, p.cluster.Sizes(c.Context, filter), all)
+			sizes := show.Sizes
+			if all {
+				sizes = show.SizesWithNamespaces
+			}
+			return sizes(&p.Screen, p.cluster.Sizes(c.Context, filter))
 		}
 		return show.All(&p.Screen, p.cluster.Allocations(c.Context, filter), text)
 	}

@@ -57,8 +57,15 @@ func pinsWere(n uint64) string { return pins(n) + " " + english.PluralWord(int(n
 
 func pinsHave(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "has", "have") }
 
-// Sizes streams one line per pin, followed by the total. With namespaces, each line ends in the pin's namespace.
-func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error], namespaces bool) error {
+// Sizes streams one line per pin, followed by the total.
+func Sizes(s *Screen, all iter.Seq2[api.SizedPin, error]) error { return writeSizes(s, all, false) }
+
+// SizesWithNamespaces is like Sizes, with the namespace at the end of each line.
+func SizesWithNamespaces(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
+	return writeSizes(s, all, true)
+}
+
+func writeSizes(s *Screen, all iter.Seq2[api.SizedPin, error], namespaces bool) error {
 	var sum api.Amount
 	unknown := uint64(0)
 	err := All(s, all, func(w io.Writer, p api.SizedPin) {

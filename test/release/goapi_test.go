@@ -62,7 +62,9 @@ func TestGoAPI(t *testing.T) {
 			continue
 		}
 		for _, change := range apidiff.Changes(old, current).Changes {
-			if !change.Compatible {
+			// CommandVersion is documented as the highest version that a release supports, so it grows.
+			grows := path == module+"/state" && strings.HasPrefix(change.Message, "CommandVersion: value changed")
+			if !change.Compatible && !grows {
 				t.Errorf("%s: %s", path, change.Message)
 			}
 		}
