@@ -11,7 +11,7 @@ type Memory struct {
 	complete bool      // the file was read to its end without problems
 }
 
-// NewMemory returns an empty Memory.
+// NewMemory returns an empty record of entry checksums, with which an import detects a changed file.
 func NewMemory() *Memory { return &Memory{seed: maphash.MakeSeed()} }
 
 // textSum is the checksum of an entry's text. Its lowest bit is set for a plain entry.

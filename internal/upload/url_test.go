@@ -142,7 +142,7 @@ func TestURLEnds(t *testing.T) {
 		early, late := p.createURL("expiry=1h"), p.createURL("expiry=1h")
 		time.Sleep(time.Hour - 1)
 		use(early.Path).want(t, 200, "")
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		use(late.Path).want(t, 403, api.CodeForbidden)
 
 		end := time.Now().Add(time.Minute)

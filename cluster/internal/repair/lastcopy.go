@@ -109,7 +109,7 @@ func (r *Repairer) LastCopyConditions() []api.Condition {
 		strings.Join(holders, "; "), relocate.AndMore(len(l.holders)-len(holders)))}}
 }
 
-// WatchLastCopies keeps the last-copy alert up to date until ctx ends.
+// WatchLastCopies updates the alert for pins whose only complete copies are on lost peers, until ctx ends.
 func (r *Repairer) WatchLastCopies(ctx context.Context) {
 	defer r.lastCopies.forget()
 	backoff.Every(ctx, time.Second, func() { r.CountLastCopies(ctx) })

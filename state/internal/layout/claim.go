@@ -41,7 +41,7 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	if len(in.ReplacedBy) > 0 {
 		size, by, err := cid.CidFromBytes(in.ReplacedBy)
 		if err != nil {
-			return api.Claim{}, fmt.Errorf("replacement of a claim on %s: %w", c, err)
+			return api.Claim{}, fmt.Errorf("decode the ID of the claim that replaces a claim on %s: %w", c, err)
 		}
 		out.ReplacedBy = api.ClaimID{Cid: api.NewCid(by), Key: string(in.ReplacedBy[size:])}
 	}
