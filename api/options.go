@@ -114,7 +114,7 @@ var Options = []*Option{
 		Params: []Param{
 			{Name: "replication-max", Kind: Number, Means: "desired number of replicas; -1 for every peer; default: the peer's setting",
 				Example: "3",
-				Flag:    "replication-max", Short: []string{"rmax"}, Help: "maximum `NUMBER` of replicas; 0 uses the cluster default",
+				Flag:    "replication-max", Short: []string{"rmax"}, Help: "maximum `NUMBER` of replicas, which the cluster aims for; 0 uses the cluster default",
 				Read: func(o *PinOptions, in Given) error { return readNumber(&o.ReplicationFactorMax, in) }},
 			{Name: "replication", Kind: Number, Means: "sets both `replication-min` and `replication-max`",
 				Flag: "replication", Short: []string{"r"}, Help: "number of replicas (sets both minimum and maximum); -1 means every peer",
@@ -235,7 +235,7 @@ var Options = []*Option{
 		Params: []Param{{Name: "protect", Kind: Switch,
 			Means:   "require `force` to unpin; pinning again keeps the protection unless `force` is set",
 			Example: "true",
-			Flag:    "protect", Help: "require --force to unpin",
+			Flag:    "protect", Help: "require --force to unpin; does not prevent expiry",
 			Read: func(o *PinOptions, in Given) (err error) {
 				if o.Protect, err = strconv.ParseBool(in.Text); err != nil {
 					return Errorf(CodeInvalid, "%q is not true or false", in.Text)
@@ -253,7 +253,7 @@ var Options = []*Option{
 			Means: "tags that holders must have, such as `region=eu,disk=ssd`; if a tag is listed with several values, any of them matches; " +
 				"default: the peer's setting",
 			Example: "region=eu,disk=ssd",
-			Flag:    "require", Help: "`TAGS` that holders must have, such as region=eu,disk=ssd",
+			Flag:    "require", Help: "`TAGS` that holders must have, such as region=eu,disk=ssd; other peers are used if needed to reach the minimum replicas",
 			Read: func(o *PinOptions, in Given) error {
 				o.Require = syntax.TagSelectors(in.Text)
 				return nil
@@ -265,7 +265,7 @@ var Options = []*Option{
 	newOption(Option{Key: "avoid", Update: Asked, Since: 3, InMeta: true,
 		Params: []Param{{Name: "avoid", Kind: Words, Means: "tags that holders must not have, such as `zone=attic`; default: the peer's setting",
 			Example: "zone=attic",
-			Flag:    "avoid", Help: "`TAGS` that holders must not have, such as zone=attic",
+			Flag:    "avoid", Help: "avoid peers with these `TAGS`, such as zone=attic, unless they are needed to reach the minimum replicas",
 			Read: func(o *PinOptions, in Given) error {
 				o.Avoid = syntax.TagSelectors(in.Text)
 				return nil

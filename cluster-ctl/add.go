@@ -64,7 +64,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the root CID"},
 		&cli.BoolFlag{Name: "no-stream", Usage: "print all results at the end; with --enc json, as one array"},
 		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
-		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them"},
+		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them; the next garbage collection can delete them"},
 		&cli.BoolFlag{Name: "resume", Usage: "upload one large file so that it continues after a broken connection, or when the command is run again"},
 		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
 		waitTimeoutFlag(),

@@ -16,7 +16,8 @@ func auditCommand(p *program) *cli.Command {
 		Name:  "audit",
 		Usage: "Show who changed what, and when",
 		Description: "Prints one line per change, oldest first: log index, time, namespace, action, subject and caller. Administrators see " +
-			"all namespaces, unless --namespace names one; other tokens see their own.\n\n" +
+			"all namespaces, unless --namespace names one; other tokens see their own. Records are kept for audit.retention " +
+			"(30 days by default).\n\n" +
 			"After the word 'audit', --token selects records. To authenticate with a token, put --token before it or set " +
 			"$CLUSTER_TOKEN.\n\n" +
 			"Examples:\n  cluster-ctl audit --cid CID\n  cluster-ctl audit --namespace acme --since 24h\n" +

@@ -80,7 +80,7 @@ func benchCommand(p *program) *cli.Command {
 		},
 		&cli.Command{
 			Name:  "bulk",
-			Usage: "Measure how many pins per second the cluster accepts in one bulk request",
+			Usage: "Measure how many pins per second the cluster accepts in one bulk request (not for production clusters)",
 			Flags: []cli.Flag{
 				&cli.IntFlag{Name: "count", Value: 200_000, Usage: "`NUMBER` of pins"}, seed, keep},
 			Action: p.benchBulk,

@@ -26,10 +26,11 @@ func globalFlags() []cli.Flag {
 			Usage: "comma-separated `ADDRESSES` of peers, tried in order: multiaddrs, URLs or HOST:PORT"},
 		&cli.StringFlag{Name: "secret", EnvVars: []string{"CLUSTER_CTL_SECRET"},
 			Usage: "the peer's restapi.libp2p_secret, as `HEX`; used for --host addresses that end in /p2p/ID"},
-		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS"},
+		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS, except to --host addresses that specify http"},
 		&cli.BoolFlag{Name: "no-check-certificate", Usage: "skip TLS certificate verification (insecure; for testing only)"},
-		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies TLS unless --force-http is set"},
-		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file)"},
+		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies --https unless --force-http is set"},
+		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file); " +
+			"put it before 'pin add' and 'pin rm', which have their own --key"},
 		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text or json"},
 		&cli.BoolFlag{Name: "compat", Usage: "print output as ipfs-cluster-ctl does; also enabled when the program is run under that name"},
 		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit); does not apply to uploads, or to a listing once it has begun"},
@@ -39,11 +40,11 @@ func globalFlags() []cli.Flag {
 			Usage: "before reading, wait until the peer has applied this log `INDEX`, such as one returned by a write"},
 		&cli.StringFlag{Name: "basic-auth", EnvVars: []string{"CLUSTER_CREDENTIALS"},
 			Usage: "authenticate as `USER:PASSWORD`, or set $CLUSTER_CREDENTIALS_FILE to a file that has them; " +
-				"implies TLS unless --force-http is set"},
+				"implies --https unless --force-http is set"},
 		&cli.StringFlag{Name: "token", EnvVars: []string{"CLUSTER_TOKEN"},
-			Usage: "authenticate with an API token or access `TOKEN`; implies TLS unless --force-http is set"},
+			Usage: "authenticate with an API token or access `TOKEN`; implies --https unless --force-http is set"},
 		&cli.StringFlag{Name: "namespace", EnvVars: []string{namespaceVariable},
-			Usage: "act in the namespace `NAME`, as an administrator", DefaultText: "that of the token, or default"},
+			Usage: "act in the namespace `NAME`; a token without the scope admin can name only its own", DefaultText: "the token's namespace, or the one named default"},
 		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP"},
 	}
 }

@@ -31,9 +31,9 @@ func importPinsCommand(p *program) *cli.Command {
 			"With --from-node, imports the pre-existing pins of the contacted peer's IPFS node (see 'cluster-service init " +
 			"--ipfs-repo'). That peer already has the content and becomes a holder if possible. The node's own pins are then " +
 			"removed as the cluster takes them over.\n\n" +
-			"Options that the source has, such as names and metadata, are preserved; the others come from the flags. Pins that " +
-			"are already in the cluster with at least the same depth are left unchanged, so you can resume an interrupted " +
-			"import by running it again.\n\n" +
+			"Options that the source has, such as names and metadata, are preserved; the others come from the flags, except that " +
+			"--max-depth has no effect. Pins that are already in the cluster with at least the same depth are left unchanged, so " +
+			"you can resume an interrupted import by running it again.\n\n" +
 			"Example:\n  cluster-ctl import-pins --from http://127.0.0.1:5001 --dry-run",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "`URL` of a Kubo RPC API or a pinning service, or a file in any format that 'pin add --from' reads"},

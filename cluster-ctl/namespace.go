@@ -128,8 +128,8 @@ func namespaceRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Remove a namespace with its tokens and usage history",
 		ArgsUsage: "NAME",
-		Description: "Fails if the namespace has pins, unless --force is set. Content that other namespaces have pinned stays. Save " +
-			"'cluster-ctl usage --namespace NAME' first if you have yet to bill it.\n\n" +
+		Description: "Fails if the namespace has pins, unless --force is set. Content that other namespaces have pinned stays. If you " +
+			"need the usage history for billing, first save the output of 'cluster-ctl usage --namespace NAME'.\n\n" +
 			"Example:\n  cluster-ctl namespace rm acme --force",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "force", Usage: "first unpin everything in the namespace, including protected pins"},
@@ -187,7 +187,8 @@ func namespaceArg(c *cli.Context) (string, error) {
 
 func namespaceSettingFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "max-bytes", Usage: "limit the total `SIZE` of the pins, such as 10GiB, not counting replicas (0: no limit)"},
+		&cli.StringFlag{Name: "max-bytes", Usage: "limit the total `SIZE` of the pins, such as 10GiB, not counting replicas (0: no limit); " +
+			"pins that are fetched concurrently can exceed it, so set --max-pending too"},
 		&cli.StringFlag{Name: "max-pins", Usage: "limit the `NUMBER` of pins (0: no limit)"},
 		&cli.StringFlag{Name: "max-pending", Usage: "limit the `NUMBER` of pins whose content is not complete yet (0: no limit)"},
 		&cli.StringFlag{Name: "max-rate", Usage: "limit the `NUMBER` of requests per second on each peer (0: no limit)"},

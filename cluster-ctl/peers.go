@@ -63,8 +63,9 @@ func peersRmCommand(p *program) *cli.Command {
 
 func peersPromoteCommand(p *program) *cli.Command {
 	return roleCommand(p, "promote", "Make a peer a voter", api.RoleVoter,
-		"The choice is stored: the peer stays a voter as long as it is healthy. Another voter is demoted if there would "+
-			"otherwise be too many voters or an even number.")
+		"The choice is stored: while the peer is healthy, it is preferred as a voter. The cluster limits the number of "+
+			"voters and avoids an even number above two, so it may demote another voter, even one that you promoted. "+
+			"Fails if the peer is a learner that is down or behind.")
 }
 
 func peersDemoteCommand(p *program) *cli.Command {
@@ -130,7 +131,8 @@ func peersDrainCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "cancel", Usage: "cancel the drain: the peer keeps its remaining pins and accepts new ones"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peer can be removed"},
 			waitTimeoutFlag(),
-			&cli.BoolFlag{Name: "rm", Usage: "remove the peer from the cluster when the drain is complete (implies --wait)"},
+			&cli.BoolFlag{Name: "rm", Usage: "wait for the drain, then remove the peer; " +
+				"if the command is interrupted, the drain continues but the peer stays a member"},
 		},
 		Action: func(c *cli.Context) error {
 			id, err := peerArg(c)

@@ -14,12 +14,16 @@ func pinAddCommand(p *program) *cli.Command {
 		Usage:     "Pin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
 		Description: "Returns once a majority of the voters has stored the pin. The allocated peers then fetch the content in the " +
-			"background; use --wait to wait for them. Pinning a CID again updates its options.\n\n" +
+			"background; use --wait to wait for them.\n\n" +
+			"Pinning a CID again replaces its options: those that you omit, such as the name, metadata, expiry and replication, " +
+			"are reset to their defaults. Only protection is kept.\n\n" +
 			"With --from, each line of the file is one pin. A CSV row or JSON object can set its own options, such as " +
-			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags.\n\n" +
+			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags. " +
+			"--wait cannot be used with --from.\n\n" +
 			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "remove protection (unless --protect is set) and allow an earlier expiry or a smaller depth"},
+			&cli.BoolFlag{Name: "force", Usage: "for an existing pin: remove its protection (unless --protect is set), allow a smaller depth, " +
+				"and allow an earlier expiry despite protection"},
 		}, pinFlags(), waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
@@ -64,7 +68,8 @@ func pinUpdateCommand(p *program) *cli.Command {
 		Usage:     "Pin a new CID with the options and holders of an existing pin",
 		ArgsUsage: "EXISTING-CID NEW-CID|PATH",
 		Description: "Use this for a new version of pinned content, whose holders already have most of the blocks. Options not set by " +
-			"flags are copied from the existing pin. If that pin expires, the new pin gets the same lifetime, starting now.\n\n" +
+			"flags are copied from the existing pin; --metadata replaces all of its metadata. If the existing pin has an expiry, " +
+			"the new pin gets the same lifetime, starting now.\n\n" +
 			"The existing pin is kept; remove it with 'cluster-ctl pin rm'.",
 		Flags: append(optionFlags(func(o *api.Option) bool { return o.Update == api.Asked }), waitFlags()...),
 		Action: func(c *cli.Context) error {

@@ -83,8 +83,8 @@ func pinExplainCommand(p *program) *cli.Command {
 		Name:      "explain",
 		Usage:     "Explain why a pin is allocated to its peers and what each peer is doing",
 		ArgsUsage: "CID",
-		Description: "Lists the holders first, marked with *, then the other peers in the order in which they would be chosen. The score " +
-			"is computed from free space, fill level and the CID; peer tags take precedence over it.",
+		Description: "Lists the holders first, marked with *, then any other peers that would be chosen now, then the rest by score. The " +
+			"score is computed from free space, fill level and the CID; peer tags take precedence over it.",
 		Action: func(c *cli.Context) error {
 			id, err := cidArg(c)
 			if err != nil {
@@ -106,7 +106,7 @@ func changesCommand(p *program) *cli.Command {
 			"many changes, so resume from the last index that was followed by a higher one.\n\n" +
 			"Example:\n  cluster-ctl changes --since 1200 --follow",
 		Flags: []cli.Flag{
-			&cli.Uint64Flag{Name: "since", Usage: "list changes after this log `INDEX` (0: from the first change)"},
+			&cli.Uint64Flag{Name: "since", Usage: "list changes after this log `INDEX` (0: from the first change; fails once old changes have been discarded)"},
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep waiting for new changes until interrupted"},
 		},
 		Action: func(c *cli.Context) error {

@@ -22,8 +22,8 @@ func pinRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Unpin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
-		Description: "Removes the pin from the cluster. Its blocks stay on disk until 'cluster-ctl ipfs gc' runs or a peer is low on " +
-			"space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --from cids.txt --dry-run",
+		Description: "Removes the pin from the namespace. Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
+			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --from cids.txt --dry-run",
 		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
 			&cli.BoolFlag{Name: "dry-run",

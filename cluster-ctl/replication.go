@@ -14,7 +14,7 @@ import (
 func repairCommand(p *program) *cli.Command {
 	return group("repair", "Inspect the automatic repair of missing replicas", &cli.Command{
 		Name:  "status",
-		Usage: "Show which pins need new replicas, the repair rate, and what blocks repair",
+		Usage: "Show how many pins need new replicas, the repair rate, and what blocks repair",
 		Description: "Repair is always on, limited by the settings repair.pins_per_second and repair.bytes_per_second.\n\n" +
 			"Any peer forwards this request to the leader. The counters cover what the leader has moved since its process started. " +
 			"Time estimates are based on the last minute and the mean pin size.",
@@ -26,16 +26,17 @@ func repairCommand(p *program) *cli.Command {
 }
 
 func maintenanceCommand(p *program) *cli.Command {
-	of := &cli.StringFlag{Name: "peer", Usage: "apply to the peer `PEER-ID` only (default: all peers)"}
+	of := &cli.StringFlag{Name: "peer", Usage: "apply to the peer `PEER-ID` (default: the cluster as a whole)"}
 	return group("maintenance", "Pause repair during planned downtime",
 		&cli.Command{
 			Name:  "on",
 			Usage: "Put one peer or the whole cluster into maintenance mode",
 			Description: "With --peer, the peer's pins are not reallocated while it is down, and new pins go to other peers if there are " +
-				"enough. Without --peer, a pin is moved only if it has fewer replicas on live peers than its minimum.\n\n" +
-				"New pins are still accepted. If another peer is lost, its pins are repaired as usual, and immediately if they are " +
-				"below their minimum without the replicas of the peer in maintenance.\n\n" +
-				"Maintenance ends automatically after --for. Run the command again to change the end time.\n\n" +
+				"enough. If another peer is lost, its pins are repaired as usual, and immediately if they are below their minimum " +
+				"without the replicas of the peer in maintenance.\n\n" +
+				"Without --peer, a pin is moved only if it has fewer replicas on live peers than its minimum. Drains, rebalances and " +
+				"'policy apply' wait.\n\n" +
+				"New pins are still accepted. Maintenance ends automatically after --for. Run the command again to change the end time.\n\n" +
 				"Example:\n  cluster-ctl maintenance on --peer PEER-ID --for 2h",
 			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for",
 				Usage: "end maintenance after `DURATION`, at most one week", Value: api.DefaultMaintenance}},
@@ -45,7 +46,7 @@ func maintenanceCommand(p *program) *cli.Command {
 		},
 		&cli.Command{
 			Name:   "off",
-			Usage:  "End maintenance mode now",
+			Usage:  "End the cluster-wide maintenance, or with --peer that of one peer",
 			Flags:  []cli.Flag{of},
 			Action: func(c *cli.Context) error { return p.maintain(c, api.MaintenanceRequest{End: true}) },
 		},
@@ -106,13 +107,13 @@ func policyCommand(p *program) *cli.Command {
 		}}
 	}
 	return group("policy", "Apply the default replication settings to existing pins",
-		one("diff", "Show which pins 'policy apply' would change and what each peer would gain or lose",
+		one("diff", "Show how many pins 'policy apply' would change and what each peer would gain or lose",
 			"Changes nothing. The defaults are the leader's settings replication.min, replication.max, allocator.require, "+
 				"allocator.avoid and allocator.spread_by, so set them to the same values on all peers.\n\n"+
-				"A pin keeps replication factors and tags that were set explicitly. Imported pins, and pins from versions that did "+
-				"not record this, count as explicit; use --from to include them.",
+				"A pin keeps replication factors and tags that were set explicitly. Those that came from an export, or from a version "+
+				"that did not record this, count as explicit. Use --from to update such replication factors too.",
 			from, api.PolicyRequest{Diff: true}, show.PolicyDiff),
-		one("apply", "Start updating existing pins to the current defaults",
+		one("apply", "Start applying the default replication and placement rules to existing pins",
 			"A pin gets its new replicas before it loses old ones. Changes are limited by repair.pins_per_second and "+
 				"repair.bytes_per_second, and under-replicated pins take priority. The operation survives restarts and ends when "+
 				"all pins are updated. Run 'cluster-ctl policy diff' first.",

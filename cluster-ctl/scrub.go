@@ -16,8 +16,9 @@ func scrubCommand(p *program) *cli.Command {
 			Name:      "start",
 			Usage:     "Start a scrub of all pins or of one pin",
 			ArgsUsage: "[CID]",
-			Description: "Every peer already scrubs slowly in the background, once per scrub.interval (30 days). A manual scrub starts from " +
-				"the first pin and runs as fast as scrub.bytes_per_second allows. A paused scrub is resumed instead.\n\n" +
+			Description: "Every peer already scrubs slowly in the background, once per scrub.interval (30 days by default). A manual scrub " +
+				"starts from the first pin and runs as fast as scrub.bytes_per_second allows. If a scrub was paused midway, it " +
+				"resumes instead, at its earlier speed.\n\n" +
 				"Corrupt or missing blocks are fetched from other peers. If no peer has a block, the alert \"unmended\" is raised and " +
 				"the pin's status shows the error. With a CID, only that pin is checked, as with 'cluster-ctl recover CID'.",
 			Flags: []cli.Flag{of},

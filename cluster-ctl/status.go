@@ -14,8 +14,8 @@ func statusCommand(p *program) *cli.Command {
 		Name:      "status",
 		Usage:     "Show the status of pins on each peer",
 		ArgsUsage: "[CID...]",
-		Description: "Without a CID, shows all pins. A pin is PINNED on a peer when the peer stores all its blocks. A failed pin shows " +
-			"the reason, the number of attempts and the time of the next retry.\n\n" +
+		Description: "Without a CID, shows all pins of the namespace. A pin is PINNED on a peer when the peer stores all its blocks. A " +
+			"failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
 			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
@@ -74,8 +74,9 @@ func recoverCommand(p *program) *cli.Command {
 		Usage:     "Retry failed pins now and verify that pinned content is complete",
 		ArgsUsage: "[CID]",
 		Description: "Failed pins are retried automatically, with backoff. This command retries them immediately: one CID, or all failed " +
-			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones. Without a CID, all " +
-			"pinned content is checked in the background.",
+			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones.\n\n" +
+			"Without a CID, it also starts a scrub of all pins in the background. In a namespace other than the default one, or " +
+			"without the scope admin, it only retries the failed pins of that namespace.",
 		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {

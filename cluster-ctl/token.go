@@ -24,9 +24,9 @@ func tokenCreateCommand(p *program) *cli.Command {
 		Usage: "Create an API token for the namespace that --namespace names",
 		Description: "The token is shown once; the cluster stores only its hash. It works on every peer and every API, as a bearer token " +
 			"(--token) or as the password of any user name.\n\n" +
-			"The scopes are read (list pins, statuses, usage and the audit log), pin, unpin and add (upload and pin). --wait needs " +
-			"read. Tokens of the namespace 'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin " +
-			"(everything).\n\n" +
+			"--namespace and --scope are required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
+			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it). Tokens of the namespace " +
+			"'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin (everything).\n\n" +
 			"To let a peer join the cluster, use 'cluster-service token create' instead.\n\n" +
 			"Examples:\n  cluster-ctl token create --namespace acme --scope read,pin,unpin,add\n" +
 			"  cluster-ctl token create --namespace acme --scope add --expire-in 90d -Q\n" +

@@ -14,8 +14,9 @@ func uploadURLCommand(p *program) *cli.Command {
 	return group("upload-url", "Create URLs that accept one upload without credentials", &cli.Command{
 		Name:  "create",
 		Usage: "Create a URL that adds content once, with the options given here",
-		Description: "Prints the URL. Anyone who has it can POST one file to it, as a form or as the body, from any web page. " +
-			"It stops working when it is used, when it expires, or when the token that created it is revoked.\n\n" +
+		Description: "Prints the URL. Anyone who has it can POST one file to it, as a form or as the body, from any web page. With " +
+			"--wrap-with-directory, the form can have several files. The URL stops working once an upload has begun, even if " +
+			"that fails. It also stops when it expires, or when the token that created it expires or is revoked.\n\n" +
 			"Example:\n  curl -F file=@photo.jpg \"$(cluster-ctl upload-url create --max-size 10MiB --name photo)\"",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.DurationFlag{Name: "expiry", DefaultText: "15m", Usage: "the upload must begin within `DURATION`, at most 7d"},

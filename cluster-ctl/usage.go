@@ -15,10 +15,12 @@ func usageCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "usage",
 		Usage: "Show storage usage: by peer, or of a namespace by day",
-		Description: "SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
+		Description: "Covers one namespace, unless --all-namespaces is set.\n\n" +
+			"SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
 			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
-			"ON DISK counts each block once and includes unpinned blocks.\n\n" +
-			"Totals for all pins are a few seconds old. With a filter, a peer down or incomplete pins, the peers are queried, which takes " +
+			"ON DISK counts each block once and includes unpinned blocks; it is shown only with the totals for all pins of the " +
+			"cluster.\n\n" +
+			"Those totals are a few seconds old. With a filter, a peer down or incomplete pins, the peers are queried, which takes " +
 			"longer.\n\n" +
 			"With --namespace or the token of a namespace, and no filter, shows that namespace's usage and quota, and for each day " +
 			"(UTC) its byte-hours: the size of its pins multiplied by the hours for which they were stored. Replicas are not " +

@@ -24,7 +24,7 @@ func waitFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-status", Aliases: []string{"ns"}, Usage: "print the pin instead of its status"},
 		&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the content is pinned on enough peers (see --wait-limit), or for 'pin rm' unpinned on all"},
 		&cli.IntFlag{Name: "wait-limit", Aliases: []string{"wl"},
-			Usage: "wait for `NUMBER` peers (implies --wait; 0: the pin's minimum, or all peers for 'pin rm')"},
+			Usage: "wait for `NUMBER` peers, or all holders if there are fewer (implies --wait; 0: the pin's minimum, or all for 'pin rm')"},
 		waitTimeoutFlag(),
 	}
 }

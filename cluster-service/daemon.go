@@ -32,7 +32,8 @@ func daemonCommand(p program) *cli.Command {
 			"http.client_ca, the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
 			"unresponsive peer.\n\n" +
 			"With --init, an empty data directory is first initialized as a peer of the deployment whose secret is in " +
-			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer is left unchanged.\n\n" +
+			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer starts only if it was created with that secret; " +
+			"if it left in a scale-down, it joins again through --join.\n\n" +
 			"Example:\n  cluster-service daemon --set log.level=debug",
 		Flags: append([]cli.Flag{dirFlag(), setFlag()}, autoInitFlags()...),
 		Action: func(c *cli.Context) error {
@@ -127,7 +128,8 @@ func autoInitFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "init", Usage: "if the data directory is empty, first bootstrap or join the cluster given by --founder and --join",
 			EnvVars: []string{"CLUSTER_INIT"}},
-		&cli.StringFlag{Name: "founder", Usage: "`NAME` of the peer that bootstraps the cluster if none exists; the other peers wait for it",
+		&cli.StringFlag{Name: "founder", Usage: "with --init, the new peer whose peername is `NAME` bootstraps a new cluster if it reaches no member through --join; " +
+			"the other peers wait for it",
 			EnvVars: []string{"CLUSTER_FOUNDER"}},
 		&cli.StringSliceFlag{Name: "join", Usage: "`ADDRESSES` of cluster peers, such as /dns4/peer0/tcp/9096; repeatable. " +
 			"An existing peer also tries them while members are unreachable", EnvVars: []string{"CLUSTER_JOIN"}},

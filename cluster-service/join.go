@@ -22,7 +22,8 @@ func joinCommand(p program) *cli.Command {
 		ArgsUsage: "TOKEN",
 		Description: "Get TOKEN by running 'cluster-service token create' on a peer of the cluster; - reads it from standard input. " +
 			"Afterwards start the peer with 'cluster-service daemon'.\n\n" +
-			"Both machines must be able to reach each other's cluster.listen address (port 9096), which is loopback by default.\n\n" +
+			"Both machines must be able to reach each other's cluster.listen address (port 9096), which is loopback by default. " +
+			"Settings from the environment or --set are not saved, so give them to the daemon too.\n\n" +
 			"Example:\n  export CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096\n  cluster-service join TOKEN",
 		Flags: newPeerFlags(dirFlag(), setFlag()),
 		Action: func(c *cli.Context) error {

@@ -52,8 +52,9 @@ func (p program) app() *cli.App {
 		Name:  "cluster-service",
 		Usage: "Run and administer a peer of a Holdfast cluster",
 		Description: "A peer consists of an IPFS node, a replica of the cluster's pinset, and the HTTP APIs.\n\n" +
-			"To try a local cluster of three peers, run 'cluster-service dev'. For a real cluster, run 'init' and 'daemon' on the " +
-			"first machine. For each further peer, run 'token create' on the first machine, then 'join TOKEN' and 'daemon' on the " +
+			"To try a local cluster of three peers, run 'cluster-service dev'. For a real cluster, set cluster.listen on every " +
+			"machine to an address that the others can reach (the default is loopback). Run 'init' and 'daemon' on the first " +
+			"machine. For each further peer, run 'token create' on the first machine, then 'join TOKEN' and 'daemon' on the " +
 			"new one.\n\nExit codes: 0 success; 1 error.",
 		Version:              version.String(),
 		Reader:               p.in,
@@ -133,7 +134,7 @@ func noArguments(c *cli.Context) error {
 func dirFlag() *cli.StringFlag {
 	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"},
 		Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
-		DefaultText: "~/.holdfast; " + serviceDir + " for the user who owns it"}
+		DefaultText: "~/.holdfast; " + serviceDir + " for its owner, if that user is not root and has no ~/.holdfast"}
 }
 
 func setFlag() *cli.StringSliceFlag {

@@ -30,15 +30,17 @@ func stateImportCommand(p program) *cli.Command {
 		Description: "FILE is an export of cluster-service or ipfs-cluster-service, or a list in any format that 'cluster-ctl pin add " +
 			"--from' reads. It may be gzipped; - reads standard input. The entire input is validated before anything is changed. " +
 			"To resume an interrupted import, run the command again.\n\n" +
-			"An existing pin keeps its holders. A JSON object updates its options; other formats leave it unchanged. Holders " +
+			"An existing pin keeps its holders. A JSON object replaces its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
-			"An export restores its namespaces, tokens and claims. With --namespace, only that namespace of the export is imported, " +
-			"and a list that names no namespace goes into it. An import may exceed quotas.\n\n" +
+			"An export also restores its namespaces, overwriting the quotas of existing ones, and its API tokens. If a cluster that " +
+			"has already run lacks some of these tokens, choose --restore-tokens or --skip-tokens. With --namespace, only that " +
+			"namespace of the export is imported; a file that has only pins of the default namespace goes into it. An import may " +
+			"exceed quotas.\n\n" +
 			"A running peer imports into the whole cluster. A stopped peer can import only if it is the only member, for example " +
 			"right after 'init'.\n\nExample:\n  cluster-service state import pins.json.gz",
 		Flags: []cli.Flag{dirFlag(), setFlag(),
 			&cli.BoolFlag{Name: "merge", Usage: "keep existing pins that are not in the file (the default)"},
-			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove pins that are not in the file from the namespaces that it covers"},
+			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove the pins that are not in the file, even protected ones, from the namespaces it covers"},
 			&cli.StringFlag{Name: "namespace", Usage: "import only into the namespace `NAME`"},
 			&cli.StringFlag{Name: "from-namespace", Usage: "with --namespace, take the pins that the file has for the namespace `NAME`"},
 			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the file's API tokens that the cluster lacks, even though they may have been revoked"},
