@@ -160,7 +160,7 @@ func (p *Peer) Ready(ctx context.Context) error {
 func (p *Peer) Client() *client.Client { return p.client }
 
 // Handler returns the peer's REST API for use in the program's own server. It does not
-// authenticate: any caller has full access. Shut that server down before the peer. Until the peer
+// authenticate: any caller has full access, and API tokens are refused. Shut that server down before the peer. Until the peer
 // is ready, the handler responds with 503.
 func (p *Peer) Handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

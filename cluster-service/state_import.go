@@ -290,7 +290,7 @@ func (i *importer) scan() (backup.Summary, error) {
 	for _, namespace := range summary.Tenants.Namespaces {
 		i.scope.pinsIn[namespace.Name] += 0 // an empty namespace is covered too
 	}
-	if err := i.scope.resolve(); err != nil {
+	if err := i.scope.resolve(summary.Export); err != nil {
 		return summary, err
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(i.depthLimited)) {

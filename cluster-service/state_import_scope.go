@@ -36,13 +36,14 @@ func parseImportScope(c *cli.Context) (importScope, error) {
 }
 
 // resolve chooses the namespace to import from, once pinsIn is complete. It never moves pins out of
-// a namespace that the file names unless the user asked for that.
-func (s *importScope) resolve() error {
+// a namespace that the file names, or out of an export's default namespace, unless the user asked for that.
+func (s *importScope) resolve(export bool) error {
 	if s.into == "" {
 		return nil
 	}
 	names := slices.Sorted(maps.Keys(s.pinsIn))
-	if s.from == "" && !slices.ContainsFunc(names, func(name string) bool { return name != api.DefaultNamespace }) {
+	if s.from == "" && (!export || s.into == api.DefaultNamespace) &&
+		!slices.ContainsFunc(names, func(name string) bool { return name != api.DefaultNamespace }) {
 		s.from = api.DefaultNamespace // a plain list
 		return nil
 	}
@@ -109,7 +110,7 @@ func (s importScope) record(e backup.Entry) backup.Record {
 	claim := api.Claim{Namespace: into, ID: api.ClaimID{Cid: e.Pin.Cid}, Options: e.Pin.PinOptions, Created: e.Pin.Timestamp,
 		Pending: into != api.DefaultNamespace}
 	if e.Claim != nil {
-		claim.ID, claim.Creator, claim.Inherited = e.Claim.ID, e.Claim.Creator, e.Claim.Inherited
+		claim.ID, claim.Creator, claim.Inherited, claim.ReplacedBy = e.Claim.ID, e.Claim.Creator, e.Claim.Inherited, e.Claim.ReplacedBy
 	}
 	e.Claim = &claim
 	return e.Record()

@@ -210,6 +210,18 @@ func TestRefusedImportsChangeNothing(t *testing.T) {
 	}
 }
 
+// A backup from before a namespace existed must not fill it with the default namespace's pins.
+func TestImportOfAnOldExportIntoANamespace(t *testing.T) {
+	t.Parallel()
+	p := newStoppedPeer(t)
+	p.mustImport(plainLine(t, 1), "")
+	export := p.export()
+	p.mustImport(namespaceLine("a")+claimLine(t, "a", 2, ""), "")
+	if _, err := p.tryImport(export, "--namespace", "a"); err == nil || !strings.Contains(err.Error(), "use --from-namespace") {
+		t.Errorf("error %v", err)
+	}
+}
+
 func TestImportRefusesAReusedNamespaceName(t *testing.T) {
 	t.Parallel()
 	p := newStoppedPeer(t)

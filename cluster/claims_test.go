@@ -186,6 +186,20 @@ func TestEarlierExpiryNeedsTheScopeUnpin(t *testing.T) {
 	})
 }
 
+func TestMFSPinsNeedTheScopeNode(t *testing.T) {
+	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+		root := api.NewCid(cid.MustParse("bafkqaaa"))
+		request := pinRequest(root, api.PinOptions{Metadata: map[string]string{api.MetaFilesOf: "peer"}})
+		token := api.WithCaller(t.Context(), api.Caller{Token: "t", Scopes: api.NewScopes(api.ScopePin, api.ScopeUnpin)})
+		_, err := w.cluster.Pin(token, request)
+		wantCode(t, "forged", err, api.CodeForbidden)
+		_, err = w.cluster.Pin(t.Context(), request)
+		wantCode(t, "by the peer", err, "")
+		_, err = w.cluster.Unpin(token, api.UnpinRequest{Cid: root})
+		wantCode(t, "unpinned", err, api.CodeForbidden)
+	})
+}
+
 func TestRulesOfNamespaces(t *testing.T) {
 	tenants(t, 3, func(c *Config) { c.DefaultMin, c.DefaultMax = -1, -1 }, func(t *testing.T, w *tenantWorld) {
 		w.update("a", api.NamespaceChange{MaxReplication: addressOf(uint32(2))})

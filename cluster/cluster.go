@@ -134,7 +134,7 @@ type Config struct {
 	// Unpins limits how many pins a user may unpin without confirmation. Default: a quarter of the
 	// pinset, or 100 pins, within an hour.
 	Unpins UnpinGuard
-	// AuditRetention is how long audit records are kept. Default 90 days; negative means for ever.
+	// AuditRetention is how long audit records are kept. Default 30 days; negative means for ever.
 	AuditRetention time.Duration
 	// LeaderWait is how long a request waits for a leader to be elected. Default 10 s.
 	LeaderWait time.Duration
@@ -162,7 +162,7 @@ func (c Config) withDefaults() Config {
 	c.Unpins.Percent = cmp.Or(c.Unpins.Percent, 25)
 	c.Unpins.Free = cmp.Or(c.Unpins.Free, 100)
 	c.Unpins.Window = cmp.Or(c.Unpins.Window, time.Hour)
-	c.AuditRetention = cmp.Or(c.AuditRetention, 90*24*time.Hour)
+	c.AuditRetention = cmp.Or(c.AuditRetention, 30*24*time.Hour)
 	c.LeaderWait = cmp.Or(c.LeaderWait, 10*time.Second)
 	c.PeerTimeout = cmp.Or(c.PeerTimeout, 5*time.Second)
 	return c

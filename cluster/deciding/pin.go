@@ -159,7 +159,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 		options = mergeWithMFS(api.Pin{Cid: req.Cid, PinOptions: req.Options}, current, options)
 		err = options.Validate() // the merged options may exceed a limit
 	}
-	if err != nil {
+	if err = cmp.Or(err, checkMFSScope(req.By, current), checkMFSScope(req.By, api.Pin{Cid: req.Cid, PinOptions: options})); err != nil {
 		return options, open, nil, err
 	}
 	if req.Revision == 0 {

@@ -64,6 +64,15 @@ func (c *Decider) checkSharedOptions(options api.PinOptions) error {
 	return nil
 }
 
+// checkMFSScope rejects a change to the pin of a peer's MFS tree by a token without the scope node.
+// Other namespaces only ever change their own claims.
+func checkMFSScope(by api.Caller, pin api.Pin) error {
+	if by.In() == api.DefaultNamespace && !by.May(api.ScopeNode) && pin.IsFiles() {
+		return api.Errorf(api.CodeForbidden, "%s is the pin of a peer's MFS tree; changing it needs the scope node", pin.Cid)
+	}
+	return nil
+}
+
 // charge sets the size of a claim if it is known, and otherwise makes the claim pending and limits it
 // to the bytes that the namespace has left. added is the size that an add reported, or 0. The state
 // machine checks the claim against the quota, because only it can do so exactly.

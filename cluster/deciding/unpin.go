@@ -34,6 +34,9 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResul
 // request may be a retry, whose result the log remembers. An unpin may be decided several times;
 // counted records whether the guard has already counted it.
 func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+	if err := checkMFSScope(req.By, current); err != nil {
+		return nil, err
+	}
 	key := ""
 	if req.Claim != nil {
 		key = *req.Claim

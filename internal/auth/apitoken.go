@@ -52,9 +52,9 @@ func secretOf(r *http.Request) string {
 // tokenStart matches a word that starts like an API token.
 var tokenStart = regexp.MustCompile(`(?i)(^|[^\w.-])` + api.TokenPrefix)
 
-// mentionsAPIToken reports whether r seems meant to present an API token, even if that is cut off,
+// MentionsAPIToken reports whether r seems meant to present an API token, even if that is cut off,
 // quoted or in the wrong place. Such a mistake must not result in more rights.
-func mentionsAPIToken(r *http.Request) bool {
+func MentionsAPIToken(r *http.Request) bool {
 	values := r.Header["Authorization"]
 	if len(values) == 0 {
 		return false

@@ -81,7 +81,7 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 		return p.shared.tokens.authenticate(r, id, hash)
 	}
 	// Certificates and tokens cannot be guessed, so they are not throttled.
-	now, tokenLike := time.Now(), mentionsAPIToken(r)
+	now, tokenLike := time.Now(), MentionsAPIToken(r)
 	switch {
 	case tokenLike && !p.couldBeLogin(r): // not a failed login, which would throttle others at the address
 		return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: malformed API token; "+

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,6 +43,7 @@ type Summary struct {
 	Expired uint64 // skipped because they have expired
 	Shards  uint64 // skipped because the pin of their root covers them
 	Skipped uint64 // not valid pins; skipped if Rules.Skip is set
+	Export  bool   // the file is an export or backup, not another list of pins
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
 	// Tenants holds the namespaces, and the tokens that have not expired.
@@ -94,6 +96,7 @@ func Read(in io.Reader, rules Rules, each func(Entry) error) (Summary, error) {
 		case e.end != nil:
 			return r.summary, e.end
 		case !errors.Is(e.err, pinlist.ErrIncomplete):
+			r.summary.Export = r.summary.Export || r.values == 0 && bytes.Contains(e.text, []byte(`"`+pinlist.KeyExportBegins+`"`))
 			r.values++
 		}
 		if e.err != nil {

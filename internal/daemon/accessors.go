@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -74,8 +75,9 @@ func (d *Daemon) Settings() admin.Settings { return d.settings.Describe() }
 // Log returns the peer's Raft log. It is valid once Ready is closed.
 func (d *Daemon) Log() *consensus.Log { return d.log }
 
-// REST returns the REST API without authentication. It is valid once Ready is closed.
-func (d *Daemon) REST() http.Handler { return d.rest }
+// REST returns the REST API without authentication. It refuses API tokens, whose holders must not
+// get full access. It is valid once Ready is closed.
+func (d *Daemon) REST() http.Handler { return httpserver.RefuseAPITokens(d.rest) }
 
 // Listening returns the listen addresses by setting name. It is valid once Ready is closed.
 func (d *Daemon) Listening() map[string][]string {

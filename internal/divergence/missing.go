@@ -55,8 +55,9 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 // has reports whether the current pinset has a record of the saved one, which has at most one claim.
 func (r *Rescue) has(record backup.Record) (bool, error) {
 	if record.Namespace != nil {
-		_, exists := r.pinset.Namespace(record.Namespace.Name)
-		return exists, nil
+		// A name may have been reused. The saved record then makes the import refuse the file.
+		current, exists := r.pinset.Namespace(record.Namespace.Name)
+		return exists && current.Created.Unix() == record.Namespace.Created.Unix(), nil
 	}
 	if record.Token != nil {
 		_, exists, err := r.pinset.APIToken(record.Token.ID)

@@ -152,3 +152,15 @@ func (g gate) CheckNamespace(ctx context.Context, name string) error {
 }
 
 func (g gate) Identified(caller api.Caller) { g.entry.identify(caller) }
+
+// RefuseAPITokens is middleware for a REST handler that checks no credentials. Without it, a request
+// with an API token would get full access.
+func RefuseAPITokens(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if auth.MentionsAPIToken(r) {
+			DenyREST(w, api.Errorf(api.CodeUnauthorized, "the embedded handler does not check API tokens; use an address of restapi.listen"))
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -396,3 +396,13 @@ func TestAccessLog(t *testing.T) {
 		}
 	}
 }
+
+func TestRefuseAPITokens(t *testing.T) {
+	handler := RefuseAPITokens(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	_, secret, _ := auth.NewToken()
+	for credential, want := range map[string]int{secret: http.StatusUnauthorized, "the program's own": http.StatusOK} {
+		if got := serveOne(handler, bearerRequest("GET", "/", credential)).Code; got != want {
+			t.Errorf("status %d, want %d", got, want)
+		}
+	}
+}
