@@ -33,7 +33,7 @@ type Destination interface {
 // waits for the replacement only if the value also has the methods Allocation and Status of
 // cluster.Cluster.
 type Cluster interface {
-	// Allocate chooses the holders for a pin with the given options.
+	// Allocate chooses the peers that are to store a pin with the given options.
 	Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error)
 	Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error)
 }
@@ -81,7 +81,7 @@ type Adder struct {
 	budget *budget
 }
 
-// New returns an Adder.
+// New returns an Adder that imports uploads through deps. Zero fields of config take their defaults.
 func New(deps Deps, config Config) *Adder {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -197,7 +197,7 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 	return err
 }
 
-// commit pins the roots, waits for their replicas, and records the holders in roots.
+// commit pins the roots, waits until enough peers have their blocks, and records those peers in roots.
 func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) error {
 	pinned, err := a.pin(ctx, s, holders, roots)
 	stored := s.close()

@@ -13,23 +13,23 @@ const (
 	bytesPerSeen    = 64  // a block of a CAR
 	bytesPerMissing = 128 // a CAR link whose block has not arrived, with its CID
 	bytesPerEntry   = 320 // a directory entry, which may become part of a HAMT
-	bytesPerRoot    = 512 // a root with its output and its pin
-	bytesPerOutput  = 192 // an output that waits for an earlier root to be pinned
+	bytesPerRoot    = 512 // a root with its result and its pin
+	bytesPerOutput  = 192 // a result (api.AddedOutput) that waits for an earlier root to be pinned
 	bytesPerSent    = 96  // a recently sent CID
-	bytesPerMetered = 112 // a block that is charged to a namespace
-	bytesPerLink    = 4   // a link of such a block
+	bytesPerMetered = 112 // a block counted against a namespace's quota
+	bytesPerLink    = 4   // one link of a block counted against a quota
 
 	// decodeFactor is the memory of a decoded node as a multiple of its block size.
 	decodeFactor = 64
-	// reservationStep is the amount that an upload reserves from the budget at a time.
+	// reservationStep is how many bytes of the shared memory budget an upload reserves at a time.
 	reservationStep = 256 << 10
 
-	// maxDefaultMemory caps the default budget.
+	// maxDefaultMemory caps the default of Config.MaxMemory, in bytes.
 	maxDefaultMemory = 1 << 30
 )
 
-// defaultMemory returns the default budget for a process memory limit. The rest is left for the
-// node, the pinset and other requests.
+// defaultMemory returns the default Config.MaxMemory for a process memory limit. The rest is left
+// for the IPFS node, the pinset and other requests.
 func defaultMemory(limit int64) int64 { return min(maxDefaultMemory, limit/4) }
 
 // budget is the memory shared by all uploads on a peer.
@@ -56,11 +56,12 @@ func (b *budget) release(n int64) {
 	b.used -= n
 }
 
-// reservation is one upload's part of a budget. It is not safe for concurrent use.
+// reservation is one upload's share of the peer's memory budget for uploads. It is not safe for
+// concurrent use.
 type reservation struct {
 	budget *budget
 	held   int64 // bytes taken from the budget
-	used   int64 // bytes of held in use
+	used   int64 // the part of held that is in use
 }
 
 // acquire accounts for n more bytes. If the budget is exhausted, it fails with too_large if this

@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
 )
 
-// meter measures an add for its namespace. It stops the upload when the distinct blocks exceed the
-// quota, and remembers their links, so that each root gets the size that a holder's dag.Walk would
-// report. A nil meter does nothing.
+// meter measures an add against its namespace's quota. It stops the upload when the distinct blocks
+// exceed the quota, and remembers their links, so that each root gets the size that dag.Walk would
+// report on a peer that stores it. A nil meter does nothing.
 type meter struct {
 	quota  *quota
 	memory *reservation
 
-	index map[blockKey]uint32 // into nodes
+	index map[blockKey]uint32 // position of each block in nodes
 	nodes []meteredNode
-	bytes uint64             // of the distinct blocks received
-	sizes map[cid.Cid]uint64 // by root; set by measure
+	bytes uint64             // total size of the distinct blocks received
+	sizes map[cid.Cid]uint64 // DAG size of each root; set by measure
 }
 
 // meteredNode is a block that was received or linked to.
@@ -31,7 +31,7 @@ type meteredNode struct {
 	received bool
 }
 
-// newMeter returns nil if quota is nil.
+// newMeter returns a meter that checks an add against quota, or nil if quota is nil.
 func newMeter(quota *quota, memory *reservation) *meter {
 	if quota == nil {
 		return nil
@@ -39,7 +39,7 @@ func newMeter(quota *quota, memory *reservation) *meter {
 	return &meter{quota: quota, memory: memory, index: make(map[blockKey]uint32), sizes: make(map[cid.Cid]uint64)}
 }
 
-// add records a block. It fails with api.CodeOverQuota if the block does not fit.
+// add counts a block of the upload. It fails with api.CodeOverQuota if the namespace's quota is exceeded.
 func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if m == nil {
 		return nil
@@ -55,7 +55,8 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	return m.receive(at, c, data)
 }
 
-// node returns the index of c, and adds it if it is new. An identity CID brings its own block.
+// node returns the position of c in nodes, adding it if it is new. An identity CID's block counts
+// as received.
 func (m *meter) node(c cid.Cid) (uint32, error) {
 	key := keyOf(c)
 	if at, ok := m.index[key]; ok {
@@ -101,7 +102,7 @@ func (m *meter) receive(at uint32, c cid.Cid, data []byte) error {
 }
 
 // measure computes the size of each root. It fails with api.CodeOverQuota unless all of them fit
-// together, so that none is pinned.
+// the quota together, so that either all or none are pinned.
 func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 	if m == nil {
 		return nil

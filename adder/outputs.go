@@ -2,8 +2,8 @@ package adder
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// outputs keeps the outputs of an add in order. The output of a root waits until the add is
-// acknowledged, so the entries of later roots wait behind it. Progress is emitted at once.
+// outputs keeps the results that an add sends to the client in order. A root's result waits until
+// the add has succeeded, so the entries of later roots wait behind it. Progress is emitted at once.
 type outputs struct {
 	emit   func(api.AddedOutput) error
 	memory *reservation
@@ -32,7 +32,7 @@ func (o *outputs) entry(entry api.AddedOutput) error {
 	return o.memory.acquire(bytesPerOutput + len(entry.Name))
 }
 
-// release emits each root after its entries.
+// release emits the delayed results once the add has succeeded, each root after its entries.
 func (o *outputs) release() error {
 	held := o.held
 	for i, root := range o.roots {

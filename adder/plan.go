@@ -22,7 +22,7 @@ type plan struct {
 	car       bool
 	trickle   bool
 	rawLeaves bool
-	builder   cid.Builder // for dag-pb nodes
+	builder   cid.Builder // builds the CIDs of dag-pb nodes
 }
 
 // newPlan validates params. All errors have api.CodeInvalid.
@@ -31,7 +31,7 @@ func newPlan(params api.AddParams) (plan, error) {
 	if err := params.Validate(); err != nil {
 		return plan{}, err
 	}
-	if params.MaxSize > 0 { // the limit could only take effect after all blocks were stored
+	if params.MaxSize > 0 { // rejected, because the limit could only take effect after all blocks were stored
 		return plan{}, api.Errorf(api.CodeInvalid, "max-size cannot be used when adding files; it applies only when pinning an existing CID")
 	}
 	switch params.Format {
@@ -109,7 +109,7 @@ func (p *plan) setBuilder() error {
 	}
 	p.builder = cid.Prefix{Version: uint64(version), Codec: cid.DagProtobuf, MhType: hash, MhLength: -1}
 	if _, err := p.builder.Sum(nil); err != nil {
-		return api.Errorf(api.CodeInvalid, "hash function %q: %w", p.params.HashFun, err)
+		return api.Errorf(api.CodeInvalid, "cannot use hash function %q: %w", p.params.HashFun, err)
 	}
 	return nil
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// quota checks an add against this peer's replica of its namespace, so that an upload that cannot
-// be pinned stops early. The state machine has the final say when the pin is applied. A nil quota
-// allows everything.
+// quota checks an add against its namespace's quota as known on this peer, so that an upload that
+// cannot be pinned stops early. The replicated state machine has the final say when the pin is
+// applied. A nil quota allows everything.
 type quota struct {
 	deps      Deps
 	namespace string
@@ -42,7 +42,7 @@ func (q *quota) check(ctx context.Context, bytes uint64, roots int) error {
 	if err == nil || !ok {
 		return err
 	}
-	// The replica may lack the unpin or the new quota that made space for this add.
+	// This peer's state may be stale and lack the unpin or new quota that made room. Catch up and check again.
 	if _, err := reader.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 		return api.Errorf(api.CodeOf(err), "read the quota of namespace %s: %w", q.namespace, err)
 	}
@@ -77,7 +77,7 @@ func (q *quota) checkReplica(ctx context.Context, bytes uint64, roots int) error
 		"nothing was pinned: unpin something, or have max-bytes raised", formatBytes(bytes), n.Name, formatBytes(left), used)
 }
 
-// formatBytes gives the exact figure too, since the sizes in a quota error are often close.
+// formatBytes formats a size as "1.5 KiB (1536 bytes)", since the sizes in a quota error are often close.
 func formatBytes(n uint64) string {
 	if n < 1024 {
 		return fmt.Sprintf("%d bytes", n)

@@ -15,11 +15,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
-// recentBlocks is the size of each of the two generations of recently sent CIDs. A block in either
-// is not sent again.
+// recentBlocks is how many CIDs each of the sets sink.recent and sink.older holds. A block in
+// either is not sent again.
 const recentBlocks = 1 << 17
 
-// blocksPerBatch limits a batch of tiny blocks.
+// blocksPerBatch limits the number of blocks in a batch, which matters when they are tiny.
 const blocksPerBatch = 2048
 
 // sink batches the blocks of one add and sends each batch to every destination. At most
@@ -30,7 +30,7 @@ type sink struct {
 	plan     plan
 	placed   bool
 	minimum  int // replicas that the pin requires
-	checked  int // len(failures) when replacements were last looked up
+	checked  int // len(failures) when replaceable last looked for replacement peers
 	targets  []*target
 	failures []failure
 	batch    []api.Block
@@ -58,7 +58,7 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 		return api.Errorf(api.CodeTooLarge, "block %s has %d bytes; the maximum block size is %d", c, len(data), MaxBlockBytes)
 	}
 	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, c); err != nil {
-		return api.Errorf(api.CodeInvalid, "block %s: %w", c, err)
+		return api.Errorf(api.CodeInvalid, "block %s has a CID that is not allowed: %w", c, err)
 	}
 	if s.plan.params.OnlyHash {
 		return ctx.Err()
@@ -104,7 +104,8 @@ func (s *sink) markSent(c cid.Cid) (bool, error) {
 	return false, nil
 }
 
-// place allocates the holders and opens their destinations. Only the first call does anything.
+// place allocates the peers that are to store the blocks and opens a stream to each. Later calls do
+// nothing.
 func (s *sink) place(ctx context.Context) error {
 	if s.placed {
 		return nil
@@ -115,7 +116,7 @@ func (s *sink) place(ctx context.Context) error {
 		// Prefer this peer if it is eligible. The preference is not stored in the pin, where it would
 		// displace holders that already have the content.
 		options.UserAllocations = []peer.ID{deps.Self}
-		caller.Token = "" // a token may not name holders, but this choice is the peer's
+		caller.Token = "" // API tokens may not choose peers, but this choice is the peer's own
 	}
 	placement, err := deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
 	if err != nil {
@@ -124,8 +125,8 @@ func (s *sink) place(ctx context.Context) error {
 	peers := placement.Peers
 	s.minimum = max(placement.Min, 1)
 	if s.plan.params.Local && len(peers) > 0 {
-		// The peer with the only copy must be a holder (INV-KEPT). This peer is not one if it is full or
-		// draining, or if the user named other peers.
+		// With Local, only one peer gets the blocks, and it must be allocated to the pin (INV-KEPT). It is
+		// this peer unless that is full or draining, or the user named other peers.
 		at := max(slices.Index(peers, deps.Self), 0)
 		peers, s.minimum = peers[at:at+1], 1
 	}

@@ -58,8 +58,8 @@ func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (D
 }
 
 // release waits for the target, closes its destination, and reports whether the peer still had
-// every block. The destination protects them until then, because the pin waits for the slowest peer
-// (INV-KEPT).
+// every block. The destination protects them from GC until then, because the pin is made only after
+// the slowest peer has finished (INV-KEPT).
 func (t *target) release() (kept bool) {
 	<-t.done
 	return t.err == nil && !t.close()

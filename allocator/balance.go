@@ -14,8 +14,8 @@ const balanceTolerance = 0.02
 // for each planned move. Peers that cannot take replicas are ignored. It is not safe for concurrent use.
 type Balance struct {
 	peers      *Peers
-	used       []float64 // indexed like peers.all
-	capacity   []float64 // 0 for an ignored peer
+	used       []float64 // bytes, indexed like peers.all
+	capacity   []float64 // bytes; 0 for an ignored peer
 	sourceOnly []bool    // the peer receives no replicas
 }
 
@@ -36,8 +36,7 @@ func NewBalance(p *Peers) *Balance {
 	return b
 }
 
-// Holds records that a peer's pins total this many bytes, and lowers its usage to that, since GC
-// will free the rest.
+// Holds lowers a peer's usage to bytes, the total size of its pins, since GC will free the rest.
 func (b *Balance) Holds(id peer.ID, bytes uint64) {
 	if i, known := b.peers.at[id]; known {
 		b.used[i] = min(b.used[i], float64(bytes))
@@ -52,7 +51,7 @@ func (b *Balance) GivesOnly(id peer.ID) {
 	}
 }
 
-// mean returns the fill of all peers combined.
+// mean returns the fraction of the peers' combined capacity that is in use.
 func (b *Balance) mean() float64 {
 	used, space := 0.0, 0.0
 	for i := range b.capacity {
@@ -76,7 +75,7 @@ func (b *Balance) Surplus(id peer.ID) uint64 {
 	return 0
 }
 
-// Imbalance returns how far the fullest peer is above the mean fill, from 0 to 1.
+// Imbalance returns the fullest peer's used fraction of its capacity minus the cluster's, from 0 to 1.
 func (b *Balance) Imbalance() float64 {
 	mean, limit := b.mean(), 0.0
 	for i := range b.capacity {

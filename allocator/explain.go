@@ -100,7 +100,7 @@ func (s *placement) reasonText(i int) string {
 	return text
 }
 
-// sharedWith names the smallest failure domain that peer i shares with a holder.
+// sharedWith returns "TAG VALUE" for the smallest failure domain that peer i shares with a holder, or "".
 func (s *placement) sharedWith(i int) string {
 	level := 0
 	for _, c := range s.chosen {

@@ -38,13 +38,13 @@ type Candidate struct {
 // ineligible reports whether the peer can take no new replicas.
 func (c *Candidate) ineligible() bool { return !c.Usable || c.Free == 0 || c.Leaving }
 
-// Peers is a set of candidates prepared for placement. Preparation costs as much as several
-// decisions, so reuse it for many pins. It is safe for concurrent use.
+// Peers is a set of candidates prepared for placement. Preparing it costs as much as placing
+// several pins, so reuse it. It is safe for concurrent use.
 type Peers struct {
 	all     []Candidate
 	at      map[peer.ID]int // index into all
 	weights []float64       // 0 for an ineligible peer
-	fitsAll uint64          // largest pin size that every eligible peer accepts
+	fitsAll uint64          // size in bytes of the largest pin that every eligible peer accepts
 	hashes  []uint64        // hashes of the peer IDs
 	domains domains
 }

@@ -16,7 +16,7 @@ type Request struct {
 	Prefer   []peer.ID // peers requested by the user, chosen first and in order if usable
 	Near     peer.ID   // the peer that content is added through; preferred if Prefer is empty and it has space
 	Have     []peer.ID // current allocations
-	Bytes    uint64    // the pin's size; 0 if unknown
+	Bytes    uint64    // the pin's size in bytes; 0 if unknown
 	More     bool      // the pin may be larger: Bytes is only a lower bound
 	Levels   bool      // the pin is depth-limited
 	// Copied is true if a live holder has a complete copy. Otherwise holders that are not live, even
@@ -37,12 +37,13 @@ type Request struct {
 	SpreadBy       []string // overrides the tags given to NewPeers
 }
 
-// Decision is the result of Place. Allocations lists the kept peers in the order of Have, then the
-// added ones, best first. It is empty for a pin on every peer.
+// Decision is the result of Place. Allocations lists the current holders that stay, in the order of
+// Request.Have, then the added ones, best first. It is empty for a pin on every peer.
 type Decision struct {
 	Allocations    []peer.ID
-	Added, Dropped []peer.ID // relative to Have
-	// Misplaced lists the allocations that can be dropped once the others are complete.
+	Added, Dropped []peer.ID // peers that the pin gains and loses, compared with Request.Have
+	// Misplaced lists the holders that are being replaced because other peers meet the pin's
+	// constraints better. They can be dropped once the other holders have complete copies.
 	Misplaced []peer.ID
 	// Unmet lists the allocations that violate the pin's constraints and have no replacement.
 	Unmet []peer.ID
@@ -64,8 +65,8 @@ func (p *Peers) Place(r Request) (Decision, error) {
 	return s.decision(), nil
 }
 
-// place runs the placement steps. It returns nil for a pin on every peer, and the partial placement
-// along with not_enough_peers.
+// place runs the steps of Place. It returns nil for a pin on every peer. With a not_enough_peers
+// error it also returns the peers chosen so far.
 func (p *Peers) place(r Request) (*placement, error) {
 	if r.Min == api.Everywhere && r.Max == api.Everywhere {
 		return nil, nil
@@ -86,7 +87,7 @@ func (p *Peers) place(r Request) (*placement, error) {
 	return s, nil
 }
 
-// placement is the state of one decision. Peers are identified by their index in Peers.all.
+// placement is the working state of one Place call. Peers are identified by their index in Peers.all.
 type placement struct {
 	*Peers
 	Request
@@ -113,7 +114,7 @@ func newPlacement(p *Peers, r Request) *placement {
 	return s
 }
 
-// choice is the outcome for one peer.
+// choice records why a peer was kept, added or dropped as a holder.
 type choice struct {
 	peer int
 	why  verdict
@@ -256,7 +257,8 @@ func (s *placement) outscores(a, b int) bool {
 	return x > y || x == y && s.all[a].ID < s.all[b].ID
 }
 
-// addPreferred adds the peers in Prefer, or else Near.
+// addPreferred chooses the eligible peers that the user requested, up to Max. If none was
+// requested, it prefers the peer that the content is added through.
 func (s *placement) addPreferred() {
 	preferred := s.Prefer
 	if i, known := s.at[s.Near]; known && len(preferred) == 0 && !s.all[i].Resting && s.canKeepLocal(i) {
@@ -378,7 +380,8 @@ func (s *placement) decision() Decision {
 	return d
 }
 
-// isLeaving reports whether peer i's replica must be replaced.
+// isLeaving reports whether peer i's replica must be replaced: the peer is being drained, a
+// rebalance is moving the replica, or it failed storage proofs.
 func (s *placement) isLeaving(i int) bool {
 	return s.all[i].Leaving || s.all[i].ID == s.Giving || s.doubted(i)
 }

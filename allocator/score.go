@@ -17,10 +17,10 @@ func score(weight, u float64) float64 { return weight / -math.Log(u) }
 // settles nearly all comparisons.
 func surelyBelow(weight, u, other float64) bool { return weight < other*(1-u) }
 
-// draw returns u for a content key and a peer hash: 53 bits, never 0 or 1.
+// draw hashes a content key and a peer hash to a uniform number in (0,1), the u of score.
 func draw(content, id uint64) float64 { return (float64(mix(content^id)>>11) + 0.5) / (1 << 53) }
 
-// contentKey hashes a CID for draw.
+// contentKey returns the 64-bit hash of a CID that is used in rendezvous hashing.
 func contentKey(c cid.Cid) uint64 { return mix(fnv64(c.KeyString())) }
 
 // fnv64 is FNV-1a for strings; hash/fnv has only a Writer interface.

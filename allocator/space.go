@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Room returns the free space that a replica needs, including storage overhead. If the size is only
+// Room returns the free bytes that a replica needs, including storage overhead. If the size is only
 // a lower bound the margin is larger, because slightly more space would probably not suffice either.
 func (r *Request) Room() uint64 {
 	if r.More {
@@ -20,7 +20,7 @@ func (r *Request) Room() uint64 {
 // maxBlockSize is an upper bound on the size of a block that peers exchange.
 const maxBlockSize = 4 << 20
 
-// Left returns the free space that remains after the pending fetches.
+// Left returns the peer's free bytes minus those that it has yet to fetch.
 func (c *Candidate) Left() uint64 { return c.Free - min(c.Free, c.Coming) }
 
 // HasRoom reports whether the peer has, or can free, enough space for a new replica. Coming is only
@@ -41,7 +41,7 @@ func (c *Candidate) supports(r *Request) bool {
 // accepts reports whether the peer supports the pin and has space for it.
 func (c *Candidate) accepts(r *Request) bool { return c.HasRoom(r) && c.supports(r) }
 
-// maxAccepted returns the size of the largest pin that the peer can take.
+// maxAccepted returns the size in bytes of the largest pin that the peer can take without a GC.
 func (c *Candidate) maxAccepted() uint64 {
 	if c.Most == 0 {
 		return c.Left()
@@ -52,7 +52,8 @@ func (c *Candidate) maxAccepted() uint64 {
 // needsGCFactor scales the weight of a peer that must run GC to fit the pin.
 const needsGCFactor = 1.0 / 1000
 
-// weightsFor returns the weights for one pin. Peers that do not accept it get 0.
+// weightsFor returns each peer's placement weight for one pin: 0 if the peer cannot take it, and
+// much lower than usual if it must run GC first.
 func (p *Peers) weightsFor(r *Request) []float64 {
 	if r.Room() <= p.fitsAll && !r.Levels { // fast path for nearly all pins
 		return p.weights

@@ -80,7 +80,8 @@ type AddedOutput struct {
 	Mtime  time.Time   `json:"-"` // modification time of the upload's top entry; zero if not sent
 }
 
-// Placement lists the peers that receive the blocks of an add, and how many of them must succeed.
+// Placement lists the peers that receive the blocks of an add. At least Min of them must store all
+// blocks for the add to succeed.
 type Placement struct {
 	Peers []peer.ID
 	Min   int

@@ -26,7 +26,8 @@ const (
 
 // BulkLine is one line of a bulk write: it pins or unpins a CID or a path. Its JSON form is
 // {"cid":…, options…}, {"path":…, options…} or {"unpin": CID or path}. "force": true
-// overrides the protection of a pin, and "confirm": TOKEN confirms an unpin that the unpin guard refused.
+// overrides the protection of a pin, and "confirm": TOKEN confirms an unpin that was refused as a
+// possible mass unpin.
 //
 // Between peers, encoding costs about the same for every field, so the codec tags here and in the
 // nested types omit empty fields.
@@ -56,8 +57,8 @@ type BulkLine struct {
 type Import struct {
 	Timestamp   time.Time // the pin's creation time; zero means now
 	Allocations []peer.ID `codec:",omitempty"` // holders in the export; only those that are members of this cluster are kept
-	// Claim, if set, makes the line restore a claim, without checking the quota. Its CID and options are
-	// taken from the line. Only administrators may set it.
+	// Claim, if set, makes the line restore a claim (one namespace's request to keep the CID) without a
+	// quota check. Its CID and options are taken from the line. Only administrators may set it.
 	Claim *Claim `codec:",omitempty"`
 }
 

@@ -19,8 +19,8 @@ type Claim struct {
 	Bytes   uint64 // the size that counts toward the quota; provisional while Pending
 	Limit   uint64 // the largest size that the quota allows a pending claim; 0 means no limit
 
-	// ReplacedBy, if defined, is a claim of the same namespace. This one is removed when that one
-	// is complete or gone.
+	// ReplacedBy, if defined, names the claim of the same namespace that replaces this one. This one is
+	// removed once the replacement is fully pinned or is itself removed.
 	ReplacedBy ClaimID
 }
 
@@ -32,7 +32,7 @@ type ClaimID struct {
 	Key string `codec:",omitempty"`
 }
 
-// Defined reports whether id names a claim.
+// Defined reports whether id is set, that is, whether it has a CID.
 func (id ClaimID) Defined() bool { return id.Cid.Defined() }
 
 // String returns the CID, followed by a dot and the key if there is one.
@@ -43,7 +43,7 @@ func (id ClaimID) String() string {
 	return id.Cid.String() + "." + id.Key
 }
 
-// maxClaimKey is the maximum length of ClaimID.Key.
+// maxClaimKey is the maximum length of ClaimID.Key, in bytes.
 const maxClaimKey = 32
 
 // ParseClaimID parses the result of ClaimID.String. Errors have code invalid.
@@ -54,7 +54,7 @@ func ParseClaimID(text string) (ClaimID, error) {
 		return ClaimID{}, err
 	}
 	if dotted && (key == "" || len(key) > maxClaimKey || strings.Trim(key, "0123456789abcdefghijklmnopqrstuvwxyz") != "") {
-		return ClaimID{}, Errorf(CodeInvalid, "invalid claim key %s; it has 1 to %d lowercase letters and digits", quoteShort(key), maxClaimKey)
+		return ClaimID{}, Errorf(CodeInvalid, "invalid claim key %s; it must be 1 to %d lowercase letters and digits", quoteShort(key), maxClaimKey)
 	}
 	return ClaimID{Cid: c, Key: key}, nil
 }

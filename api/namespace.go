@@ -5,11 +5,12 @@ import "time"
 // DefaultNamespace holds the pins of callers that name no namespace. It always exists and has no quota.
 const DefaultNamespace = "default"
 
-// AllNamespaces selects the placement records of all namespaces. Only administrators may use it, and
-// only to read.
+// AllNamespaces selects the pins of all namespaces, each CID once with its merged options. Only
+// administrators may use it, and only to read.
 const AllNamespaces = "*"
 
-// NamespacesSince is the command version that namespaces, claims, API tokens and the audit log need.
+// NamespacesSince is the first version of the Raft log commands that supports namespaces, claims,
+// API tokens and the audit log.
 const NamespacesSince uint32 = 8
 
 const maxNamespaceName = 63

@@ -22,9 +22,9 @@ const (
 	MaxMetadataKeys  = 1024     // the Pinning Service API allows 1,000
 	MaxMetadataBytes = 16 << 10 // total of keys and values
 	MaxOrigins       = 20
-	MaxSpreadBy      = 4   // nested failure domains
-	MaxTags          = 16  // in Require, and in Avoid
-	MaxTagBytes      = 256 // name and value together
+	MaxSpreadBy      = 4   // tag names in SpreadBy, one per level of failure domain
+	MaxTags          = 16  // entries in Require, and separately in Avoid
+	MaxTagBytes      = 256 // length of one TAG=VALUE pair
 )
 
 // PinOptions holds the user-specified options of a pin. Each field has an entry in Options.

@@ -185,7 +185,7 @@ func (o *PinOptions) Validate() error {
 	return nil
 }
 
-// Same reports whether o and other are equal.
+// Same reports whether o and other have the same value for every pin option.
 func (o PinOptions) Same(other PinOptions) bool {
 	return !slices.ContainsFunc(Options, func(option *Option) bool { return !option.Equal(&o, &other) })
 }

@@ -51,7 +51,7 @@ type Pin struct {
 	// Namespace is the namespace that the pin belongs to; absent for the default namespace. In a
 	// listing of all namespaces it is that of the oldest claim, unless the default namespace has one.
 	Namespace string `json:"namespace,omitempty"`
-	// Claimed reports that the pin is derived from claim records.
+	// Claimed reports that the pin is built from claims (see Claim) rather than stored as a plain pin.
 	Claimed bool `json:"-" codec:",omitempty"`
 }
 
@@ -157,14 +157,14 @@ type PinRequest struct {
 	// revision. Such a request may change a recursive pin to a direct one.
 	Revision uint64
 	// Reallocate marks a request with a Revision that repeats the pin's options and only asks for other
-	// holders. It changes no claim.
+	// holders. What each namespace has requested (its Claim) stays unchanged.
 	Reallocate bool `json:",omitempty" codec:",omitempty"`
 	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,
 	// and the expiry is never moved earlier.
 	Keep bool
-	// Claim is the key of the claim to write; see ClaimID.
+	// Claim distinguishes several requests of one namespace for the same CID; see ClaimID.Key.
 	Claim string `json:",omitempty"`
 	By    Caller // the caller
 }

@@ -20,8 +20,8 @@ const (
 // ServiceStatuses lists all values of ServiceStatus.
 var ServiceStatuses = []ServiceStatus{ServiceQueued, ServicePinning, ServicePinned, ServiceFailed}
 
-// ServiceStatusOf summarizes the statuses of a pin's holders. The result is failed only if all of
-// them have failed.
+// ServiceStatusOf summarizes the statuses of a pin's holders. The result is pinned once the pin has
+// its minimum number of replicas, and failed only if all holders have failed.
 func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	var have, working, waiting, broken, silent int
 	for _, p := range info.PeerMap {

@@ -41,11 +41,11 @@ type PolicyOrder struct {
 	FromMin, FromMax int
 }
 
-// Running reports whether the order has started and not ended.
+// Running reports whether the requested operation has started and not ended.
 func (o PolicyOrder) Running() bool { return !o.Since.IsZero() && o.Ended.IsZero() }
 
-// Adapt applies the policy to pin and reports whether that changed its options. MFS pins belong to
-// their peer and are never changed.
+// Adapt applies the policy to pin and reports whether that changed its options. The pin that keeps
+// a peer's MFS tree (see Pin.IsFiles) is never changed.
 func (o PolicyOrder) Adapt(pin Pin) (Pin, bool) {
 	if pin.IsFiles() {
 		return pin, false

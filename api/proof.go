@@ -67,7 +67,7 @@ func (c Challenge) Root() Cid {
 	return c.Cid
 }
 
-// Length limits of a nonce.
+// Length limits of a nonce, in bytes.
 const (
 	minNonceBytes = 8
 	maxNonceBytes = 256
@@ -99,7 +99,7 @@ type Doubt struct {
 	Since time.Time // time of the first failed challenge
 }
 
-// Subject encodes d for use as the Subject of a Condition of the challenging peer.
+// Subject encodes the peer and CID of d as "PEER CID", the subject of the "unproven" alert.
 func (d Doubt) Subject() string { return d.Peer.String() + " " + d.Cid.String() }
 
 // ParseDoubt parses the result of Doubt.Subject. Errors have code invalid.

@@ -24,8 +24,8 @@ type PinFilter struct {
 	After         Cid               // if defined, start after this CID
 	Limit         int               // 0 means no limit
 
-	// Namespace, if set, selects that namespace's view of its pins. Empty or AllNamespaces selects the
-	// placement records of all namespaces. Selects ignores it.
+	// Namespace, if set, selects that namespace's pins, with the options that it requested. Empty or
+	// AllNamespaces selects every pinned CID once, with merged options. Selects ignores this field.
 	Namespace string `json:",omitempty"`
 }
 

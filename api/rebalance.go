@@ -20,7 +20,7 @@ type Share struct {
 	Bytes uint64
 }
 
-// Running reports whether the order has started and not ended.
+// Running reports whether the requested operation has started and not ended.
 func (r RebalanceOrder) Running() bool { return !r.Since.IsZero() && r.Ended.IsZero() }
 
 // Gives returns the holder that a pin should be moved off, if any holder is overfull. It picks the

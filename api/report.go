@@ -21,7 +21,7 @@ type PeerReport struct {
 	PinMost       uint64  `json:",omitempty"` // size limit per pin in bytes; 0 means no limit
 	NoLevels      bool    `json:",omitempty"` // the node is external and cannot hold depth-limited pins
 	PinQueue      uint64  // pins queued or in progress
-	PinsKnown     *uint64 `json:",omitempty"` // allocated pins known to the tracker, in any status; nil from older versions
+	PinsKnown     *uint64 `json:",omitempty"` // pins allocated to the peer that its pin tracker has seen, in any status; nil from older versions
 	Held          *Held   `json:",omitempty"` // totals of pinned content; nil from older versions
 	Tags          map[string]string
 	NodeError     string    // why the IPFS node is not working; empty if it works
@@ -49,7 +49,7 @@ type PeerReport struct {
 	// Doubled lists peers with a duplicate identity: a process with that ID reported to this peer that
 	// it has no leader, while the leader receives reports from the same ID.
 	Doubled []peer.ID `json:",omitempty"`
-	// Replica holds the digests of the peer's pinset. It is nil from older versions.
+	// Replica holds hashes of the peer's pinset, for detecting divergence. It is nil from older versions.
 	Replica *ReplicaReport `json:",omitempty"`
 }
 
@@ -95,16 +95,16 @@ type PeerView struct {
 // ReplicaReport is what a peer reports about its replica of the pinset, so that the
 // other peers can compare it with theirs.
 type ReplicaReport struct {
-	// Format says what the digests cover. Digests of different formats are not compared.
+	// Format identifies which data is hashed. Digests of different formats are not compared.
 	Format uint32
-	// Digests holds the current digest, followed by a few earlier ones. It is empty while the digest is
-	// being computed and while the peer resyncs.
+	// Digests holds the current hash of the pinset, followed by a few earlier ones. It is empty while
+	// the hash is being computed and while Resyncing is set.
 	Digests []PinsetDigest `json:",omitempty"`
 	// Resyncing reports that the peer has discarded its log and is waiting for a snapshot.
 	Resyncing bool `json:",omitempty"`
 }
 
-// PinsetDigest is the digest that a pinset had at every log index from First to Last.
+// PinsetDigest is the hash (Sum) that a pinset had at every Raft log index from First to Last.
 type PinsetDigest struct {
 	First, Last uint64
 	Sum         uint64

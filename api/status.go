@@ -200,7 +200,7 @@ type GlobalPinInfo struct {
 
 	// Namespace is the namespace that the pin belongs to; absent for the default namespace.
 	Namespace string `json:"namespace,omitempty"`
-	// Claimed reports that the pin is derived from claim records.
+	// Claimed reports that the pin is built from claims (see Claim) rather than stored as a plain pin.
 	Claimed bool `json:"-" codec:",omitempty"`
 }
 

@@ -116,8 +116,8 @@ func ValidateTokenID(id string) error {
 	return nil
 }
 
-// ValidateNew checks the settings of a token that is to be created at the time now. Errors have code
-// invalid.
+// ValidateNew checks the namespace, scopes, name and expiry of a token that is to be created at the
+// time now. Errors have code invalid.
 func (t Token) ValidateNew(now time.Time) error {
 	switch {
 	case t.Namespace == "":
@@ -140,13 +140,13 @@ type StoredToken struct {
 	Token
 	Hash [32]byte // SHA-256 of the secret
 
-	// Upload is set if the token is that of an upload URL. Such a token works once, and only there.
+	// Upload is set if the token is the secret of an upload URL. It then works once, and only in that URL.
 	Upload *UploadGrant `codec:",omitempty"`
 }
 
-// UploadGrant is what an upload URL allows.
+// UploadGrant holds the limit and options fixed for an upload URL, which allows one anonymous add.
 type UploadGrant struct {
-	MaxBytes uint64 // size limit of the upload
+	MaxBytes uint64 // size limit of the upload in bytes; 0 means none
 	Query    string // parameters of the add, as a query string
 	Parent   string // ID of the token that created the URL, whose revocation ends it; empty for a user
 }

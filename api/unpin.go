@@ -8,14 +8,14 @@ type UnpinRequest struct {
 	RequestID string
 	Force     bool `json:",omitempty"` // unpin even if the pin is protected
 	// Revision, if not 0, makes the request fail with a conflict unless the pin has this revision. Such
-	// a request is part of replacing a pin, so it bypasses the unpin guard.
+	// a request is part of replacing a pin, so the guard against mass unpins does not apply.
 	Revision uint64 `json:",omitempty"`
 	// Confirm is the token from an error with CodeUnconfirmed, set when retrying that request.
 	Confirm string `json:",omitempty"`
 	// Claim, if set, is the key of the one claim to remove. Otherwise all of the namespace's claims on
 	// the CID are removed.
 	Claim *string `json:",omitempty"`
-	// After, if set, postpones the removal until that claim is complete or gone.
+	// After, if set, postpones the removal until the claim with this ID is fully pinned or removed.
 	After *ClaimID `json:",omitempty"`
 	By    Caller   // the caller
 }

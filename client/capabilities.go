@@ -24,7 +24,7 @@ const (
 	maxCapabilitiesBytes = 1 << 20
 )
 
-// capabilityCache holds what one peer advertised last.
+// capabilityCache holds the routes and parameters that one peer last advertised.
 type capabilityCache = atomic.Pointer[advertised]
 
 type advertised struct {
@@ -46,7 +46,7 @@ func (s *sender) checkSupported(ctx context.Context, t target, k call) error {
 	if !k.recent && (len(query) == 0 || alwaysSupported(k.method, k.path, query)) {
 		return nil
 	}
-	// Never reject based on the cache, since the peer may have been upgraded.
+	// The cache can only allow a request. Before rejecting one, ask again: the peer may have been upgraded.
 	if cached := t.capabilities.Load(); cached != nil && time.Since(cached.at) < capabilitiesTTL && shortcoming(cached.Capabilities, k, query) == "" {
 		return nil
 	}
@@ -70,8 +70,8 @@ func (s *sender) requiredParams(k call) url.Values {
 		// support for them.
 		optional = append(optional, "consistent", "wait-index")
 	}
-	// A peer without namespaces acts in the default one. Probes must work without the credentials that
-	// GET /capabilities needs.
+	// An older peer without namespaces acts in the default one, so it may ignore that name. Health
+	// probes skip the check, because GET /capabilities needs credentials and they do not.
 	if name := k.query.Get(namespaceParam); name == api.DefaultNamespace ||
 		name != "" && slices.Contains([]string{"/health", "/health/ready", "/capabilities"}, k.path) {
 		optional = append(optional, namespaceParam)
@@ -96,7 +96,7 @@ func shortcoming(c api.Capabilities, k call, required url.Values) string {
 		return "" // the peer will reject the unknown route
 	}
 	ignored := route.Ignored(required)
-	// Routes that concern the entire cluster do not list the namespace, even if the peer has namespaces.
+	// Cluster-wide routes never list the namespace parameter, so accept it if any route of the peer does.
 	if at := slices.Index(ignored, namespaceParam); at >= 0 && hasNamespaces(c) {
 		ignored = slices.Delete(ignored, at, at+1)
 	}

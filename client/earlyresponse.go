@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// earlyResponseWait is how long a failed write waits for a response.
+// earlyResponseWait is how long a failed write to the connection waits for the peer's HTTP response.
 const earlyResponseWait = 5 * time.Second
 
 type dialer func(ctx context.Context, network, addr string) (net.Conn, error)

@@ -42,7 +42,7 @@ func (m Members) TransferLeadership(ctx context.Context, to peer.ID) error {
 	return m.s.exec(ctx, call{method: http.MethodPost, path: "/peers/" + to.String() + "/lead"})
 }
 
-// Drain optionally begins or cancels the drain of a peer, and returns its progress.
+// Drain optionally begins or cancels moving all pins off a peer, and returns the progress.
 func (m Members) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	method := http.MethodGet
 	switch {
@@ -90,12 +90,13 @@ func (m Members) NodePins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return listing[api.NodePin](ctx, m.s, call{method: http.MethodGet, path: "/ipfs/pins"})
 }
 
-// RemoveNodePin removes a pre-existing pin. Content in the cluster's pinset is not affected.
+// RemoveNodePin removes a pin that the cluster did not create from the queried peer's IPFS node.
+// Content in the cluster's pinset is not affected.
 func (m Members) RemoveNodePin(ctx context.Context, c api.Cid) error {
 	return m.s.exec(ctx, call{method: http.MethodDelete, path: "/ipfs/pins/" + c.String()})
 }
 
-// HandOver removes the pre-existing pins that the cluster now covers.
+// HandOver removes from the IPFS node those of its own pins whose content the cluster now keeps.
 func (m Members) HandOver(ctx context.Context) (api.Handover, error) {
 	return fetch[api.Handover](ctx, m.s, call{method: http.MethodPost, path: "/ipfs/pins/handover"})
 }

@@ -87,8 +87,8 @@ func (c *Client) UnpinPath(ctx context.Context, path string, o UnpinOptions) (ap
 	return c.write(ctx, call{method: http.MethodDelete, path: at, query: q, optional: overrides})
 }
 
-// ConfirmUnpins confirms the unpins that the unpin guard refused with token. All unpins of that
-// user are then allowed for a while.
+// ConfirmUnpins allows the unpins that were refused as a possible mass unpin; token is from that
+// error. All unpins of that user are then allowed for a while.
 func (c *Client) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
 	return fetch[api.UnpinsConfirmed](ctx, c.sender, call{method: http.MethodPost, path: "/unpins/" + url.PathEscape(token)})
 }

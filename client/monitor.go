@@ -11,7 +11,7 @@ import (
 // Observer groups the monitoring queries.
 type Observer struct{ s *sender }
 
-// Observe returns the client's Observer.
+// Observe returns the client's monitoring queries: connection graph, bandwidth and metrics.
 func (c *Client) Observe() Observer { return Observer{c.sender} }
 
 // ConnectGraph returns the connections between peers and between their IPFS nodes.

@@ -21,7 +21,7 @@ const (
 	secondPinOptions = firstPinOptions + "max-depth priority protect require avoid spread-by max-size "
 )
 
-// firstRelease is commit bd7d4ba.
+// firstRelease lists the routes and query parameters of the first release (commit bd7d4ba).
 var firstRelease = api.Capabilities{Routes: slices.Concat(
 	routes("POST", "/pins/recover /pins/{cid}/recover /ipfs/gc", "local"),
 	routes("POST", pinPaths, firstPinOptions),
@@ -37,7 +37,7 @@ var firstRelease = api.Capabilities{Routes: slices.Concat(
 	routes("POST", "/peers/{peer}/promote /peers/{peer}/demote /peers/{peer}/auto /peers/{peer}/lead", ""),
 )}
 
-// secondRelease is commit 69fcfb8: its new and extended routes, then the others.
+// secondRelease lists the routes of the second release (commit 69fcfb8): new and extended ones first.
 var secondRelease = api.Capabilities{Routes: slices.Concat(
 	routes("POST", "/pins/recover /pins/sync /pins/{cid}/sync", "local"),
 	routes("POST", pinPaths, secondPinOptions+"force"),

@@ -14,12 +14,12 @@ import (
 // proofs and policy. It is embedded in Client.
 type Copies struct{ s *sender }
 
-// Repair returns the progress of repair and what is blocking it.
+// Repair returns the progress of restoring and moving replicas, and what is blocking it.
 func (c Copies) Repair(ctx context.Context) (api.Repair, error) {
 	return fetch[api.Repair](ctx, c.s, call{method: http.MethodGet, path: "/repair"})
 }
 
-// Maintain optionally begins or ends a maintenance window, and lists the windows.
+// Maintain optionally begins or ends a maintenance window (a pause of repair), and lists the windows.
 func (c Copies) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
 	if err := req.Validate(); err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (c Copies) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Re
 	return fetch[api.Rebalance](ctx, c.s, at)
 }
 
-// Scrub optionally starts or pauses scrubs, and returns their progress.
+// Scrub optionally starts or pauses the verification of stored blocks, and returns its progress.
 func (c Copies) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub, error) {
 	if err := req.Validate(); err != nil {
 		return nil, err
@@ -101,8 +101,8 @@ func (c Copies) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) 
 	return fetch[api.Proof](ctx, c.s, call{method: http.MethodGet, path: "/pins/" + in.Cid.String() + "/proof", query: q})
 }
 
-// Policy optionally previews, begins or cancels applying the default policy to existing pins, and
-// returns the policy and the progress.
+// Policy optionally previews, begins or cancels applying the default replication settings to
+// existing pins, and returns those settings and the progress.
 func (c Copies) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
 	if err := req.Validate(); err != nil {
 		return api.PolicyChange{}, err

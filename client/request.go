@@ -37,7 +37,8 @@ type call struct {
 	removes bool
 	// once marks a request that must not be repeated if a peer may have executed it.
 	once bool
-	// recent marks a route that older peers lack, and whose not_found must not be confused with theirs.
+	// recent marks a route that older peers lack. Support is checked first, so that their 404 is not
+	// taken for a missing resource.
 	recent      bool
 	upload      *upload // nil if there is no body
 	contentType string

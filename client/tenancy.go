@@ -18,7 +18,7 @@ func (c *Client) CreateNamespace(ctx context.Context, name string, settings api.
 	return fetchNamespace(ctx, c.sender, name, call{method: http.MethodPost, query: settingsQuery(settings), once: true})
 }
 
-// UpdateNamespace changes the settings that change has, and returns the namespace.
+// UpdateNamespace applies the non-nil fields of change to a namespace, and returns the namespace.
 func (c *Client) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
 	return fetchNamespace(ctx, c.sender, name, call{method: http.MethodPatch, query: settingsQuery(change)})
 }
@@ -48,7 +48,7 @@ func (c *Client) RemoveNamespace(ctx context.Context, name string, force bool) e
 	return c.exec(ctx, call{method: http.MethodDelete, path: "/namespaces/" + name, query: q, removes: true, recent: true})
 }
 
-// Namespaces yields the namespaces by name. A token without the admin scope gets only its own.
+// Namespaces yields the namespaces, sorted by name. A token without the admin scope gets only its own.
 func (c *Client) Namespaces(ctx context.Context) iter.Seq2[api.Namespace, error] {
 	return listing[api.Namespace](ctx, c.sender, call{method: http.MethodGet, path: "/namespaces", recent: true})
 }
@@ -84,8 +84,8 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 	return c.exec(ctx, call{method: http.MethodDelete, path: "/tokens/" + id, removes: true, recent: true})
 }
 
-// UsageReport returns the usage of a namespace, with the byte-hours of each day from that of since
-// (zero for all). An empty namespace means Config.Namespace.
+// UsageReport returns the usage of a namespace, with the byte-hours of each day starting with the
+// day of since (zero for all days). An empty namespace means Config.Namespace.
 func (c *Client) UsageReport(ctx context.Context, namespace string, since time.Time) (api.UsageReport, error) {
 	namespace = cmp.Or(namespace, c.config.Namespace)
 	if err := api.ValidateNamespace(namespace); err != nil {

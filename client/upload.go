@@ -24,7 +24,7 @@ func (c *Client) CreateUploadURL(ctx context.Context, params api.AddParams, expi
 	return fetch[api.UploadURL](ctx, c.sender, call{method: http.MethodPost, path: "/upload-urls", query: q, recent: true})
 }
 
-// deferredAddQuery encodes the parameters of an add that a later request performs.
+// deferredAddQuery encodes the add options of an upload URL or resumable upload, which stream no output.
 func deferredAddQuery(params api.AddParams) url.Values {
 	q := addQuery(params)
 	q.Del("stream-channels")

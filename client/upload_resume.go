@@ -38,12 +38,12 @@ type UploadRef struct {
 }
 
 const (
-	// resumeChunk is the size of one request. Many reverse proxies limit the size of a body.
+	// resumeChunk is the most bytes sent in one request. Many reverse proxies limit the size of a body.
 	resumeChunk = 64 << 20
 	// resumeAttempts is the number of failures without progress at which an upload is given up. With
 	// the default backoff that takes about a minute, enough for a peer to restart.
 	resumeAttempts = 14
-	// resumeSlowdown is how much longer than other requests an upload waits between attempts.
+	// resumeSlowdown is the factor by which an upload's retry backoff exceeds that of other requests.
 	resumeSlowdown = 8
 )
 
@@ -79,7 +79,7 @@ func (c *Client) CancelUpload(ctx context.Context, upload UploadRef) error {
 	return err
 }
 
-// peerOf returns the index of the target that has an upload, or -1.
+// peerOf returns the index in s.targets of the peer that has the upload, or -1.
 func (s *sender) peerOf(upload UploadRef) int {
 	return slices.IndexFunc(s.targets, func(t target) bool { return t.base == upload.Peer && upload.ID != "" })
 }
@@ -90,7 +90,7 @@ type resumer struct {
 	file  Resumable
 	query url.Values
 
-	peer        int    // index of the target that has the upload
+	peer        int    // index in sender.targets of the peer that has the upload
 	id          string // empty until the upload is created
 	reached     int64  // highest offset that the peer has confirmed
 	unreachable bool   // the last request got no response
@@ -114,7 +114,7 @@ func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
 		switch {
 		case failures >= resumeAttempts:
 			return root, err
-		case code == api.CodeNotFound && u.id != "" && !restarted: // it has expired; twice means that requests reach different peers
+		case code == api.CodeNotFound && u.id != "" && !restarted: // the upload expired: start over once; a second not_found means requests reach different peers
 			u.id, u.reached, restarted = "", 0, true
 		case u.id == "" && u.unreachable: // there is nothing to resume, and the address may be wrong
 			return root, err
@@ -220,7 +220,7 @@ func parseUploadRoot(header http.Header) (api.AddedOutput, error) {
 	if err != nil {
 		return api.AddedOutput{}, api.Errorf(api.CodeInternal, "read the CID of the upload: %w", err)
 	}
-	// Both are informational.
+	// The size and the number of copies are only informational, so parse errors are ignored.
 	size, _ := strconv.ParseUint(header.Get(api.HeaderUploadSize), 10, 64)
 	copies, _ := strconv.Atoi(header.Get(api.HeaderUploadCopies))
 	return api.AddedOutput{Cid: root, Size: size, Copies: copies}, nil

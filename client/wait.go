@@ -36,7 +36,7 @@ func (c *Client) WaitFor(ctx context.Context, id api.Cid, target api.TrackerStat
 		if ctx.Err() != nil {
 			return last, waitEnded(ctx, id, target, last)
 		}
-		if api.CodeOf(err) == api.CodeRateLimited { // polling can exceed the rate of a namespace
+		if api.CodeOf(err) == api.CodeRateLimited { // polling can exceed the namespace's request rate limit
 			if !backoff.Sleep(ctx, max(interval, time.Second)) {
 				return last, waitEnded(ctx, id, target, last)
 			}
@@ -85,7 +85,7 @@ type contextError struct{ cause, err error }
 func (w contextError) Error() string   { return w.cause.Error() }
 func (w contextError) Unwrap() []error { return []error{w.cause, w.err} }
 
-// waitState is the evaluation of one status by WaitFor.
+// waitState is how far a pin's status is from the target that WaitFor waits for.
 type waitState struct {
 	reached     bool
 	failed      bool     // too many peers have failed

@@ -214,7 +214,7 @@ func (a *addRun) output(out api.AddedOutput) error {
 func (a *addRun) finish() error {
 	switch {
 	case !a.last.Cid.Defined():
-		return errors.New("the peer added nothing")
+		return errors.New("the add finished, but the peer returned no CID")
 	case a.quieter:
 		return show.One(&a.Screen, a.last, func(w io.Writer, out api.AddedOutput) { fmt.Fprintln(w, out.Cid) })
 	case a.array:

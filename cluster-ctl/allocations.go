@@ -147,7 +147,7 @@ func simulatedPeer(words []string) (forecast.Peer, error) {
 	return peer, nil
 }
 
-// leadingSize parses the words up to the first that ends in a unit. A remark may follow it.
+// leadingSize parses a size such as "8 TB" from the first words, ignoring any words after the unit.
 func leadingSize(words []string) (uint64, error) {
 	if unit := slices.IndexFunc(words, endsInLetter); unit >= 0 {
 		words = words[:unit+1]

@@ -51,7 +51,7 @@ func writeBench(w io.Writer, r benchResult) {
 	fmt.Fprintln(w)
 }
 
-// benchTTL is when benchmark pins expire, in case the benchmark is killed before it removes them.
+// benchTTL is the lifetime of benchmark pins, in case the benchmark is killed before it removes them.
 const benchTTL = time.Hour
 
 // benchExpiry returns the expiry time of benchmark pins, or zero with --keep.
@@ -214,7 +214,7 @@ func syntheticCid(seed, i uint64) api.Cid {
 	sum := sha256.Sum256(content[:])
 	digest, err := multihash.Encode(sum[:], multihash.SHA2_256)
 	if err != nil {
-		return api.Cid{} // cannot happen: the length fits the code
+		return api.Cid{} // cannot happen: the digest has the right length for SHA-256
 	}
 	return api.NewCid(cid.NewCidV1(cid.Raw, digest))
 }

@@ -46,7 +46,7 @@ type bulkRun struct {
 	last    int         // number of the last line read
 	readErr error       // error that ended the input early
 	ended   atomic.Bool // no more input can be read
-	acked   int         // last line with a result; initially first-1
+	acked   int         // number of the last input line that has a result; initially first-1
 	done    int
 	failed  int
 }
@@ -73,7 +73,7 @@ func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
 	return b, b.in, nil
 }
 
-// run sends the input and prints the results.
+// run sends the pins or unpins of the --from file to the cluster and prints the results.
 func (b *bulkRun) run(c *cli.Context) error {
 	bar := b.Bytes("read", b.in.size)
 	out := bufio.NewWriterSize(b.Out, 64<<10)
@@ -236,10 +236,10 @@ func partFlag() cli.Flag {
 // listFile is the list of pins that --from names.
 type listFile struct {
 	io.ReadCloser
-	name string // for messages
+	name string // the file's path or "standard input", for messages
 	pins *pinlist.Reader
-	size int64        // in bytes; -1: unknown
-	read atomic.Int64 // bytes so far
+	size int64        // file size in bytes; -1: unknown
+	read atomic.Int64 // bytes read so far
 }
 
 // openList opens the file of --from, or standard input. The caller closes it.
@@ -262,7 +262,7 @@ func (p *program) openList(c *cli.Context) (*listFile, error) {
 	return f, nil
 }
 
-// Read counts the bytes for the progress bar.
+// Read reads from the file and counts the bytes for the progress bar.
 func (f *listFile) Read(p []byte) (int, error) {
 	n, err := f.ReadCloser.Read(p)
 	f.read.Add(int64(n))

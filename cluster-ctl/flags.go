@@ -185,7 +185,7 @@ func localFlag(usage string) cli.Flag {
 	return &cli.BoolFlag{Name: "local", Usage: usage}
 }
 
-// pinFlags returns the flags for pin options, except the names in taken, which the command uses otherwise.
+// pinFlags returns the flags for pin options, except the flag names and aliases listed in taken.
 func pinFlags(taken ...string) []cli.Flag {
 	return optionFlags(func(*api.Option) bool { return true }, taken...)
 }

@@ -91,7 +91,7 @@ type importResult struct {
 	Stored    int             `json:"stored"`
 	Unchanged int             `json:"unchanged"` // already in the cluster
 	Failed    []importFailure `json:"failed"`
-	Handover  *api.Handover   `json:"handover,omitempty"` // with --from-node
+	Handover  *api.Handover   `json:"handover,omitempty"` // how many of the node's own pins the cluster took over; only with --from-node
 }
 
 type importFailure struct {
@@ -171,7 +171,7 @@ func (r *importRun) handOver(c *cli.Context) error {
 		}
 		total.Taken, total.Left, total.More = total.Taken+part.Taken, part.Left, part.More
 		if listed := uint64(r.result.Stored + r.result.Unchanged + len(r.result.Failed)); !part.More && listed > part.Left {
-			total.Taken = max(total.Taken, listed-part.Left) // the peer also hands pins over automatically
+			total.Taken = max(total.Taken, listed-part.Left) // the peer also takes over its node's pins in the background, so count those too
 		}
 		bar.Set(int64(total.Taken))
 		if !part.More || part.Taken == 0 {

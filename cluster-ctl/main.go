@@ -170,7 +170,7 @@ func commandsCommand() *cli.Command {
 						continue
 					}
 					path := prefix + " " + command.Name
-					if len(command.Subcommands) == 0 || command.Description != "" { // skip pure groups, which have no description
+					if len(command.Subcommands) == 0 || command.Description != "" { // skip commands that only group subcommands; they have no description
 						fmt.Fprintln(c.App.Writer, path)
 					}
 					list(path, command.Subcommands)

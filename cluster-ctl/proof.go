@@ -52,7 +52,8 @@ func proofCommand(p *program) *cli.Command {
 	}
 }
 
-// maxProof limits the size of a report: 8 MiB of blocks plus one more block, encoded as JSON.
+// maxProof limits the bytes read from a storage proof file, which holds 8 MiB of blocks plus one
+// more block, encoded as JSON.
 const maxProof = 64 << 20
 
 func proofVerifyCommand(p *program) *cli.Command {

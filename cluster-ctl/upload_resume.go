@@ -22,7 +22,8 @@ type resumeState struct {
 }
 
 const (
-	// resumeStateAge is the age at which an unused state file is removed. Its upload has long expired.
+	// resumeStateAge is the age at which a state file of 'add --resume' is deleted, long after its
+	// upload has expired on the peer.
 	resumeStateAge = 30 * 24 * time.Hour
 	// cancelTimeout bounds the attempt to discard an upload, which otherwise expires.
 	cancelTimeout = 5 * time.Second
@@ -69,7 +70,7 @@ func (a *addRun) addResumable(ctx context.Context, params api.AddParams) (api.Ad
 	case err != nil && state.Upload.ID != "":
 		return root, fmt.Errorf("%w; run the same command within a day to continue the upload", err)
 	}
-	_ = os.Remove(statePath) // a state that is left over finds its upload finished or gone
+	_ = os.Remove(statePath) // harmless if it fails: the next run finds the saved upload finished or gone
 	return root, err
 }
 
@@ -83,7 +84,7 @@ func (a *addRun) cancelUpload(ctx context.Context, upload client.UploadRef) {
 // uploadIdentity returns a digest that changes with the file or the options.
 func uploadIdentity(file *unchangingFile, params api.AddParams) string {
 	if params.ExpireIn > 0 {
-		params.ExpireAt = time.Time{} // computed from the current time
+		params.ExpireAt = time.Time{} // derived from the current time, so it would differ on every run
 	}
 	options := params.PinOptions.Query().Encode()
 	dag, _ := json.Marshal([]any{params.Format, params.Layout, params.Chunker, params.HashFun, params.CidVersion, params.RawLeaves,
@@ -92,8 +93,8 @@ func uploadIdentity(file *unchangingFile, params api.AddParams) string {
 		file.info.Size(), file.info.ModTime().UnixNano(), inodeIdentity(file.File), dag, options)))
 }
 
-// resumeStatePath returns the state file for an absolute path. It creates the directory, and removes
-// old states from it.
+// resumeStatePath returns the file in which 'add --resume' saves its state for the file at an
+// absolute path. It creates the state directory, and removes old state files from it.
 func resumeStatePath(path string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

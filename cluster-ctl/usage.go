@@ -74,7 +74,8 @@ func (p *program) reportedNamespace(c *cli.Context) (string, error) {
 	if !p.hasAPIToken {
 		return api.DefaultNamespace, nil
 	}
-	// A token sees only its own namespace, unless it has the scope admin and so belongs to the default one.
+	// A token sees only its own namespace. One that sees several is an admin token, and those belong to
+	// the default namespace.
 	var visible []string
 	for namespace, err := range p.cluster.Namespaces(c.Context) {
 		if err != nil {

@@ -34,7 +34,7 @@ func waitTimeoutFlag() cli.Flag {
 		Usage: "stop waiting after `DURATION` (implies --wait; 0: no limit)"}
 }
 
-// waitOptions says what to wait for and print after a change.
+// waitOptions says what to wait for and print after a pin or unpin.
 type waitOptions struct {
 	target  api.TrackerStatus
 	wait    bool
@@ -68,14 +68,14 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 	return p.afterChange(c.Context, result.Pin, wait)
 }
 
-// afterChange waits as w says and prints the outcome of a change.
+// afterChange waits as w says after a pin or unpin, and prints the pin or its status.
 func (p *program) afterChange(ctx context.Context, pin api.Pin, w waitOptions) error {
 	if !w.wait && !w.status {
 		return show.One(&p.Screen, pin, show.Pin)
 	}
 	info, err := p.waitFor(ctx, pin, w)
 	if code := api.CodeOf(err); !w.wait && (code == api.CodeForbidden || code == api.CodeRateLimited) {
-		// The change was made. The token may not read its status, or not yet.
+		// The change was made, but the token lacks the read scope or is rate-limited, so print the pin.
 		return show.One(&p.Screen, pin, show.Pin)
 	}
 	if w.status && info.Cid.Defined() {
@@ -119,7 +119,7 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.
 	return info, err
 }
 
-// cannotWait explains that a token could make a change but may not read its status.
+// cannotWait wraps the error of a --wait whose API token may pin or unpin but not read statuses.
 func cannotWait(err error) error {
 	return fmt.Errorf("the change was made, but --wait cannot read its status: %w", err)
 }

@@ -145,8 +145,8 @@ func joinAddresses(c *cli.Context) (all []string) {
 	return all
 }
 
-// openDataDir loads the data directory, which --init first initializes if it is empty. The secret
-// is nil without --init.
+// openDataDir loads the data directory, which --init first initializes if it is empty. It also
+// returns the shared secret that admits peers (CLUSTER_SECRET), or nil without --init.
 func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Peer, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {

@@ -36,8 +36,8 @@ func (e environment) checkVariables() ([]string, error) {
 	return config.CheckEnvironment(e.all())
 }
 
-// deploymentSecret reads the deployment's secret from the environment. It is not a flag, because
-// every user of a machine can read command lines.
+// deploymentSecret reads the shared secret that admits peers from CLUSTER_SECRET or
+// CLUSTER_SECRET_FILE. It is not a flag, because every user of a machine can read command lines.
 func (e environment) deploymentSecret() (join.Secret, error) {
 	if text, ok := e.lookup("CLUSTER_SECRET"); ok {
 		secret, err := join.ParseSecret(text)

@@ -37,7 +37,7 @@ func initCommand(p program) *cli.Command {
 			if err := p.printMigration(c, migrated); err != nil {
 				return err
 			}
-			if settings, err := p.settings(c); err == nil { // otherwise the daemon reports the error
+			if settings, err := p.settings(c); err == nil { // invalid settings are not reported here; the daemon reports them when it starts
 				p.warnSmallDisks(c, settings.Config)
 			}
 			fmt.Fprintf(p.out, "peer %s\nin   %s\n\nStart it with: cluster-service daemon%s\n", founded.Identity.ID, founded.Dir, dirHint(c))

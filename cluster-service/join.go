@@ -34,7 +34,7 @@ func joinCommand(p program) *cli.Command {
 			if text == "-" {
 				data, err := io.ReadAll(io.LimitReader(p.in, 1<<20))
 				if err != nil {
-					return fmt.Errorf("read token: %w", err)
+					return fmt.Errorf("read the join token from standard input: %w", err)
 				}
 				text = string(data)
 			}

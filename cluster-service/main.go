@@ -78,8 +78,8 @@ func (p program) app() *cli.App {
 	return app
 }
 
-// finishCommand gives a group its action, and makes any other command reject arguments unless it
-// declares ArgsUsage.
+// finishCommand makes a command without an action print its subcommands, and makes any other
+// command reject arguments unless it declares ArgsUsage.
 func finishCommand(command *cli.Command) {
 	switch action := command.Action; {
 	case action == nil:

@@ -24,7 +24,7 @@ import (
 const migrateFlag = "from-ipfs-cluster"
 
 // migrate collects the new peer's settings from an IPFS Cluster peer and from a Kubo repository or
-// external node. It writes nothing unless all of them can be read.
+// external node. Once all of them have been read, it saves the old peer's key in the data directory.
 func (p program) migrate(c *cli.Context) (config.TakenOver, error) {
 	if err := p.checkPrivate(c); err != nil {
 		return config.TakenOver{}, err
@@ -61,7 +61,8 @@ func (p program) coexistWithKubo(c *cli.Context, migrated *config.TakenOver) {
 	}
 }
 
-// oldIdentity returns the old peer's identity. Its environment variables override identity.json.
+// oldIdentity returns the key of the IPFS Cluster peer in the directory from. CLUSTER_PRIVATEKEY
+// overrides its identity.json, and CLUSTER_ID, if set, must match the key.
 func (p program) oldIdentity(from string) (identity datadir.Identity, err error) {
 	if text, _ := p.lookup("CLUSTER_PRIVATEKEY"); text == "" {
 		identity, err = datadir.LoadIdentity(from)

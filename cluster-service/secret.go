@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// File names of a deployment's secrets.
+// Names of the files that 'secret create' writes.
 const (
 	secretFile = "cluster_secret" // 64 hexadecimal digits
 	usersFile  = "http_users"     // admin:PASSWORD

@@ -201,16 +201,16 @@ type importer struct {
 	skipFile      string // file for invalid entries; "": they fail the import
 	pinset        admin.Pinset
 
-	// Found by check.
+	// The following fields are set by check, the first pass over the input.
 	lineOf       map[entryKey]int  // line of each pin and claim
 	listed       map[entryKey]bool // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
-	depthLimited map[string]int    // per namespace of the file, a line whose depth the target namespace cannot have
+	depthLimited map[string]int    // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
 	tenants      backup.Tenants    // the namespaces and tokens to store
 	hasClaims    bool              // the input has claim records
 	total        uint64            // pins and claims in the input, including those outside the scope
 
-	// Found by planTenants and compare.
-	created, updated []string        // names of namespaces
+	// The following fields are set by planTenants and compare, which read the cluster's state.
+	created, updated []string        // names of the namespaces that the import creates or updates
 	others           []backup.Record // the pins and claims that --replace removes, without their options
 	protected        int             // how many of others are protected
 }
@@ -234,7 +234,7 @@ func (i *importer) checkAndSkip() error {
 		}
 		return i.check()
 	})
-	i.rules.Skip = func([]byte) error { return nil } // for the second pass
+	i.rules.Skip = func([]byte) error { return nil } // the second pass skips the same entries without writing them again
 	return err
 }
 
@@ -269,7 +269,8 @@ func (i *importer) check() error {
 	return nil
 }
 
-// scan reads the input for the first time. It notes each entry and resolves the scope.
+// scan is the first pass over the input. It indexes each entry, rejects duplicates, and determines
+// which namespaces are imported.
 func (i *importer) scan() (backup.Summary, error) {
 	const maxProblems = 20
 	var problems []string
@@ -288,7 +289,7 @@ func (i *importer) scan() (backup.Summary, error) {
 		return summary, api.Errorf(api.CodeInvalid, "%s", strings.Join(problems, "\n"))
 	}
 	for _, namespace := range summary.Tenants.Namespaces {
-		i.scope.pinsIn[namespace.Name] += 0 // an empty namespace is covered too
+		i.scope.pinsIn[namespace.Name] += 0 // add the key, so that a namespace without pins also counts as imported
 	}
 	if err := i.scope.resolve(summary.Export); err != nil {
 		return summary, err
@@ -301,7 +302,7 @@ func (i *importer) scan() (backup.Summary, error) {
 	return summary, nil
 }
 
-// note records an entry of the first read. It returns the reason if the entry cannot be imported.
+// note indexes an entry during the first pass. It returns an error if the entry is a duplicate.
 func (i *importer) note(e backup.Entry) error {
 	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
 	i.scope.pinsIn[namespace]++
@@ -309,7 +310,7 @@ func (i *importer) note(e backup.Entry) error {
 	first := i.lineOf[key]
 	if e.Claim != nil {
 		if id = e.Claim.ID; id.Key != "" {
-			first = 0 // only the primary claim is the same as a pin
+			first = 0 // a claim with a key (a Pinning Service request) does not duplicate a plain pin of its CID
 		}
 		key, i.hasClaims = claimKey(namespace, id), true
 	}
@@ -332,7 +333,7 @@ func (i *importer) note(e backup.Entry) error {
 // read reads the input from its start.
 func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
-		return backup.Summary{}, fmt.Errorf("rewind file: %w", err)
+		return backup.Summary{}, fmt.Errorf("rewind the import file: %w", err)
 	}
 	return backup.Read(i.in, i.rules, each)
 }
@@ -369,7 +370,8 @@ func (i *importer) store(ctx context.Context) error {
 	}
 	var last admin.ImportResult
 	if err == nil {
-		// The leader removes a claim whose replacement does not exist, so these go last, newest first.
+		// The leader removes a claim that is marked as replaced if its replacement does not exist, so such
+		// claims are sent last, newest first.
 		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
 		last, err = sendInOrder(ctx, i.pinset.Import, replaced)
 	}

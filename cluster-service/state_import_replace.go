@@ -10,12 +10,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// compare finds the listed pins that the cluster has, and with --replace the pins and claims of the
-// covered namespaces that the file does not name.
+// compare reads the cluster's pinset. It marks which of the file's bare CIDs are already pinned
+// and, with --replace, collects the pins and claims of the imported namespaces that the file lacks.
 func (i *importer) compare(ctx context.Context) error {
 	only := i.scope.into
 	if only == api.DefaultNamespace {
-		only = "" // as fast, and a peer of an earlier release can answer
+		only = "" // dump all namespaces: that is as fast, and peers of earlier releases support it
 	} else if slices.Contains(i.created, only) {
 		return nil
 	}
@@ -35,8 +35,8 @@ func (i *importer) compare(ctx context.Context) error {
 	return err
 }
 
-// compareClaim notes that the cluster has a claim, and reports whether --replace removes it. An entry
-// that is not a claim record stands for all claims of its namespace on the CID.
+// compareClaim records that the cluster has a pin in a namespace, and reports whether --replace
+// removes it. A plain pin in the file keeps all of that namespace's claims (pin requests) on its CID.
 func (i *importer) compareClaim(namespace string, id api.ClaimID) (remove bool) {
 	source, covered := i.scope.sourceOf(namespace)
 	if !covered {
@@ -49,7 +49,7 @@ func (i *importer) compareClaim(namespace string, id api.ClaimID) (remove bool) 
 	return i.replaces && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0
 }
 
-// remove notes a pin or a claim for removal.
+// remove adds a pin or a claim to those that --replace removes after the import.
 func (i *importer) remove(record backup.Record, protected bool) {
 	i.others = append(i.others, record)
 	if protected {

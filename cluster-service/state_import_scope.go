@@ -19,7 +19,7 @@ import (
 // every namespace into the one of the same name.
 type importScope struct {
 	from, into string
-	// pinsIn counts the pins and claims of each namespace that the file has a pin, a claim or the settings of.
+	// pinsIn counts the pins and claims of each namespace that appears in the file, even an empty one.
 	pinsIn map[string]uint64
 }
 
@@ -44,7 +44,7 @@ func (s *importScope) resolve(export bool) error {
 	names := slices.Sorted(maps.Keys(s.pinsIn))
 	if s.from == "" && (!export || s.into == api.DefaultNamespace) &&
 		!slices.ContainsFunc(names, func(name string) bool { return name != api.DefaultNamespace }) {
-		s.from = api.DefaultNamespace // a plain list
+		s.from = api.DefaultNamespace // the file names no namespaces, so all its pins are imported
 		return nil
 	}
 	if s.from = cmp.Or(s.from, s.into); !slices.Contains(names, s.from) {
@@ -57,7 +57,7 @@ func (s *importScope) resolve(export bool) error {
 // selects reports whether a namespace of the file is imported.
 func (s importScope) selects(namespace string) bool { return s.from == "" || namespace == s.from }
 
-// moves reports whether pins go into another namespace than the file says.
+// moves reports whether pins are imported into a different namespace from the one they have in the file.
 func (s importScope) moves() bool { return s.from != s.into }
 
 // targets returns the namespaces of the cluster that the import covers.
@@ -87,8 +87,8 @@ func (s importScope) total() (n uint64) {
 	return n
 }
 
-// tenants returns the namespaces and tokens to import. They never move, and an import of only the
-// default namespace leaves out its tokens, which may reach the entire cluster.
+// tenants returns the namespaces and API tokens to import. It returns none if pins are imported
+// into a different namespace, or only into the default one, whose tokens may have cluster-wide scopes.
 func (s importScope) tenants(all backup.Tenants) backup.Tenants {
 	if s.moves() || s.into == api.DefaultNamespace {
 		return backup.Tenants{}
@@ -98,7 +98,8 @@ func (s importScope) tenants(all backup.Tenants) backup.Tenants {
 	return all
 }
 
-// record returns what is stored for a selected entry that is not Known.
+// record converts an entry of the file, whose Pin must be decoded, to the pin or claim to store in
+// its target namespace.
 func (s importScope) record(e backup.Entry) backup.Record {
 	from := namespaceOf(e)
 	into := cmp.Or(s.into, from)
@@ -122,10 +123,10 @@ func namespaceOf(e backup.Entry) string { return cmp.Or(e.Pin.Namespace, api.Def
 // entryKey identifies a pin or a claim of the file. It is a hash, to save memory.
 type entryKey [16]byte
 
-// pinKey returns the key of an entry that is not a claim record.
+// pinKey returns the map key of a plain pin in the file, as opposed to an exported api.Claim.
 func pinKey(namespace string, c api.Cid) entryKey { return hashKey(namespace + " " + c.KeyString()) }
 
-// claimKey returns the key of a claim record.
+// claimKey returns the map key of an exported api.Claim in the file.
 func claimKey(namespace string, id api.ClaimID) entryKey {
 	return hashKey(namespace + "." + id.Key + " " + id.Cid.KeyString())
 }

@@ -28,7 +28,7 @@ type sendFunc func(context.Context, *admin.Lines) (admin.ImportResult, error)
 // sender collects records into batches and sends those concurrently.
 type sender struct {
 	send    func(*admin.Lines) (admin.ImportResult, error)
-	failure func() error // set once a batch has failed
+	failure func() error // returns a non-nil error once a batch has failed or the context is cancelled
 	show    func(n uint64, last bool)
 	sending *errgroup.Group
 	batch   *admin.Lines

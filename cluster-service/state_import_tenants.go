@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// planTenants checks that the cluster can take the import, and reduces i.tenants to what it lacks.
+// planTenants checks that the cluster can accept the file's namespaces and API tokens, and reduces
+// i.tenants to those that are missing or differ.
 func (i *importer) planTenants(ctx context.Context) error {
 	needed := slices.DeleteFunc(i.scope.targets(), func(name string) bool { return name == api.DefaultNamespace })
 	if i.skipTokens {
@@ -38,8 +39,8 @@ func (i *importer) planTenants(ctx context.Context) error {
 	return i.planTokens(current)
 }
 
-// planNamespaces keeps the namespaces that differ from the current ones, and checks that the needed
-// ones will exist.
+// planNamespaces reduces i.tenants.Namespaces to those that are new or differ from current. It
+// fails if one may belong to another customer, or if a namespace in needed would not exist.
 func (i *importer) planNamespaces(current []backup.Namespace, needed []string) error {
 	existing := map[string]backup.Namespace{}
 	known := map[string]bool{api.DefaultNamespace: true}
@@ -49,8 +50,8 @@ func (i *importer) planNamespaces(current []backup.Namespace, needed []string) e
 	for _, saved := range i.tenants.Namespaces {
 		// A name can be reused for another customer, who must not get the old one's pins and audit log.
 		if now, exists := existing[saved.Name]; exists && !saved.Created.IsZero() && saved.Created.Unix() != now.Created.Unix() {
-			return api.Errorf(api.CodeConflict, "namespace %s in the file has another creation time than that of the cluster, "+
-				"so it may be another customer's; remove that one first, "+
+			return api.Errorf(api.CodeConflict, "namespace %s has a different creation time in the file than in the cluster, "+
+				"so it may be another customer's; remove the cluster's namespace first, "+
 				"or import the pins into another namespace with --from-namespace and --namespace", saved.Name)
 		}
 	}
@@ -75,7 +76,7 @@ func (i *importer) planNamespaces(current []backup.Namespace, needed []string) e
 	return nil
 }
 
-// coversUsage reports whether have is at least saved on every day.
+// coversUsage reports whether have records at least as many byte-hours as saved for each of its days.
 func coversUsage(have, saved []api.DailyUsage) bool {
 	byDay := map[string]uint64{}
 	for _, usage := range have {
@@ -84,8 +85,9 @@ func coversUsage(have, saved []api.DailyUsage) bool {
 	return !slices.ContainsFunc(saved, func(usage api.DailyUsage) bool { return usage.ByteHours > byDay[usage.Day] })
 }
 
-// planTokens keeps and lists the tokens that the cluster lacks. A revocation leaves no trace, so any
-// of them may have been revoked, and adding them needs consent.
+// planTokens reduces i.tenants.Tokens to those that the cluster lacks. A revocation leaves no
+// trace, so they may have been revoked: unless the peer has never run, adding them needs
+// --restore-tokens.
 func (i *importer) planTokens(current admin.TenantsResult) error {
 	existing := map[string]api.StoredToken{}
 	for _, token := range current.Tokens {
@@ -114,7 +116,7 @@ func (i *importer) planTokens(current admin.TenantsResult) error {
 	return nil
 }
 
-// storeTenants stores the namespaces and then the tokens, which need them.
+// storeTenants stores the imported namespaces, and then the API tokens, which belong to them.
 func (i *importer) storeTenants(ctx context.Context) error {
 	for _, step := range []backup.Tenants{{Namespaces: i.tenants.Namespaces}, {Tokens: i.tenants.Tokens}} {
 		out := newSender(ctx, i.pinset.ImportTenants, 1, noProgress)

@@ -63,7 +63,7 @@ func (s streams) confirm(question string, inputIsPins bool) error {
 	fmt.Fprint(s.err, question)
 	text, err := bufio.NewReader(s.in).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read answer: %w", err)
+		return fmt.Errorf("read the answer to the prompt: %w", err)
 	}
 	if text == "" { // no input, as in a script
 		fmt.Fprintln(s.err)

@@ -94,7 +94,8 @@ type Config struct {
 	// Recovered is when 'cluster-service recover' made this peer the only member, or zero.
 	Recovered time.Time
 
-	// HoldVersion keeps the cluster at its current command version, so that peers can be rolled back.
+	// HoldVersion keeps the cluster at its current version of the Raft log commands, so that peers can
+	// be downgraded.
 	HoldVersion bool
 
 	// NoLevels means that the IPFS node cannot pin to a limited depth, only recursively or directly.
@@ -120,8 +121,8 @@ type Config struct {
 	// BelowMinGrace is how long a peer must be down before its pins with fewer live replicas than their
 	// minimum are reallocated. Default 2 s.
 	BelowMinGrace time.Duration
-	// BelowMaxGrace is the same for pins that still have their minimum; it
-	// should be longer than a restart or an upgrade. Default 10 min.
+	// BelowMaxGrace is how long a peer must be down before its pins that still have their minimum
+	// replicas are reallocated. It should be longer than a restart or an upgrade. Default 10 min.
 	BelowMaxGrace time.Duration
 	// RepairRate is the maximum number of pins reallocated per second. Default 1,000.
 	RepairRate int
@@ -183,14 +184,15 @@ type Deps struct {
 	Term       func() (term, leaders uint64) // the Raft term and the number of leaders seen; optional
 	Backup     func() api.BackupReport       // state of scheduled backups; nil if there are none
 	Conditions func() []api.Condition        // alerts of this peer's components; optional
-	Guard      collecting.Guard              // delays GC for pending pins; nil: it never waits
+	Guard      collecting.Guard              // delays GC while unfinished pins may need the blocks; optional
 	Logger     *slog.Logger
 	Wall       func() time.Time // wall clock for stored times; nil means time.Now
 	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
 }
 
-// Cluster serves the requests that reach this peer.
+// Cluster is one peer's entry point to all cluster operations. It serves reads itself and forwards
+// writes to the leader.
 type Cluster struct {
 	*asking.Pinset
 	*asking.Statuses
@@ -294,7 +296,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps}
 }
 
-// conditions returns the alerts of the leader, the prover and Deps.Conditions.
+// conditions returns the alerts from the leader's work, failed storage proofs and Deps.Conditions.
 func (c *Cluster) conditions() []api.Condition {
 	found := slices.Concat(c.duties.Conditions(), c.leader.Decider.Conditions(), c.Prover.Conditions())
 	if c.deps.Conditions != nil {
@@ -306,7 +308,7 @@ func (c *Cluster) conditions() []api.Condition {
 // announceInterval is how often a peer checks that its member record has its name and addresses.
 const announceInterval = 10 * time.Second
 
-// Run runs the background loops of every member until ctx is cancelled.
+// Run runs, until ctx is cancelled, the background loops that every peer needs, leader or not.
 func (c *Cluster) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.Health.Run(ctx) })
@@ -332,7 +334,7 @@ func (c *Cluster) Lead(ctx context.Context) {
 	duties.Wait()
 }
 
-// Repairs returns this peer's repair statistics.
+// Repairs returns the counts of lost peers and of the pins that this peer has repaired as leader.
 func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 
 // Drain returns the progress of a peer's drain, after starting or cancelling it if req says so.
@@ -379,11 +381,12 @@ func (c *Cluster) Policy(ctx context.Context, req api.PolicyRequest) (api.Policy
 // Drains returns this peer's drain statistics.
 func (c *Cluster) Drains() leading.DrainStats { return c.duties.Drains() }
 
-// Moves returns this peer's move statistics, by reason.
+// Moves returns this peer's counts of replica moves by reason, and the state of maintenance,
+// rebalancing and policy changes.
 func (c *Cluster) Moves() leading.MoveStats { return c.duties.Moves() }
 
-// ReadAt waits until local reads satisfy at, and returns a log index that they include. Errors:
-// no_leader, unavailable.
+// ReadAt waits until the local pinset is as fresh as at requires, and returns a log index that it
+// has applied. Errors: no_leader, unavailable.
 func (c *Cluster) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error) {
 	return c.agreement.ReadAt(ctx, at)
 }

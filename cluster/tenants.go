@@ -16,7 +16,8 @@ type TenancyRemote interface {
 	Manage(ctx context.Context, to peer.ID, in api.ManageRequest) (api.ManageResult, error)
 }
 
-// manage runs a request on the leader for the caller in ctx. certain is as for agreement.Ask.
+// manage runs a namespace, token or audit request on the leader for the caller in ctx. certain
+// lists the error codes that are definite even after a retry; see agreement.Ask.
 func (c *Cluster) manage(ctx context.Context, req api.ManageRequest, certain ...api.Code) (api.Namespace, error) {
 	if err := c.agreement.AllowsVersion(ctx, api.NamespacesSince); err != nil {
 		return api.Namespace{}, err
@@ -49,8 +50,8 @@ func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.N
 	return c.manage(ctx, api.ManageRequest{Op: api.ManageUpdateNamespace, Name: name, Change: change})
 }
 
-// ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored, because
-// they follow from its claims. Errors: invalid, forbidden.
+// ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
+// because they are computed from its pins. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
 	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageImportNamespace, Name: namespace.Name, Created: namespace.Created, Days: days,
@@ -103,7 +104,7 @@ func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 			if err != nil {
 				return err
 			}
-			// With a revision the line bypasses the unpin guard.
+			// An unpin that names the pin's revision bypasses the guard against mass unpinning.
 			lines, filter.After = append(lines, api.BulkLine{Cid: pin.Cid, Unpin: true, Force: true, Revision: pin.Revision}), pin.Cid
 		}
 		if len(lines) == 0 {
@@ -116,8 +117,8 @@ func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 	}
 }
 
-// PutAPIToken stores a token. Only administrators may store others than upload tokens of their own
-// namespace. Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
+// PutAPIToken stores an API token. Callers that are not administrators may store only upload tokens
+// of their own namespace. Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
 func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error {
 	token.Secret = ""
 	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManagePutToken, Token: &token})

@@ -54,7 +54,7 @@ func (l Leader) manageCommand(req api.ManageRequest) (agreement.Command, error) 
 		detail := strings.ToValidUTF8(req.Detail[:min(len(req.Detail), maxAuditDetail)], "")
 		return state.AuditCommand{Action: req.Name, Detail: detail, By: req.By, RequestID: req.RequestID, At: put.At}, nil
 	default:
-		return nil, api.Errorf(api.CodeUnsupported, "the leader does not know the operation %q; upgrade it", req.Op)
+		return nil, api.Errorf(api.CodeUnsupported, "the leader does not support the namespace or token operation %q; upgrade the leader", req.Op)
 	}
 	return put, checkNamespaceChange(req)
 }
@@ -77,14 +77,15 @@ func (l Leader) putToken(req api.ManageRequest) (agreement.Command, error) {
 	token.Namespace = cmp.Or(token.Namespace, api.DefaultNamespace)
 	switch {
 	case !req.By.May(api.ScopeAdmin) && (token.Upload == nil || token.Namespace != req.By.In() || !req.By.May(api.ScopeAdd)):
-		return nil, api.Errorf(api.CodeForbidden, "only administrators can create tokens, and an upload URL needs the scope add")
+		return nil, api.Errorf(api.CodeForbidden, "only administrators can create tokens; creating an upload URL needs the 'add' scope in its namespace")
 	case token.Scopes.ClusterWide() && token.Namespace != api.DefaultNamespace:
 		return nil, api.Errorf(api.CodeInvalid, "only tokens of the default namespace can have the scopes metrics, node and admin")
 	}
 	return state.PutAPITokenCommand{Token: token, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}, nil
 }
 
-// removeToken returns a command even if the token is gone, because the request may be a retry.
+// removeToken returns the command that deletes an API token. It does so even if the token is gone,
+// because the request may be a retry.
 func (l Leader) removeToken(req api.ManageRequest) (agreement.Command, error) {
 	token, exists, err := l.deps.State.APIToken(req.Name)
 	if err != nil {

@@ -20,7 +20,7 @@ type Config struct {
 	PeerAddresses   []string // other peers' cluster addresses, tried while members are unreachable
 	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
 	Voters          int
-	HoldVersion     bool // do not raise the cluster's command version, so that peers can be rolled back
+	HoldVersion     bool // do not raise the cluster's Raft log format version, so that peers can be rolled back
 
 	RESTListen    []string // multiaddrs; empty: disabled
 	RESTLibp2p    []string // multiaddrs for the REST API over libp2p
@@ -64,9 +64,9 @@ type Config struct {
 	GatewayDenylists  []string // denylist files, and directories of them
 	GatewayPerClient  int      // maximum concurrent gateway requests per client; 0: no limit
 
-	GatewayDefault GatewayDefault // not a setting: see SetGatewayDefault
+	GatewayDefault GatewayDefault // access policy if ipfs.gateway_auth is unset; not itself a setting (see SetGatewayDefault)
 
-	// Some of these are ignored for a private peer; Network returns those in effect.
+	// Some of these are ignored for a private peer or an external node; Network returns those in effect.
 	IPFSBootstrap        []string // multiaddrs with peer IDs, or BootstrapAuto
 	IPFSPeering          []string // multiaddrs with peer IDs
 	IPFSDelegatedRouters []string // URLs
@@ -81,15 +81,15 @@ type Config struct {
 	BelowMinGrace  time.Duration
 	BelowMaxGrace  time.Duration
 	RepairRate     int   // pins per second
-	RepairBytes    Bytes // per second
-	RebalanceAbove int   // percentage points above the cluster's fill that start a rebalance; 0: never automatically
+	RepairBytes    Bytes // bytes per second
+	RebalanceAbove int   // a peer this many percentage points fuller than the cluster starts a rebalance; 0: never
 	ConcurrentPins int
-	FetchBytes     Bytes         // per second, for pins; 0: no limit
+	FetchBytes     Bytes         // bytes per second fetched for pins; 0: no limit
 	PinMost        Bytes         // maximum size of one pin; 0: no limit
 	ScrubInterval  time.Duration // 0: manual scrubs only
-	ScrubBytes     Bytes         // per second
+	ScrubBytes     Bytes         // bytes per second
 	UnpinPercent   int           // percent of the pinset that a user may unpin without confirmation
-	UnpinFree      int           // pins
+	UnpinFree      int           // number of pins that a user may always unpin without confirmation
 	UnpinWindow    time.Duration
 
 	HeartbeatTimeout time.Duration
@@ -110,7 +110,7 @@ type Config struct {
 	ambiguities []string // warnings about values that Load could read in two ways
 }
 
-// secret is a string that Lines masks.
+// secret is a setting whose value is hidden when settings are listed.
 type secret string
 
 // Key decodes a secret of 64 hexadecimal digits. It returns nil for any other value.

@@ -8,15 +8,15 @@ const (
 	GatewayAsSet GatewayDefault = iota
 	// GatewayPublic serves all clients.
 	GatewayPublic
-	// GatewayRestricted applies the checks of the APIs: credentials if there are any, and
-	// the Host and Origin headers. Data directories from before ipfs.gateway_auth have it.
+	// GatewayRestricted applies the checks of the APIs: credentials if there are any, and the Host and
+	// Origin headers. It is the default for data directories older than ipfs.gateway_auth.
 	GatewayRestricted
 )
 
 const gatewayAuthKey = "ipfs.gateway_auth"
 
-// SetGatewayDefault applies the default of a data directory unless ipfs.gateway_auth is
-// set. source names the file that the default comes from.
+// SetGatewayDefault applies the gateway access policy recorded in the data directory, unless
+// ipfs.gateway_auth is set. source names the file that records it.
 func (e *Effective) SetGatewayDefault(value GatewayDefault, source string) {
 	if e.sources[gatewayAuthKey] != "" {
 		return

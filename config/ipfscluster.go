@@ -72,7 +72,7 @@ type migration struct {
 	keys     map[string]fileKey         // their location in the file, by variable name
 	sections []string                   // sections present; a component without one was disabled
 	config   Config
-	set      map[string]bool // Holdfast keys that were set
+	set      map[string]bool // keys of the Holdfast settings that were given a value
 	notes    []string
 }
 
@@ -117,7 +117,7 @@ func (t *migration) translate(environment func(string) (string, bool)) error {
 	for _, name := range slices.Sorted(maps.Keys(ipfsClusterKeys)) { // sorted: if two APIs map to one setting, REST wins
 		key := ipfsClusterKeys[name]
 		value, given := t.values[name]
-		if name == pinningUsers || name == allocateBy { // handled below
+		if name == pinningUsers || name == allocateBy { // translated by translateUsers and translateAllocateBy
 			continue
 		}
 		if !given || key == "" || string(value) == "null" || string(value) == `""` && strings.HasPrefix(key, "http.") ||

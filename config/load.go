@@ -71,7 +71,8 @@ type ambiguity string
 // Error implements error.
 func (a ambiguity) Error() string { return string(a) }
 
-// keepWarning adds the source of a value to its error. An ambiguity becomes a warning.
+// keepWarning prefixes err with the source of the value and returns it. If err only says that the
+// value is ambiguous, it is recorded as a warning and nil is returned.
 func (e *Effective) keepWarning(source string, err error) error {
 	if warning, ok := errors.AsType[ambiguity](err); ok {
 		e.ambiguities = append(e.ambiguities, source+": "+string(warning))
@@ -288,7 +289,8 @@ func ParseAssignments(texts []string) (map[string]string, error) {
 	return flags, nil
 }
 
-// startsAssignment reports whether name is a key, rather than a part of the value of current.
+// startsAssignment reports whether "name=" after a comma in --set starts a new setting, rather than
+// continuing the value of the setting current.
 func startsAssignment(name, current string) bool {
 	section, _, dotted := strings.Cut(name, ".")
 	switch current {

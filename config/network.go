@@ -29,7 +29,7 @@ func (c Config) validateNetwork() (p problems) {
 		}
 	}
 	for _, text := range c.IPFSPeering {
-		check("ipfs.peering", text, checkNodeAddress(text, false)) // the DHT finds the addresses of a bare ID
+		check("ipfs.peering", text, checkNodeAddress(text, false)) // a peer ID without an address is allowed: the DHT finds its addresses
 	}
 	for _, text := range c.IPFSDelegatedRouters {
 		check("ipfs.delegated_routers", text, checkRouter(text))
@@ -38,7 +38,7 @@ func (c Config) validateNetwork() (p problems) {
 		address := c.IPFSDNSResolvers[domain]
 		_, duplicate := c.IPFSDNSResolvers[domain+"."]
 		switch {
-		case strings.HasPrefix(address, "//"): // the text form was split at the colon of the URL
+		case strings.HasPrefix(address, "//"): // a bare URL was given, and parsing DOMAIN:URL split it at the colon after its scheme
 			p.check("ipfs.dns_resolvers", errors.New("use DOMAIN:URL, such as eth:https://dns.example/dns-query; "+
 				"the domain . matches all names"))
 		case !domainName.MatchString(domain):
@@ -77,7 +77,7 @@ func serviceURL(text, example string) (*url.URL, error) {
 	return at, nil
 }
 
-// checkRouter refuses the URLs that Kubo would skip without a message.
+// checkRouter validates the URL of a delegated router, rejecting those that Kubo would silently skip.
 func checkRouter(text string) error {
 	at, err := serviceURL(text, "https://router.example")
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// users maps user names to passwords or their bcrypt hashes. Errors never quote a password, or a name, which could be part
-// of a password that was split at the wrong place.
+// users maps user names to passwords or their bcrypt hashes. Parse errors quote neither passwords
+// nor names, since a name could be part of a password that was split at the wrong place.
 type users map[string]string
 
 const jsonUsers = `{"user":"password"}`
 
 // parseUsersFile parses a JSON object, one user:password per line (everything after the first colon
-// is the password), or comma-separated users. It skips blank lines and lines that start with #.
-// With an ambiguity error, the users are valid.
+// is the password), or comma-separated users. It skips blank lines and lines that start with #. An
+// error of type ambiguity is only a warning: the users returned with it are valid.
 func parseUsersFile(text string) (users, error) {
 	if isObject(text) {
 		return parseUsersObject(text)
@@ -115,7 +115,7 @@ func (u users) add(name, password string) error {
 	case otherHash.MatchString(password):
 		return errors.New("the password looks like an htpasswd hash of an unsupported kind; create a bcrypt hash with 'htpasswd -nB USER'")
 	case apiToken.MatchString(password):
-		return errors.New("the password is an API token; clients present those without an entry here")
+		return errors.New("the password is an API token; remove this user, because API tokens work without an entry in http.users")
 	case duplicate:
 		return errors.New("duplicate user")
 	}

@@ -136,13 +136,13 @@ func (c Config) validateRanges() (p problems) {
 	return p
 }
 
-// validateAccess rejects origins and domains that no browser would send.
+// validateAccess rejects malformed CORS origins and gateway domains, which no request could match.
 func (c Config) validateAccess() (p problems) {
 	for key, list := range map[string][]string{
 		"restapi.origins": c.RESTOrigins, "pinsvc.origins": c.PinsvcOrigins, "ipfsproxy.origins": c.ProxyOrigins,
 	} {
 		for _, origin := range list {
-			if origin == "*" && key == "ipfsproxy.origins" { // as in Kubo
+			if origin == "*" && key == "ipfsproxy.origins" { // only the proxy accepts the wildcard origin, as Kubo does
 				continue
 			}
 			at, err := url.Parse(origin)

@@ -39,7 +39,7 @@ type backlogMark struct {
 	total int64
 }
 
-// add counts an applied entry.
+// add records the size of the applied log entry at index.
 func (b *backlog) add(index uint64, bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -67,8 +67,8 @@ func (b *backlog) bytes() (total, since int64) {
 	return b.total, b.total - b.snapshotTotal
 }
 
-// stale reports whether enough log has accumulated since the last snapshot that a joining peer
-// should get a new one.
+// stale reports whether so much log has accumulated since the last snapshot that a new snapshot
+// should be taken before a peer joins.
 func (b *backlog) stale() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +109,7 @@ type compactor struct {
 	stopping <-chan struct{} // closed when Run starts to shut down
 }
 
-// onApply counts an applied entry.
+// onApply records the size of an applied entry and wakes run to check whether a snapshot is due.
 func (c *compactor) onApply(index uint64, bytes int) {
 	c.backlog.add(index, bytes)
 	select {

@@ -77,7 +77,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// validate reports every problem at once.
+// validate checks the configuration and returns all its problems in one error.
 func (c Config) validate() error {
 	var problems []error
 	if c.ID == "" {

@@ -124,9 +124,9 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// Reach returns the index of the last entry that may change the machine, committed or not. It skips
-// unapplied no-ops at the end of the log, which come from elections, consistent reads and commit
-// announcements (docs/internals/decisions/raft-log.md).
+// Reach returns the index of the last log entry that may change the state machine, committed or
+// not. It skips unapplied no-ops at the end of the log, which come from elections, consistent reads
+// and commit announcements (docs/internals/decisions/raft-log.md).
 func (l *Log) Reach() uint64 {
 	stats := l.Stats()
 	for last := stats.LastIndex; ; last-- {

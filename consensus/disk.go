@@ -19,7 +19,7 @@ import (
 type disk struct {
 	config    Config
 	machine   Machine
-	logs      raft.LogStore // the raw store; Raft gets fenced instead
+	logs      raft.LogStore // the unwrapped log store; Raft uses the field fenced instead
 	fenced    *fencedLogs
 	stable    raft.StableStore
 	store     *snapshots.Store
@@ -161,11 +161,11 @@ func (d *disk) ForceMembers(ids []peer.ID, commands [][]byte) error {
 	machine := &fsm{machine: d.machine, store: d.store, logs: d.fenced, applied: d.applied, logger: d.logger,
 		failure: newFailure(slog.New(slog.DiscardHandler))} // the cause is returned, not logged
 	if err := d.recover(machine); err != nil {
-		return fmt.Errorf("force membership: %w", err)
+		return fmt.Errorf("force a new set of Raft voters: %w", err)
 	}
 	if len(commands) > 0 {
 		if err := d.appendForced(commands); err != nil {
-			return fmt.Errorf("force membership: %w", err)
+			return fmt.Errorf("force a new set of Raft voters: %w", err)
 		}
 	}
 	// Use the raw log store: RecoverCluster handles read errors.
@@ -174,7 +174,7 @@ func (d *disk) ForceMembers(ids []peer.ID, commands [][]byte) error {
 		err = machine.failure.cause // more specific than Raft's error
 	}
 	if err != nil {
-		return fmt.Errorf("force membership: %w", err)
+		return fmt.Errorf("force a new set of Raft voters: %w", err)
 	}
 	return nil
 }

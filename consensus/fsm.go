@@ -107,12 +107,12 @@ func (f *fsm) applyCommands(entry *raft.Log) applyResult {
 		return applyResult{err: fmt.Errorf("apply log entry %d: %w", entry.Index, err)}
 	}
 	if len(results) != len(commands) {
-		return applyResult{err: fmt.Errorf("apply log entry %d: %d results for %d commands", entry.Index, len(results), len(commands))}
+		return applyResult{err: fmt.Errorf("apply log entry %d: the state machine returned %d results for %d commands", entry.Index, len(results), len(commands))}
 	}
 	return applyResult{results: results}
 }
 
-// Snapshot takes a checkpoint.
+// Snapshot writes a checkpoint of the state machine and returns it for Raft to persist.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.failure.failed() {
 		return nil, errFailed

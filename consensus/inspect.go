@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
 )
 
-// Inspection is the result of Inspect.
+// Inspection describes the Raft log and snapshots of a stopped peer, as found by Inspect.
 type Inspection struct {
 	First, Last uint64 // bounds of the log; 0 if it is empty
 	Snapshot    uint64 // index of the newest intact snapshot, or 0

@@ -153,7 +153,8 @@ type fencedStable struct {
 	failure *failure
 }
 
-// SetUint64 stores a number durably.
+// SetUint64 stores a number durably. If the current term cannot be stored, it records a fatal error
+// and exits the calling goroutine.
 func (f fencedStable) SetUint64(key []byte, value uint64) error {
 	err := f.StableStore.SetUint64(key, value)
 	if err == nil || string(key) != keyCurrentTerm {

@@ -94,7 +94,7 @@ func (b *batcher) ProposeAll(ctx context.Context, commands [][]byte) ([]any, err
 		out := b.await(ctx, p)
 		if out.err != nil {
 			if len(proposals) > 1 {
-				out.err = api.Errorf(api.CodeUnknownOutcome, "entry %d of %d: %w", i+1, len(proposals), out.err)
+				out.err = api.Errorf(api.CodeUnknownOutcome, "commit log entry %d of the %d that the commands need: %w", i+1, len(proposals), out.err)
 			}
 			return nil, out.err
 		}

@@ -99,7 +99,7 @@ func (d *raftHandle) change(ctx context.Context, call func(*raft.Raft) raft.Futu
 	}
 }
 
-// close rejects further changes.
+// close makes later membership changes and leadership transfers fail with no_leader.
 func (d *raftHandle) close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

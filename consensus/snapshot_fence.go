@@ -45,7 +45,7 @@ type preVoteFence struct {
 	raft.WithPreVote
 }
 
-// transport returns the transport to pass to Raft.
+// transport returns f as a raft.Transport, with pre-vote support if the wrapped transport has it.
 func (f *snapshotFence) transport() raft.Transport {
 	if preVote, ok := f.closableTransport.(raft.WithPreVote); ok {
 		return preVoteFence{f, preVote}
@@ -53,11 +53,11 @@ func (f *snapshotFence) transport() raft.Transport {
 	return f
 }
 
-// Consumer returns the filtered messages.
+// Consumer returns the channel from which Raft reads incoming RPCs, after run has filtered them.
 func (f *snapshotFence) Consumer() <-chan raft.RPC { return f.rpcs }
 
-// AppendEntries sends entries unless this peer has failed, in which case one of them may be a
-// placeholder (see fencedLogs.GetLog).
+// AppendEntries sends entries unless this peer has had a fatal error. After one, an entry may be a
+// no-op that stands in for an unreadable one (see fencedLogs.GetLog).
 func (f *snapshotFence) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if f.failure.failed() {

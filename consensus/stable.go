@@ -37,7 +37,7 @@ type Stable struct {
 	voteTerm *uint64 // buffered until the candidate is set
 }
 
-// rejoinAdvice is the fix for a peer whose log or vote may be lost.
+// rejoinAdvice is appended to errors to tell the operator what to do if the log or vote may be lost.
 const rejoinAdvice = "restart the peer in case the read error was temporary; if that does not help, " +
 	"run 'cluster-ctl peers rm' on another peer to remove this one, and join again with a new data directory"
 

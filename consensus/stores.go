@@ -44,7 +44,7 @@ func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, s
 	}
 	closeStores = func() error {
 		if err := errors.Join(w.Close(), segments.Close()); err != nil {
-			return fmt.Errorf("close log: %w", err)
+			return fmt.Errorf("close Raft log: %w", err)
 		}
 		return nil
 	}

@@ -55,7 +55,7 @@ func (t fencedTransport) AppendEntriesPipeline(id raft.ServerID, target raft.Ser
 	return t.pipelines.add(t.Transport.AppendEntriesPipeline(id, target))
 }
 
-// SetHeartbeatHandler does nothing.
+// SetHeartbeatHandler ignores the handler, so that heartbeats go through Raft's main loop.
 func (fencedTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // Close closes the transport if it can be closed.

@@ -52,7 +52,7 @@ func (c *counter) done() {
 	}
 }
 
-// wait blocks until the count has been zero.
+// wait blocks until the count reaches zero, even if only for a moment.
 func (c *counter) wait() {
 	c.mu.Lock()
 	if c.n == 0 {

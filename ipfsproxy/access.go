@@ -17,7 +17,8 @@ func withoutCredentials(r *http.Request) *http.Request {
 	return r
 }
 
-// authorize checks the scopes of a call, and returns r with the caller in the namespace that r names.
+// authorize checks that the caller has the token scopes that a command needs. It returns r with the
+// caller set to act in the namespace that the request names.
 func authorize(r *http.Request, call kuborpc.Call, found route) (*http.Request, *api.Error) {
 	for _, scope := range call.Scopes {
 		if err := httproute.Permit(api.CallerOf(r.Context()), scope); err != nil {
@@ -51,11 +52,11 @@ func (p *proxy) serveWebUI(w http.ResponseWriter, r *http.Request) {
 	p.deps.WebUI.ServeHTTP(w, r)
 }
 
-// framingAllowance is how far a request body may exceed the quota, for its multipart headers.
+// framingAllowance is how many bytes a request body may exceed the quota by, for multipart headers.
 const framingAllowance = 1 << 10
 
-// limitToQuota bounds the body of a command that stores blocks in the node directly by the bytes that
-// the caller's namespace has left. The adder enforces the quota of the other uploads.
+// limitToQuota limits the request body to the bytes left in the namespace's quota, for commands
+// that store blocks directly in the node. The cluster's adder enforces the quota of other uploads.
 func (p *proxy) limitToQuota(out *responseWriter, r *http.Request, call kuborpc.Call) error {
 	direct := call.Name == "block/put" || call.Name == "dag/put" || call.Name == "dag/import" && call.By == kuborpc.Node
 	if !direct || p.deps.Namespace == nil || r.Body == nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// addOptions omits "mode", which has two types (see fileMode).
+// addOptions are the options of add, except "mode", which can be a number or a word (see fileMode).
 var addOptions = append([]option{
 	{"recursive", "r", boolOpt}, {"dereference-args", "", boolOpt}, {"dereference-symlinks", "", boolOpt},
 	{"stdin-name", "", stringOpt}, {"hidden", "H", boolOpt}, {"ignore-rules-path", "", stringOpt}, {"empty-dirs", "E", boolOpt},

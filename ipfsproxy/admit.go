@@ -15,15 +15,15 @@ type clientKey struct {
 	origin, referer, agent string
 }
 
-// admission is the node's decision about a client.
+// admission is the result of Kubo's origin checks for one client: status 200, or its refusal.
 type admission struct {
 	status      int
 	header      http.Header // sent with every response
-	extraHeader http.Header // sent only if the request parses
+	extraHeader http.Header // the node's configured headers; sent only if the request parses
 	body        []byte      // sent if the client is refused
 }
 
-// Limits of the admission cache: the number of entries, and the bytes per key.
+// Limits of the cache of origin check results: the number of entries, and the bytes per key.
 const (
 	maxAdmissions    = 1024
 	maxClientKeySize = 1024
@@ -77,8 +77,8 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// admissionFor sends the node a version request with the client's headers. It caches the result,
-// because the node's configuration does not change while it runs.
+// admissionFor runs Kubo's origin checks by sending the node a version request with the client's
+// headers. It caches the result, because the node's configuration does not change while it runs.
 func (p *proxy) admissionFor(r *http.Request) admission {
 	key := clientKey{origin: r.Header.Get("Origin"), referer: r.Referer(), agent: browserKind(r.UserAgent())}
 	p.mu.Lock()

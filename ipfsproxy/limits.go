@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxBlockSize is the largest block that peers exchange. It also applies to unpinned blocks, which
-	// could be pinned later.
+	// maxBlockSize is the largest block that peers exchange, in bytes. It also applies to unpinned
+	// blocks, which could be pinned later.
 	maxBlockSize = 2 << 20
 	// maxDagInput bounds one input of dag put, which the node decodes in memory. JSON can be
 	// several times as long as the block that it becomes.
@@ -49,8 +49,8 @@ var blockWriters = map[string]blockWriter{
 	"object/patch/rm-link":  {},
 }
 
-// limitBlocks is middleware that enforces maxBlockSize on canonical requests. The node checks a
-// block only after reading it (block put: after storing it), so uploads are cut off at the limit.
+// limitBlocks is middleware that enforces maxBlockSize on requests normalized by kuborpc. The node
+// checks a block only after reading it (block put: after storing it), so uploads are cut off at the limit.
 func limitBlocks(node http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command, writes := blockWriters[strings.TrimPrefix(r.URL.Path, kuborpc.Root+"/")]
@@ -62,7 +62,7 @@ func limitBlocks(node http.Handler) http.Handler {
 		query := r.URL.Query()
 		out := &blockLimitWriter{ResponseWriter: w, tooLarge: command.tooLarge, text: query.Get("encoding") == "text"}
 		if query.Has(allowBigBlock) {
-			out.allowBig, _ = kuborpc.ParseBool(query.Get(allowBigBlock)) // an invalid value is off
+			out.allowBig, _ = kuborpc.ParseBool(query.Get(allowBigBlock)) // an invalid value counts as false
 			query.Del(allowBigBlock)
 			r.URL.RawQuery = query.Encode()
 			r.RequestURI = r.URL.RequestURI()
@@ -94,7 +94,7 @@ func newPartLimiter(body io.ReadCloser, boundary string, command blockWriter, cu
 	return l
 }
 
-// checkStep is how much of a part is checked at a time.
+// checkStep is how many bytes of a multipart part are read between size checks.
 const checkStep = 32 << 10
 
 func (l *partLimiter) Read(p []byte) (int, error) {
@@ -154,7 +154,7 @@ func (s *stickyReader) Read(p []byte) (n int, err error) {
 // either recommends --allow-big-block or mentions only the truncated upload.
 type blockLimitWriter struct {
 	http.ResponseWriter
-	tooLarge error       // reported if cutOff
+	tooLarge error       // the error to report if the upload was cut off
 	cutOff   atomic.Bool // the upload exceeded the limit
 	text     bool        // encoding=text
 	allowBig bool        // the client passed --allow-big-block
@@ -188,7 +188,7 @@ func (a *blockLimitWriter) Write(p []byte) (int, error) {
 // Flush implements http.Flusher, which Kubo requires. It does nothing while the response is buffered.
 func (a *blockLimitWriter) Flush() {
 	if a.WriteHeader(http.StatusOK); a.status == http.StatusOK {
-		_ = http.NewResponseController(a.ResponseWriter).Flush() // a recorder cannot flush
+		_ = http.NewResponseController(a.ResponseWriter).Flush() // fails only for a writer that cannot flush, such as an in-memory recorder
 	}
 }
 

@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 )
 
-// mfsMiddleware wraps the node's RPC handler to register MFS copies with the cluster and to enforce
-// timeouts on MFS reads. It expects canonical requests.
+// mfsMiddleware wraps the node's RPC handler so that the cluster pins the MFS tree after 'files
+// cp', and to enforce timeouts on MFS reads. It expects requests normalized by kuborpc.
 type mfsMiddleware struct {
 	node     http.Handler
-	register func(context.Context) error // see Deps.RegisterMFS
+	register func(context.Context) error // pins the current MFS tree in the cluster; nil if MFS is not pinned
 }
 
 // ServeHTTP implements http.Handler.
@@ -67,7 +67,7 @@ func (m mfsMiddleware) copy(w http.ResponseWriter, r *http.Request) {
 // path, and waits minutes for a missing block; such a call is left to finish in the background.
 func (m mfsMiddleware) read(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
 	r = r.Clone(r.Context())
-	r.Body, r.ContentLength = http.NoBody, 0 // it must not be read after this handler returns
+	r.Body, r.ContentLength = http.NoBody, 0 // the node may outlive this handler, and must not read the body after it returns
 	r.Header.Del("Content-Type")
 	out := &detachableWriter{to: w, header: w.Header().Clone()}
 	done := make(chan any, 1)
@@ -90,7 +90,7 @@ func (m mfsMiddleware) read(w http.ResponseWriter, r *http.Request, timeout time
 	if panicked != nil {
 		panic(panicked) // net/http handles it, as if the node had run in this goroutine
 	}
-	maps.Copy(w.Header(), out.header) // trailers
+	maps.Copy(w.Header(), out.header) // copy the trailers that the node set
 }
 
 // detachableWriter is a ResponseWriter that can be detached from its client until the response begins.
@@ -108,7 +108,7 @@ func (d *detachableWriter) detach() bool {
 	return d.detached
 }
 
-// begin reports whether the response goes to the client.
+// begin commits to sending the response unless it was detached, and reports whether it is sent.
 func (d *detachableWriter) begin() bool {
 	d.decide.Do(func() { maps.Copy(d.to.Header(), d.header) })
 	return !d.detached

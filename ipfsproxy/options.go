@@ -46,7 +46,7 @@ var globalOptions = []option{
 // Limits on arguments sent in the body, one per line.
 const (
 	maxLine     = 64 << 10
-	maxBodyArgs = 1_000_000 // the command's body limit bounds their bytes
+	maxBodyArgs = 1_000_000 // number of arguments; their total size is bounded by the command's body limit
 )
 
 // call is a parsed request.

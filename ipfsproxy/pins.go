@@ -105,8 +105,9 @@ func (p *proxy) pinAdd(ctx context.Context, c *call, a *response) error {
 	return a.emit(out)
 }
 
-// pin proposes one pin. Like Kubo, it refuses to replace a recursive pin with a direct one, which
-// would release its blocks, or to update to a CID that is already pinned recursively.
+// pin submits one pin to the cluster. Like Kubo, it refuses to replace a recursive pin with a
+// direct one, which would release its blocks, or to update to a CID that is already pinned
+// recursively.
 func (p *proxy) pin(ctx context.Context, c api.Cid, options api.PinOptions) (pinChange, error) {
 	before, err := p.deps.Service.Allocation(ctx, c)
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
@@ -240,15 +241,16 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool
 // removalPollInterval is how often replaceClaims checks whether the old pin is gone.
 const removalPollInterval = 50 * time.Millisecond
 
-// replaceClaims has the leader remove the caller's claims on old once the new claim is complete. It
-// waits for that for at most timeout, because clients expect the old pin to be gone.
+// replaceClaims finishes 'pin update' for pins stored per namespace (api.Claim): the leader removes
+// the caller's old pin once the new one is complete. It waits up to timeout for that, because
+// clients expect the old pin to be gone.
 func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, next pinChange, timeout time.Duration) error {
 	if err := p.await(ctx, []pinChange{next}, true, nil); err != nil {
 		return err
 	}
 	old := before.Cid
 	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.Timestamp.Equal(before.Timestamp) {
-		return nil // it was pinned again while the new pin was fetched, so it stays
+		return nil // the old CID was pinned again while the new one was fetched, so it stays
 	}
 	_, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, After: &api.ClaimID{Cid: next.pin.Cid}})
 	if err != nil && !errors.Is(err, api.ErrNotFound) {

@@ -36,7 +36,7 @@ type Pinset interface {
 
 // Reads provides consistent reads.
 type Reads interface {
-	// ReadAt waits until local reads reflect at, and returns the revision reached.
+	// ReadAt waits until local reads have the consistency at, and returns the log index reached.
 	ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error)
 }
 
@@ -87,7 +87,7 @@ type Adder interface {
 type Deps struct {
 	Service Service
 	Adder   Adder
-	// Replacements is used by 'pin update' for pins without claims.
+	// Replacements removes the old pin after 'pin update', unless the pins are stored as api.Claim.
 	Replacements Replacements
 	Node         http.Handler // the RPC API of this peer's IPFS node, under /api/v0
 	WebUI        http.Handler // serves paths outside /api/v0; nil means 404
@@ -96,7 +96,7 @@ type Deps struct {
 	// RegisterMFS returns once the cluster has accepted a pin of the node's current MFS tree. If it is
 	// nil, MFS is not pinned.
 	RegisterMFS func(ctx context.Context) error
-	// Namespace looks up a namespace, for its quota. If it is nil, no namespace has one.
+	// Namespace looks up a namespace, for its quota. If it is nil, the proxy applies no quotas.
 	Namespace func(name string) (api.Namespace, bool)
 	// Spools buffers responses that cannot be sent yet. If it is nil, a bounded in-memory store is used.
 	Spools *spool.Store
@@ -122,7 +122,8 @@ type proxy struct {
 }
 
 // New returns the handler for the RPC API. Only POST requests run commands: the node refuses GET,
-// which any web page could send. The handler checks the scopes of the request's api.CallerOf.
+// which any web page could send. The handler checks the token scopes of the client, which it gets
+// from the request context with api.CallerOf.
 func New(deps Deps, config Config) http.Handler {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -168,7 +169,7 @@ var routes = map[string]route{
 	"dag/import": {options: importOptions, file: "path", element: "CarImportOutput", run: (*proxy).dagImport},
 }
 
-// ServeHTTP handles a request, or forwards its canonical form to the node.
+// ServeHTTP runs a command in the cluster, forwards it in normalized form to the node, or refuses it.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = withoutCredentials(r)
 	if !strings.HasPrefix(r.URL.Path, kuborpc.Root+"/") {

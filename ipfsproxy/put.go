@@ -20,7 +20,7 @@ import (
 // maxPutResponse bounds the node's response to a put, which takes about 100 bytes per block.
 const maxPutResponse = 64 << 20
 
-// maxConcurrentPins is how many pins of one request are proposed concurrently.
+// maxConcurrentPins is how many pins of one request are submitted to the cluster concurrently.
 const maxConcurrentPins = 64
 
 var putOptions = []option{{"pin", "", boolOpt}}
@@ -140,20 +140,20 @@ func (a *response) relayPut(c *call, rec *recorder) error {
 // is 0 if unknown.
 func (p *proxy) putRequest(caller api.Caller, root cid.Cid, size int) api.PinRequest {
 	request := api.PinRequest{Cid: api.NewCid(root), Options: api.PinOptions{Mode: api.ModeRecursive}, Keep: true}
-	if root.Type() == cid.Raw { // any other block may link to more content, which the leader measures
+	if root.Type() == cid.Raw { // a raw block's size is the whole pin's; other blocks may have links, so they are measured later
 		request.Size = uint64(size)
 	}
 	switch {
 	case p.self == "":
 	case caller.May(api.ScopeAdmin) && caller.In() == api.DefaultNamespace:
 		request.Options.UserAllocations = []peer.ID{p.self}
-	default: // only administrators may set that option
+	default: // only administrators may set UserAllocations
 		request.Allocations = []peer.ID{p.self}
 	}
 	return request
 }
 
-// pinAll proposes the pins concurrently.
+// pinAll submits the pins to the cluster concurrently. It fails if any of them does.
 func (p *proxy) pinAll(ctx context.Context, requests []api.PinRequest) ([]pinChange, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentPins)

@@ -124,7 +124,7 @@ func (p *proxy) repoGC(ctx context.Context, c *call, a *response) error {
 	if len(failed) == 0 {
 		return nil
 	}
-	if err := a.sendCompleted(); err != nil { // the other blocks were removed
+	if err := a.sendCompleted(); err != nil { // report the blocks that were removed despite the errors
 		return err
 	}
 	if stream {

@@ -33,7 +33,7 @@ type response struct {
 	started  bool   // the headers are set
 	spools   *spool.Store
 	queue    *spool.Spool  // nil before begin
-	out      io.Writer     // queue while buffering, then the client
+	out      io.Writer     // where outputs are written: the queue while buffering, then the client
 	sent     chan struct{} // closed when send returns; nil if it was not started
 	sendErr  error         // error of send; read it after sent is closed
 }

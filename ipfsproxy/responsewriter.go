@@ -28,12 +28,12 @@ type responseWriter struct {
 	status int
 }
 
-// maxHTTP10Buffer is how much of a response is buffered for an HTTP/1.0 client. A longer response
-// is streamed, and an error resets the connection.
+// maxHTTP10Buffer is how many bytes of a response are buffered for an HTTP/1.0 client. A longer
+// response is streamed, and an error resets the connection.
 const maxHTTP10Buffer = 64 << 20
 
-// maxResultBuffer is how much of a kuborpc.Result is buffered for any client, so that a command
-// that fails early gets an error status instead of a broken connection.
+// maxResultBuffer is how many bytes of a forwarded command's result are buffered for any client, so
+// that a command that fails early gets an error status instead of a broken connection.
 const maxResultBuffer = 64 << 10
 
 func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Store) *responseWriter {
@@ -44,7 +44,8 @@ func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Sto
 	return o
 }
 
-// expect prepares for the node's response to a command.
+// expect records which command is forwarded to the node, and turns on buffering if its output is a
+// final result rather than a stream.
 func (o *responseWriter) expect(call kuborpc.Call, spools *spool.Store) {
 	o.call = call
 	if o.buffer == nil && call.Output() == kuborpc.Result {

@@ -14,12 +14,12 @@ import (
 // left), so that the error reaches the client before its own timer fires.
 const deadlineMargin = 500 * time.Millisecond
 
-// undoTimeout bounds undo, which may run after the client has disconnected.
+// undoTimeout bounds restoring the previous pin after a failure, when the client may be gone.
 const undoTimeout = 10 * time.Second
 
 // pinProgress is the total progress of a request's pins.
 type pinProgress struct {
-	Progress int    `json:",omitempty"` // blocks
+	Progress int    `json:",omitempty"` // number of blocks fetched so far
 	Bytes    uint64 `json:",omitempty"`
 }
 
@@ -71,8 +71,8 @@ func (p *proxy) await(ctx context.Context, changes []pinChange, patient bool, re
 	return nil
 }
 
-// undo restores the previous pin after a failed attempt to deepen it, and reports whether it did.
-// It fails if the pin has been changed since.
+// undo restores the previous, shallower pin after a deeper pin of the same CID could not be
+// fetched, and reports whether it did. It leaves a pin that has been changed since.
 func (p *proxy) undo(ctx context.Context, change pinChange) bool {
 	if !change.before.Cid.Defined() || change.before.Mode.Covers(change.pin.Mode) {
 		return false

@@ -14,14 +14,15 @@ const (
 	// minAlternations is how often each of two processes must report after the other to prove that both
 	// are running. After a restart the old process can appear once more, through a delayed report.
 	minAlternations = 2
-	// minRepeats is how many repeated sequence numbers in a row prove a duplicate. A machine cloned
-	// while running has two processes with the same process ID and counter.
+	// minRepeats is how many repeated sequence numbers in reports prove that two processes share a key.
+	// A machine cloned while running has two processes with the same process ID and counter.
 	minRepeats = 3
 	// seqHistory is the number of sequence numbers remembered per process.
 	seqHistory = 32
 	// duplicateAlertTTL is how long a duplicate identity stays reported.
 	duplicateAlertTTL = 10 * time.Minute
-	// leaderlessGap is the longest time between two membership queries of a peer without a leader.
+	// leaderlessGap is the longest time between two of the "am I still a member?" queries that a peer
+	// sends while it has no leader.
 	leaderlessGap = 6 * time.Second
 	// leaderlessUp is how long the leader must keep seeing a peer as up, while that peer says it has no
 	// leader, to prove a duplicate. A single process without a leader sends no reports and is marked
@@ -76,7 +77,7 @@ func (t *duplicateDetector) observe(report api.PeerReport, now time.Time, silent
 	return duplicate
 }
 
-// leaderless is a period in which a peer keeps querying its membership.
+// leaderless is a period in which a peer without a leader keeps asking whether it is still a member.
 type leaderless struct{ since, last time.Time }
 
 // Leaderless records that a peer queried its membership, as peers do when they have no leader. If

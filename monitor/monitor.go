@@ -22,9 +22,9 @@ type Sender interface {
 // Config holds the failure detector's timings. Zero values take the defaults.
 type Config struct {
 	Self         peer.ID       // this peer; required
-	Interval     time.Duration // between reports; default 2s
+	Interval     time.Duration // time between two reports to the leader; default 2s
 	SuspectAfter time.Duration // silence after which a peer is suspect; default 5s. Below two intervals, one lost report triggers it
-	DownAfter    time.Duration // silence until down; default 8s. Lower values mistake more pauses for failures
+	DownAfter    time.Duration // silence after which a peer is down; default 8s. Lower values mistake more pauses for failures
 	RefusedAfter time.Duration // how long connections must be refused for a peer to be down; default 3s. Lower values mistake restarts for failures
 }
 

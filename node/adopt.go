@@ -27,7 +27,7 @@ import (
 // Existing describes a Kubo repository, as found by Inspect.
 type Existing struct {
 	ID   peer.ID
-	Pins int // number of pins made by users
+	Pins int // number of pins that the cluster did not make
 	// Listen and Announce are the repository's swarm addresses, if they differ from Kubo's defaults.
 	Listen, Announce []string
 	Private          bool // the repository has a swarm key

@@ -12,10 +12,10 @@ import (
 // ExistingNetwork holds the network settings of a Kubo repository. It omits the routers and
 // resolvers named "auto", which Kubo gets from its AutoConf service.
 type ExistingNetwork struct {
-	// NotPublic lists the reasons to keep the node off the public network: Kubo did not connect to it,
-	// or did not announce its pins there.
+	// NotPublic lists the signs that Kubo did not connect to the public network or did not announce its
+	// pins there. Each is a reason to keep the node off that network.
 	NotPublic []string
-	// DefaultBootstrap is true if the config has built-in bootstrap peers. Bootstrap lists the others.
+	// DefaultBootstrap is true if the config uses Kubo's built-in bootstrap peers. Bootstrap lists any others.
 	DefaultBootstrap bool
 	Bootstrap        []string
 	Peering          []string
@@ -28,7 +28,7 @@ type ExistingNetwork struct {
 
 func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 	out := ExistingNetwork{DNSResolvers: maps.Clone(k.DNS.Resolvers), Ignored: ignoredSettings(k)}
-	builtIn, _ := kubo.ParseBootstrapPeers(autoconf.FallbackBootstrapPeers) // constants, so they parse
+	builtIn, _ := kubo.ParseBootstrapPeers(autoconf.FallbackBootstrapPeers) // the built-in addresses are valid, so this cannot fail
 	mainnet := k.AutoConf.Enabled.WithDefault(true) && k.AutoConf.URL.WithDefault(autoconf.MainnetAutoConfURL) == autoconf.MainnetAutoConfURL
 	for _, addr := range k.Bootstrap {
 		infos, err := kubo.ParseBootstrapPeers([]string{addr})
@@ -53,7 +53,7 @@ func existingNetwork(k *kubo.Config, hasSwarmKey bool) ExistingNetwork {
 	out.DelegatedRouters = slices.DeleteFunc(slices.Clone(k.Routing.DelegatedRouters),
 		func(url string) bool { return url == kubo.AutoPlaceholder })
 	maps.DeleteFunc(out.DNSResolvers, func(_, url string) bool { return url == kubo.AutoPlaceholder || url == "" })
-	// Kubo's default is on, but only delegated routers return HTTP providers.
+	// Kubo enables HTTP retrieval by default, but it works only with a delegated router to find providers.
 	out.HTTPRetrieval = k.HTTPRetrieval.Enabled.WithDefault(len(out.DelegatedRouters) > 0)
 	routing := k.Routing.Type.WithDefault(kubo.DefaultRoutingType)
 	out.NotPublic = matchingTexts([]note{

@@ -21,8 +21,9 @@ func (n *Node) Announcing(ctx context.Context) *contract.Announcing {
 	return nil
 }
 
-// announce announces the roots of new pins, which Kubo would miss: it has no depth-limited pins,
-// and new pins bypass its pinner. With ProvideAll, Kubo has announced new blocks as they were written.
+// announce announces the roots of new pins to the public network. Kubo would miss them: it has no
+// depth-limited pins, and new pins bypass its pinner. With ProvideAll, only depth-limited pins need
+// this, because Kubo announces each block as it is written.
 func (o *openNode) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {

@@ -36,7 +36,7 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 	return withCause(ctx, o.write(ctx, bs))
 }
 
-// Sync makes all blocks written so far durable. An add calls it before it is acknowledged.
+// Sync makes all blocks written so far durable. It is called before an add is reported as successful.
 func (n *Node) Sync(ctx context.Context) error {
 	o, ctx, done, err := n.ops.begin(ctx, "sync blocks")
 	if err != nil {
@@ -52,8 +52,8 @@ func (n *Node) Sync(ctx context.Context) error {
 // blockTimeout bounds the fetch of a single block from connected nodes.
 const blockTimeout = 10 * time.Second
 
-// blockReader holds the methods of Node that read single blocks. They are in the method set of the
-// Node value type, and Node itself has locks and so cannot have value receivers.
+// blockReader holds Node's methods for reading blocks. Embedding it puts them in the method set of
+// Node as well as *Node; Node itself contains locks and so cannot have value receivers.
 type blockReader struct{ ops *opTracker }
 
 // LocalBlock reads and verifies a block from the local store. The error code is not_found if it is

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// maxDescents limits concurrent calls of Below, to bound their memory.
+// maxDescents limits concurrent calls of Node.Below, each a DAG traversal, to bound their memory.
 const maxDescents = 3
 
 // Check calls pace after checkBatchBlocks blocks or checkBatchBytes bytes, whichever comes first.
@@ -25,8 +25,8 @@ const (
 // number of large blocks in a pack, which one disk fault can destroy together.
 const lookaheadBlocks = 256
 
-// lookaheadTimeout bounds that search. It delays the report of the first missing block, and a
-// failing disk can take seconds per read.
+// lookaheadTimeout bounds Check's search for further missing blocks. The search delays the report
+// of the first one, and a failing disk can take seconds per read.
 const lookaheadTimeout = time.Second
 
 // Check reads and verifies every block of a pin in the local store, without using the network. It
@@ -88,7 +88,7 @@ func (o *openNode) recordMissingFrom(ctx context.Context, pin api.Pin, w *dag.Wa
 			err = o.recordMissing(ctx, pin, c)
 		}
 		if err != nil {
-			break // the check after the repair finds the rest
+			break // Check finds the remaining missing blocks when it runs again after the repair
 		}
 	}
 	return nil
@@ -115,7 +115,7 @@ type checkPacer struct {
 	calls         int    // calls of step since the last report
 }
 
-// step is called before each block and once at the end.
+// step is called before each block and once at the end. It calls pace when a batch is full or last is set.
 func (s *checkPacer) step(ctx context.Context, w *dag.Walk, last bool) error {
 	blocks, bytes := w.Progress()
 	if blocks <= s.from {
@@ -132,7 +132,7 @@ func (s *checkPacer) step(ctx context.Context, w *dag.Walk, last bool) error {
 	return s.pace(ctx, int(read), size)
 }
 
-// Complete reports whether all blocks of a pin are local and intact. It is Check without pacing.
+// Complete reports whether all blocks of a pin are local and intact. It is Check without rate limiting.
 func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
 	missing, err = n.Check(ctx, pin, 0, nil)
 	return err == nil && !missing.Defined(), missing, err
@@ -156,8 +156,8 @@ func (n *Node) Has(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return has, nil
 }
 
-// Below calls visit for each local block below the roots of the given pins, until visit returns
-// false. A block that is linked several times may be visited several times.
+// Below calls visit for each link found in the local blocks of the given pins, until visit returns
+// false. The linked block need not be local, and may be visited more than once.
 func (n *Node) Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error {
 	o, ctx, done, err := n.ops.begin(ctx, "list blocks below pins")
 	if err != nil {

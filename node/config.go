@@ -30,8 +30,8 @@ const (
 	RoutingDHT  Routing = "dht"  // DHT server
 )
 
-// Provide selects which CIDs a node announces. A client that finds one CID of a DAG gets the rest
-// from the same node.
+// Provide selects which CIDs a node announces to the public network. A client that finds one CID of
+// a DAG gets the rest from the same node.
 type Provide string
 
 // Provide strategies.
@@ -41,7 +41,7 @@ const (
 	ProvideAll    Provide = "all"    // all blocks
 )
 
-// BlockStore selects the block storage of a new repository; see DESIGN.md.
+// BlockStore selects how a new repository stores blocks: Pebble with pack files, or flatfs; see DESIGN.md.
 type BlockStore string
 
 // Block stores.
@@ -105,10 +105,10 @@ type Config struct {
 	// default is 1% of the disk, between 160 MiB and 2 GiB. If it is too small, a full disk terminates
 	// the process, because Pebble cannot recover from a failed log write.
 	Reserve uint64
-	// Aside, if set, returns how many more free bytes on the disk of dir are reserved for other uses.
+	// Aside, if set, returns how many bytes on the disk of dir must stay free for other uses, beyond Reserve.
 	Aside func(dir string) uint64
 	// MaxConnections limits the swarm connections that use a file descriptor. If it is zero, Kubo
-	// derives a limit from the process's.
+	// derives a limit from the process's file descriptor limit.
 	MaxConnections int
 	// GatewayFetch lets the gateway fetch missing blocks from the node's IPFS network.
 	GatewayFetch bool
@@ -126,8 +126,9 @@ type Config struct {
 	// available to the repository. When no space is left and there may be garbage, it runs within minutes.
 	GCPeriod    time.Duration
 	GCWatermark int
-	// Turn, if set, coordinates automatic GC with other peers. It returns a function to call after the
-	// run, or nil to postpone the run by a minute or two. urgent is true if no space is left.
+	// Turn, if set, is called before each automatic GC run, so that peers can take turns. It returns a
+	// function to call after the run, or nil to postpone it by a minute or two. urgent means that no
+	// space is left.
 	Turn func(ctx context.Context, urgent bool) (end func())
 	// FetchRate limits all fetches together, in bytes per second. Zero means no limit.
 	FetchRate uint64
@@ -136,7 +137,7 @@ type Config struct {
 	PinMost uint64
 	// StallTimeout ends a fetch session that receives no block for this long (default: 20s).
 	StallTimeout time.Duration
-	// StallLimit is the number of stalled sessions after which a fetch fails (default: 3).
+	// StallLimit is how many consecutive stalls (see StallTimeout) make a fetch fail (default: 3).
 	StallLimit int
 	// LeaseLinger is how long Lease and HoldOff stay in effect after their release, so that the pin for
 	// the new blocks can reach this peer (default: 10s).
@@ -153,7 +154,8 @@ type Config struct {
 	Wanted func() contract.Wanted
 }
 
-// Validate reports every problem of the config at once.
+// Validate checks Dir, the addresses, the network mode and the option values, and returns all
+// problems joined.
 func (c Config) Validate() error {
 	var errs []error
 	if c.Dir == "" {
@@ -221,7 +223,7 @@ func (c Config) withDefaults() Config {
 }
 
 // withDetachableCallbacks returns a copy of c whose callbacks drop their references to the caller
-// once detach is called. Kubo leaks goroutines that keep a closed node reachable, and through the
+// once release is called. Kubo leaks goroutines that keep a closed node reachable, and through the
 // callbacks they would keep the entire peer in memory.
 func (c Config) withDetachableCallbacks() (out Config, release func()) {
 	var target atomic.Pointer[Config]
@@ -229,31 +231,31 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 	target.Store(&before)
 	if c.Wanted != nil {
 		c.Wanted = func() contract.Wanted {
-			if buffered := target.Load(); buffered != nil {
-				return buffered.Wanted()
+			if config := target.Load(); config != nil {
+				return config.Wanted()
 			}
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}
 	}
 	if c.Lend != nil {
 		c.Lend = func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-			if buffered := target.Load(); buffered != nil {
-				return buffered.Lend(ctx, node, wanted)
+			if config := target.Load(); config != nil {
+				return config.Lend(ctx, node, wanted)
 			}
 			return func(yield func(blocks.Block, error) bool) { yield(nil, errClosing) }
 		}
 	}
 	if c.Aside != nil {
 		c.Aside = func(dir string) uint64 {
-			if buffered := target.Load(); buffered != nil {
-				return buffered.Aside(dir)
+			if config := target.Load(); config != nil {
+				return config.Aside(dir)
 			}
 			return 0
 		}
 	}
 	c.Turn = func(ctx context.Context, urgent bool) func() {
-		if buffered := target.Load(); buffered != nil {
-			return buffered.Turn(ctx, urgent)
+		if config := target.Load(); config != nil {
+			return config.Turn(ctx, urgent)
 		}
 		return nil
 	}

@@ -28,8 +28,8 @@ import (
 // every block. So bitswap checks them for nodes outside the cluster only, and the
 // blockstore and the resolvers only for contexts that carry a readCheck.
 
-// deniedRepo passes a node's denylists to the options below, which Kubo applies to all
-// nodes of the process.
+// deniedRepo carries a node's denylist filter to the fx options registered in init, which Kubo
+// applies to all nodes of the process.
 type deniedRepo struct {
 	repo.Repo
 	serves func(peer.ID, cid.Cid) bool
@@ -57,7 +57,7 @@ func checkBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
 	return base
 }
 
-// withDenylists returns the repository to build Kubo's node on.
+// withDenylists wraps r so that the Kubo node built on it applies Config.Denied, if that is set.
 func (n *Node) withDenylists(r repo.Repo) repo.Repo {
 	if n.config.Denied == nil {
 		return r
@@ -68,7 +68,8 @@ func (n *Node) withDenylists(r repo.Repo) repo.Repo {
 	}}
 }
 
-// checkPaths wraps the resolvers of a node. It is called before the node's APIs are built.
+// checkPaths makes Kubo's name and path resolvers apply the denylists. Call it before building the
+// node's APIs.
 func checkPaths(kubo *core.IpfsNode) {
 	kubo.Namesys = checkedNames{kubo.Namesys}
 	for _, r := range []*resolver.Resolver{&kubo.IPLDPathResolver, &kubo.UnixFSPathResolver,
@@ -153,8 +154,8 @@ func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command 
 	o.rpc.ServeHTTP(response, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)))
 }
 
-// contentPath returns the content path that an argument of a command names. MFS caches
-// its nodes and reads them without the request's context, so they are looked up here.
+// contentPath returns the /ipfs or /ipns path that an argument of an RPC command names. MFS paths
+// are resolved here, because MFS reads without the request's context and so would escape the denylists.
 func (o *openNode) contentPath(command, arg string) string {
 	switch {
 	case command == "files/read":
@@ -163,7 +164,7 @@ func (o *openNode) contentPath(command, arg string) string {
 				return "/ipfs/" + node.Cid().String()
 			}
 		}
-		return "" // the command reports the error
+		return "" // nothing to check; Kubo's command will report the bad path
 	case strings.HasPrefix(arg, "/"):
 		return arg
 	case command == "name/resolve":

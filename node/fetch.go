@@ -43,7 +43,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
 	return n.fetchPin(ctx, pin, nil, holders, progress, more)
 }
 
-// fetchPin implements FetchUpdate, or Fetch if was is nil.
+// fetchPin implements FetchUpdate, where was is the size of the pin being updated, or Fetch if was is nil.
 func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
@@ -123,14 +123,14 @@ type fetch struct {
 	maxSize   uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
 	holders   []peer.AddrInfo
 	progress  func(blocks, bytes uint64)
-	permit    func(context.Context) error // see Fetch; nil once it has been called
+	permit    func(context.Context) error // Fetch's more callback; nil once it has been called
 	tokens    *ratelimit.Reservation
 	buffered  *bufferGauge
-	base      *basePin // nil: traverse the entire DAG
+	base      *basePin // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
 	stalled   bool     // a bitswap session has stalled
 
 	missing     []cid.Cid          // not requested yet
-	unavailable []cid.Cid          // not available from the members that were tried
+	unavailable []cid.Cid          // blocks that none of the cluster members tried could supply
 	pending     map[string]cid.Cid // requested, by multihash
 	repeats     map[string]int     // additional links to pending raw leaves, by multihash
 }
@@ -196,7 +196,8 @@ var (
 // atRoot reports whether the root block is still missing.
 func (f *fetch) atRoot() bool { return len(f.missing) > 0 && f.missing[0] == f.root }
 
-// awaitPermit calls the permit callback the first time that the fetch needs more than the root.
+// awaitPermit calls Fetch's more callback, which may block, the first time that more than the root is
+// needed.
 func (f *fetch) awaitPermit(ctx context.Context) error {
 	more := f.permit
 	if more == nil || f.atRoot() {
@@ -207,11 +208,12 @@ func (f *fetch) awaitPermit(ctx context.Context) error {
 	if err := more(ctx); err != nil {
 		return err
 	}
-	f.node.peers.connect(ctx, f.open, f.holders) // the wait may have taken hours
+	f.node.peers.connect(ctx, f.open, f.holders) // reconnect, because the wait may have taken hours
 	return nil
 }
 
-// checkpoint runs every 256 visited blocks. It reports progress and checks the limits.
+// checkpoint runs every 256 visited blocks. It reports progress, checks MaxSize and calls
+// awaitPermit.
 func (f *fetch) checkpoint(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -223,7 +225,7 @@ func (f *fetch) checkpoint(ctx context.Context) error {
 	return f.awaitPermit(ctx)
 }
 
-// advance traverses local blocks until the window is full of missing blocks or the traversal ends.
+// advance traverses local blocks until fetchWindow blocks are missing or pending, or the traversal ends.
 func (f *fetch) advance(ctx context.Context) error {
 	for n := 0; len(f.missing)+len(f.pending) < fetchWindow; n++ {
 		if n%256 == 255 {

@@ -18,9 +18,9 @@ const (
 	maxRootBatches = 4                       // concurrent batches
 	rootBatchDelay = 2 * time.Millisecond    // time to fill a batch; a tenth of bitswap's response time
 	busyBatchSize  = 16                      // a batch of this size means that the node is busy
-	busyBatchDelay = 20 * time.Millisecond   // time to fill a batch when busy; a batch costs as much as dozens of roots
-	busyPeriod     = 50 * time.Millisecond   // how long the node counts as busy after such a batch
-	rootTimeout    = 1500 * time.Millisecond // without a block for this long, the remaining fetches use their own sessions
+	busyBatchDelay = 20 * time.Millisecond   // time to fill a batch when busy; one more batch costs as much as dozens of roots
+	busyPeriod     = 50 * time.Millisecond   // how long the node counts as busy after a batch of busyBatchSize
+	rootTimeout    = 1500 * time.Millisecond // if no block arrives for this long, the remaining fetches request their roots themselves
 )
 
 // rootBatcher fetches the root blocks of concurrent fetches together, with one request and one
@@ -29,7 +29,7 @@ type rootBatcher struct {
 	wants chan rootWant
 	slots chan struct{}
 
-	// These describe the last batch and are used only by run.
+	// busy and lastBatch describe the previous batch. Only run's goroutine uses them.
 	busy      bool
 	lastBatch time.Time // when it was dispatched
 
@@ -75,7 +75,7 @@ func (r *rootBatcher) get(ctx context.Context, c cid.Cid, holders []peer.AddrInf
 	}
 }
 
-// run serves get until ctx ends, and waits for its batches.
+// run batches the requests from get and fetches them until ctx ends, then waits for running batches.
 func (r *rootBatcher) run(ctx context.Context, n *Node, o *openNode) {
 	var batches sync.WaitGroup
 	defer batches.Wait()
@@ -122,7 +122,7 @@ func (r *rootBatcher) nextBatch(ctx context.Context) (rootWants, bool) {
 	return wants, true
 }
 
-// fetch fetches one batch, first from members and then over bitswap.
+// fetch fetches one batch of roots, first directly from cluster members and then over bitswap.
 func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants rootWants) {
 	defer func() {
 		for _, ws := range wants { // the roots that did not arrive

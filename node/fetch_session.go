@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// memberRetryInterval is how long a fetch uses bitswap before it tries the members again.
+// memberRetryInterval is how long a fetch uses bitswap before it asks cluster members directly again.
 const memberRetryInterval = time.Minute
 
 // round fetches from cluster members first and then over bitswap. It returns errNextRound if it
@@ -36,7 +36,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	return f.session(ctx, f.open.core.Bitswap.NewSession(sessionCtx), nil, again)
 }
 
-// fetchFromMembers fetches what the members have and leaves the rest in f.missing.
+// fetchFromMembers fetches blocks directly from cluster members and leaves those they lack in f.missing.
 func (f *fetch) fetchFromMembers(ctx context.Context) error {
 	from := f.node.members.Source
 	if f.stalled {
@@ -55,11 +55,11 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 }
 
 // session requests the missing blocks and their descendants from source. Blocks that did not arrive
-// are put back in f.missing. It returns:
+// are put back in f.missing. Unless it fails, it returns:
 //
-//   - nil when nothing is pending, or when rest has reported more than a window of unavailable blocks;
+//   - nil when nothing is pending, or when rest has reported over fetchWindow unavailable blocks;
 //   - errStalled when no block arrived for StallTimeout;
-//   - errNextRound when again fires, or when the fetch must wait for its permit.
+//   - errNextRound when again fires, or when the fetch must call awaitPermit.
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(parent)
 	arrivals := make(chan blocks.Block, arrivalBuffer)
@@ -149,7 +149,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 		// Decode the block with the codec of the requested CID.
 		b, err := blocks.NewBlockWithCid(b.RawData(), c)
 		if err != nil {
-			return fmt.Errorf("block %s: %w", c, err)
+			return fmt.Errorf("attach CID %s to the fetched block: %w", c, err)
 		}
 		wanted = append(wanted, b)
 		f.tokens.Received(len(b.RawData()))

@@ -34,16 +34,17 @@ func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, hol
 	return err
 }
 
-// basePin is the pin that an updated pin was derived from.
+// basePin is the earlier pin from which an updated pin was derived. Subtrees shared with it are skipped.
 type basePin struct {
 	dag          *dag.Base
 	size         api.Amount
-	corruptFound uint64 // count of corrupt blocks found when the fetch began
+	corruptFound uint64 // total of corrupt blocks that the node had found when the fetch began
 }
 
-// useBase makes the fetch skip subtrees shared with the pin from, provided that it is pinned and no
-// local block is corrupt. Until release is called, that pin's blocks are protected from GC even if
-// it is unpinned, because the new pin's links to them may not have arrived yet.
+// useBase makes the fetch skip subtrees shared with the earlier pin whose root is from, provided
+// that it is pinned recursively and no local block is corrupt. Until release is called, its blocks
+// are protected from GC even if it is unpinned, because the new pin's links to them may not have
+// arrived yet.
 func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (release func(), err error) {
 	unprotect, err := f.node.fetchRoots.protect(ctx, from)
 	if err != nil {
@@ -76,7 +77,7 @@ const maxRemovedBlocks = 1 << 16
 // the dropped ones. It returns dag.ErrBase if a full traversal is needed.
 func (o *basePin) reportTotal(ctx context.Context, f *fetch) error {
 	dropped, err := o.dag.Removed()
-	if err != nil || dropped == nil { // nothing was skipped
+	if err != nil || dropped == nil { // dropped is nil if the pins share nothing; the progress is then already the total
 		return err
 	}
 	blocks, bytes := f.walk.Progress()

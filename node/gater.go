@@ -66,17 +66,18 @@ type connGater struct {
 	admits                  func(peer.ID) bool
 }
 
-// InterceptPeerDial rejects outgoing connections.
+// InterceptPeerDial reports whether id may be dialled: it must be admitted and pass Kubo's gater.
 func (d *connGater) InterceptPeerDial(id peer.ID) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptPeerDial(id)
 }
 
-// InterceptSecured rejects a connection as soon as the remote peer is authenticated.
+// InterceptSecured closes a connection to a peer that is not admitted, as soon as its ID is
+// authenticated.
 func (d *connGater) InterceptSecured(dir network.Direction, id peer.ID, addrs network.ConnMultiaddrs) bool {
 	return d.admits(id) && d.ConnectionGater.InterceptSecured(dir, id, addrs)
 }
 
-// InterceptUpgraded is the final check. The swarm calls it for every transport.
+// InterceptUpgraded is the last check that the remote peer is admitted. It runs for every transport.
 func (d *connGater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReason) {
 	if !d.admits(c.RemotePeer()) {
 		return false, 0

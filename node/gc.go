@@ -74,12 +74,12 @@ type gcRun struct {
 	open   *openNode
 	report func(api.RepoGCKey)
 	pins   *blockrepo.PinList
-	wanted contract.Wanted // from Config.Wanted; may be nil
+	wanted contract.Wanted // lists the pins allocated to this peer, pinned yet or not; may be nil
 }
 
-// compact reclaims the disk space of removed blocks. many is true if a large share was removed; the
-// Pebble store compacts its packs even otherwise. blockrepo.Store hides this ability from Kubo,
-// which would compact while holding its lock.
+// compact reclaims the disk space of removed blocks. many means that a large share was removed;
+// otherwise only the Pebble store's pack files are compacted. blockrepo.Store hides CollectGarbage
+// from Kubo, which would call it while holding its GC lock.
 func (o *openNode) compact(ctx context.Context, many bool) error {
 	c, ok := o.store.Datastore.(ds.GCDatastore)
 	if !ok || !many && !o.store.SharedLog() {
@@ -95,10 +95,10 @@ func (o *openNode) compact(ctx context.Context, many bool) error {
 // and its CIDs take 7 MB.
 const gcBatchSize = 1 << 16
 
-// gcMarks are the results of the mark phase.
+// gcMarks holds the blocks that GC's mark phase found to be in use.
 type gcMarks struct {
 	pinned  *mark.Set
-	partial *mark.Set // DAGs that may be incomplete: MFS, fetches and Config.Wanted
+	partial *mark.Set // extends pinned with DAGs that may be incomplete: MFS, fetches and Config.Wanted
 }
 
 type markStore struct{ *openNode }
@@ -242,7 +242,7 @@ func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Ci
 		g.node.counters.addRemoved(size)
 		results = append(results, api.RepoGCKey{Key: api.NewCid(c), Size: uint64(max(size, 0))})
 	}
-	for _, c := range o.corrupt.List() { // includes lost blocks, which the store does not list
+	for _, c := range o.corrupt.List() { // also drop unneeded corrupt blocks; lost ones are not in the store's listing
 		if !kept.Has(c) && !g.node.recentWrites.Has(dag.Key(c)) {
 			err = errors.Join(err, o.store.Delete(ctx, blockrepo.Key(c)))
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
-// fetchedGrace is how long fetched blocks are protected from GC without a pin.
+// fetchedGrace is how long the blocks of a finished fetch are protected from GC while awaiting their pin.
 const fetchedGrace = time.Hour
 
 // fetchRoots tracks the roots of fetches, which GC must keep although they are not pinned yet.
@@ -66,7 +66,7 @@ func (r *fetchRoots) protect(ctx context.Context, root cid.Cid) (unprotect func(
 	}, nil
 }
 
-// forget ends the protection of a fetched root.
+// forget ends the GC protection that a finished fetch gave to c, once c is pinned or unpinned.
 func (r *fetchRoots) forget(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -25,10 +25,10 @@ func (g *gcRun) pinnedSources() []rootSource {
 }
 
 func (g *gcRun) partialSources() []rootSource {
-	return []rootSource{{"read MFS root", mfsRoots}, {"list wanted pins", g.wantedRoots}}
+	return []rootSource{{"read MFS root", mfsRoots}, {"list the pins allocated to this peer", g.wantedRoots}}
 }
 
-// kuboPinRoots adds the Kubo pins that this run has not listed yet.
+// kuboPinRoots passes to add the Kubo pins that this GC run has not listed yet.
 func (g *gcRun) kuboPinRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
 	return g.pins.Next(ctx, func(c cid.Cid, recursive bool) bool {
 		if !recursive {
@@ -47,7 +47,8 @@ func unbackedRoots(ctx context.Context, o *openNode, add func(mark.Root) bool) e
 	})
 }
 
-// mfsRoots adds the MFS root and the repository's marker block.
+// mfsRoots adds as GC roots the MFS root and the block that holds the repository ID (see
+// openRepoID).
 func mfsRoots(_ context.Context, o *openNode, add func(mark.Root) bool) error {
 	defer o.space.AllowCleanup()()
 	files, err := corerepo.BestEffortRoots(o.core)
@@ -63,7 +64,8 @@ func mfsRoots(_ context.Context, o *openNode, add func(mark.Root) bool) error {
 	return nil
 }
 
-// wantedRoots adds the roots of fetches and the pins of Config.Wanted.
+// wantedRoots adds as GC roots the running and recent fetches, and the pins listed by
+// Config.Wanted.
 func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root) bool) error {
 	for _, c := range g.node.fetchRoots.list(time.Now()) {
 		add(mark.Root{Cid: c, Wanted: true})

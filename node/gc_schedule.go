@@ -18,10 +18,11 @@ const (
 	// gcPollInterval is the minimum time between two checks of the repository's size. Up to 100% jitter
 	// is added so that peers started together do not collect together.
 	gcPollInterval = time.Minute
-	// A disk counts as full when its free space is at most fullThreshold bytes and 1% of the capacity.
+	// The repository counts as full when its free space is at most fullThreshold bytes and at most 1%
+	// of its capacity.
 	fullThreshold = 64 << 20
-	// minGCBackoff is the initial delay after a GC run that freed nothing on a full disk. It doubles up
-	// to GCPeriod.
+	// minGCBackoff is the initial delay before GC runs again on a full disk, after a run that failed or
+	// freed under 1% of the repository. It doubles up to GCPeriod.
 	minGCBackoff = 5 * time.Minute
 )
 
@@ -35,7 +36,7 @@ type gcScheduler struct {
 
 	mu       sync.Mutex
 	lastErr  error                 // error of the last scheduled run
-	tableErr *blockrepo.TableError // unreadable table seen since the last successful run, or nil
+	tableErr *blockrepo.TableError // unreadable Pebble table seen since the last successful run, or nil
 }
 
 func newGCScheduler(n *Node) *gcScheduler {
@@ -47,7 +48,7 @@ func newGCScheduler(n *Node) *gcScheduler {
 func (n *Node) Littered() { n.gc.unpinned.Store(true) }
 
 // conditions returns the gc alert if the last scheduled run failed, or if any run hit an unreadable
-// table, which blocks all later runs too.
+// Pebble table file, which makes all later runs fail too.
 func (c *gcScheduler) conditions() []api.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +63,8 @@ func (c *gcScheduler) conditions() []api.Condition {
 	return nil
 }
 
-// recordRun records the result of any GC run, scheduled or manual.
+// recordRun remembers an unreadable table found by any GC run, scheduled or manual. Success clears all
+// errors.
 func (c *gcScheduler) recordRun(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,7 +90,7 @@ func (f repoUsage) full() bool       { return f.free <= min(f.capacity()/100, fu
 type lastGC struct {
 	sizeAfter uint64 // repository size after the run, in bytes
 	took      time.Duration
-	backoff   time.Duration // delay before the next run on a full disk; 0 if the run freed space
+	backoff   time.Duration // delay before the next run on a full disk; 0 if the run freed at least 1%
 }
 
 // due reports whether GC should run; idle is the time since the previous run. Marking is expensive,
@@ -102,7 +104,7 @@ func (l lastGC) due(now repoUsage, watermark int, idle, period time.Duration, un
 	return now.used >= now.capacity()/100*uint64(watermark) && grown && idle >= period
 }
 
-// next returns the state after a run that changed the usage from before to after.
+// next returns the record of a GC run that changed the usage from before to after; l is the run before it.
 func (l lastGC) next(before, after repoUsage, took, period time.Duration, err error) lastGC {
 	next := lastGC{sizeAfter: after.used, took: took}
 	if err != nil {

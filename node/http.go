@@ -36,7 +36,7 @@ func (o *openNode) makeHandlers(c Config) error {
 	}
 	// GetAPI caches its result without locking, so call it before requests arrive.
 	if _, err := command.GetAPI(); err != nil {
-		return fmt.Errorf("create command context: %w", err)
+		return fmt.Errorf("create the context for Kubo's RPC commands: %w", err)
 	}
 	k, err := o.core.Repo.Config()
 	if err != nil {
@@ -168,7 +168,8 @@ func (n *Node) WebUI() http.Handler {
 	})
 }
 
-// whileOpen returns a handler that runs serve as an operation on the open node.
+// whileOpen returns a handler that calls serve with the open node, or responds with an error if it
+// is not open.
 func (n *Node) whileOpen(label string, serve func(context.Context, *openNode, http.ResponseWriter, *http.Request)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		o, ctx, done, err := n.ops.begin(r.Context(), label+r.URL.Path)

@@ -35,7 +35,7 @@ func (c Config) overlay(k *kubo.Config) {
 		k.API.HTTPHeaders = map[string][]string{"Access-Control-Allow-Origin": slices.Clone(c.Origins)}
 	}
 	k.API.Authorizations = nil
-	k.Addresses.API, k.Addresses.Gateway = slices.Clone(c.RPCAt), slices.Clone(c.GatewayAt) // informational only
+	k.Addresses.API, k.Addresses.Gateway = slices.Clone(c.RPCAt), slices.Clone(c.GatewayAt) // shown in the config only; Kubo does not listen on them
 	k.Addresses.Swarm = append([]string{}, c.SwarmListen...)
 	k.Addresses.Announce = append([]string{}, c.Announce...)
 	k.Addresses.AppendAnnounce, k.Addresses.NoAnnounce = nil, nil
@@ -77,11 +77,11 @@ func (c Config) overlay(k *kubo.Config) {
 // overlayNonPublic disables everything that contacts or depends on the public network.
 func (c Config) overlayNonPublic(k *kubo.Config) {
 	if c.Private {
-		k.Swarm.Transports.Network.Websocket = kubo.False // cannot share a port in a private network
+		k.Swarm.Transports.Network.Websocket = kubo.False // WebSocket cannot share a port with TCP in a private network
 	}
 	k.Provide.Enabled = kubo.False
 	if c.Routing == RoutingNone {
-		k.Ipns.MaxCacheTTL = kubo.NewOptionalDuration(time.Second) // querying the other members is cheap
+		k.Ipns.MaxCacheTTL = kubo.NewOptionalDuration(time.Second) // cache IPNS names briefly: asking the other members is cheap
 	}
 	k.Gateway.NoDNSLink = true
 	k.AutoNAT.ServiceMode = kubo.AutoNATServiceDisabled
@@ -109,7 +109,7 @@ func (c Config) overlayPublic(k *kubo.Config) {
 	k.AutoNAT.ServiceMode = kubo.AutoNATServiceUnset
 	k.Swarm.DisableNatPortMap = c.onLoopback()
 	k.Routing.LoopbackAddressesOnLanDHT = kubo.False
-	if c.onLoopback() { // all its peers are on loopback too
+	if c.onLoopback() { // its peers are then on loopback too, so the LAN DHT must accept such addresses
 		k.Routing.LoopbackAddressesOnLanDHT = kubo.True
 	}
 	k.Swarm.EnableHolePunching = kubo.Default

@@ -85,7 +85,7 @@ func enableFlatfsSync(spec map[string]any) (changed bool) {
 	return changed
 }
 
-// completeSpec adds the required options that datastore_spec omits because they do not affect the layout.
+// completeSpec adds to a spec read from the file datastore_spec the required options that the file omits.
 func completeSpec(spec map[string]any) {
 	switch spec["type"] {
 	case "flatfs":
@@ -106,7 +106,7 @@ func completeSpec(spec map[string]any) {
 // would expose it.
 func sanitize(k *kubo.Config) {
 	k.Experimental.Libp2pStreamMounting, k.Experimental.P2pHttpProxy = false, false
-	k.Swarm.Transports = kubo.Transports{} // the defaults cover Addresses.Swarm
+	k.Swarm.Transports = kubo.Transports{} // Kubo's default transports support all addresses in Addresses.Swarm
 	usable := k.Swarm.AddrFilters[:0:0]
 	for _, filter := range k.Swarm.AddrFilters {
 		if parts := strings.Split(filter, "/"); len(parts) == 5 && parts[3] == "ipcidr" {

@@ -87,7 +87,7 @@ func (n *Node) Files(ctx context.Context) (cid.Cid, error) {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return cid.Undef, err
 	}
-	release, err := n.gcLock.BeginWrite(ctx) // Kubo flushes its cached directories
+	release, err := n.gcLock.BeginWrite(ctx) // reading the root makes Kubo write its cached directories as blocks
 	if err != nil {
 		return cid.Undef, withCause(ctx, err)
 	}
@@ -115,7 +115,7 @@ const mfsRootRetry = time.Second
 // unchanged. Nothing may use the placeholder: see await. A nil missingRoot means that MFS is usable.
 type missingRoot struct {
 	cid      cid.Cid
-	timeout  time.Duration // for await
+	timeout  time.Duration // how long await waits for the block
 	reveal   func()        // stops hiding the root CID from Kubo
 	restored chan struct{} // closed when the real root has replaced the placeholder
 }
@@ -241,6 +241,6 @@ func (o *openNode) loadMFSRoot(ctx context.Context, c cid.Cid) error {
 	// Kubo keeps the pointer in several places, and closes what it points to at shutdown.
 	placeholder := *o.core.FilesRoot
 	*o.core.FilesRoot = *root
-	_ = placeholder.Close() // it has not changed, so it stores nothing
+	_ = placeholder.Close() // the placeholder is unchanged, so closing it does not overwrite the stored root CID
 	return nil
 }

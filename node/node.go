@@ -44,7 +44,7 @@ type Node struct {
 	offline         offlineDetector
 	counters        counters
 	pinMu           sync.Mutex    // serializes pin batches
-	descents        chan struct{} // semaphore of maxDescents
+	descents        chan struct{} // semaphore that limits concurrent calls of Below to maxDescents
 
 	// Fetching.
 	roots   *rootBatcher
@@ -71,7 +71,7 @@ type openNode struct {
 	store           *blockrepo.Store
 	corrupt         *blockrepo.CorruptBlocks
 	repoID          string
-	marker          cid.Cid // see openRepoID; may be undefined
+	marker          cid.Cid // block that holds the repository ID (see openRepoID); may be undefined
 	dir             *repoDir
 	leaves          leafCache
 	needsCompaction atomic.Bool // the space of removed blocks may not have been reclaimed yet
@@ -87,7 +87,7 @@ type openNode struct {
 // New returns a node. It opens nothing until Run is called. logger may be nil.
 func New(c Config, logger *slog.Logger) (*Node, error) {
 	if err := c.Validate(); err != nil {
-		return nil, api.Errorf(api.CodeInvalid, "node config: %w", err)
+		return nil, api.Errorf(api.CodeInvalid, "invalid IPFS node config: %w", err)
 	}
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
@@ -191,7 +191,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Kubo dials peers remembered from earlier runs when it has no connections.
+	// Delete the peers that Kubo saved in earlier runs: it would dial them when it has no connections.
 	if !n.config.Public {
 		if err := repo.store.Delete(closing, core.TempBootstrapPeersKey); err != nil {
 			return nil, errors.Join(fmt.Errorf("delete saved bootstrap peers: %w", err), repo.Close())
@@ -205,7 +205,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	if err != nil {
 		return nil, errors.Join(err, repo.Close())
 	}
-	// When NewNode fails, it leaves a goroutine waiting for this context.
+	// Cancel this context if NewNode fails, because NewNode leaves a goroutine waiting for it.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.peers.buildHost,

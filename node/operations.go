@@ -18,7 +18,7 @@ type opTracker struct {
 	open    *openNode // nil: new operations are refused
 	running map[uint64]operation
 	next    uint64
-	active  sync.WaitGroup // counts running; no additions after stop
+	active  sync.WaitGroup // counts the running operations; none is added after stop
 }
 
 type operation struct {
@@ -104,7 +104,7 @@ func (t *opTracker) close(o *openNode, loops *sync.WaitGroup, timeout time.Durat
 		return api.Errorf(api.CodeInternal, "close IPFS node: still running after %s: %s; the repository stays open until the process exits",
 			timeout, t.describeRunning())
 	}
-	o.space.AllowCleanup() // Kubo flushes MFS, and there are no other writers
+	o.space.AllowCleanup() // closing Kubo flushes MFS, which must work on a full disk; no other writer is left
 	closed := make(chan error, 1)
 	go func() { closed <- errors.Join(o.core.Bootstrapper.Close(), o.core.Close()) }() // Kubo does not close its bootstrapper
 	// Kubo applies the same timeout and names the component that hung. The extra second lets it report that.

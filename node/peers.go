@@ -39,7 +39,7 @@ type peerManager struct {
 
 	mu      sync.Mutex
 	self    peer.ID                   // "" until the repository exists
-	members map[peer.ID]peer.AddrInfo // replaced, never modified
+	members map[peer.ID]peer.AddrInfo // the cluster's other IPFS nodes; the map is replaced, never modified
 }
 
 // Peer replaces the set of nodes to stay connected to. A node that is neither Public nor Private
@@ -151,7 +151,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	}
 }
 
-// shouldDial reports whether this node, rather than id, is responsible for dialling.
+// shouldDial reports whether this node dials id rather than the reverse. The lower peer ID dials.
 func shouldDial(o *openNode, id peer.ID) bool { return o.core.Identity < id }
 
 func connected(o *openNode, id peer.ID) bool {
@@ -215,8 +215,8 @@ func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.A
 }
 
 const (
-	// originDialDelay is how long a fetch runs before it dials the pin's origins. Most origins were
-	// users' machines and are no longer online.
+	// originDialDelay is how long a fetch runs before it dials the pin's origins, the nodes outside the
+	// cluster that were named as having the content. Most were users' machines and are no longer online.
 	originDialDelay = time.Second
 	// maxOriginBackoff caps the delay between dials of origins. A fetch may wait for hours.
 	maxOriginBackoff = time.Minute
@@ -305,7 +305,7 @@ type offlineDetector struct {
 	since time.Time // first check that found no outside connection; zero while connected
 }
 
-// conditions returns the alert, if any, given the connected nodes and the cluster's nodes.
+// conditions returns an alert if only cluster members have been connected for offlineAfter.
 func (l *offlineDetector) conditions(connected []peer.ID, members map[peer.ID]peer.AddrInfo) []api.Condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -24,15 +24,15 @@ type bitswapPeers struct {
 	client  peerListener
 
 	mu       sync.Mutex
-	restored map[peer.ID]bool // since they last connected
+	restored map[peer.ID]bool // peers that restore has added back since they last connected
 }
 
 func newBitswapPeers(n network.Network, client peerListener) *bitswapPeers {
 	return &bitswapPeers{network: n, client: client, restored: map[peer.ID]bool{}}
 }
 
-// restore adds the peers that are connected. The client keeps its state for a peer that it
-// already has, so running transfers are not interrupted.
+// restore adds the connected peers among ids back to the bitswap client. The client keeps its state
+// for a peer that it already has, so running transfers are not interrupted.
 func (b *bitswapPeers) restore(ids []peer.ID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

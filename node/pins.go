@@ -18,8 +18,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// pinBatch is one batch of pin changes. Its records are committed together, and Kubo's pinner is
-// flushed once at the end.
+// pinBatch is one batch of pin changes. The cluster's pin records (see recordPrefix) are committed
+// together, and Kubo's pinner is flushed once at the end.
 type pinBatch struct {
 	node    *Node
 	store   ds.Batching
@@ -52,7 +52,7 @@ func (n *Node) updatePins(ctx context.Context, what string, change func(context.
 	}
 	b := &pinBatch{node: n, store: store, pinner: o.core.Pinning, records: records, writer: blockrepo.NewPinWriter(records, clusterPinName)}
 	if err := change(ctx, b); err != nil {
-		// Kubo pins left without a record are recognized later by their name.
+		// The records are not committed. Kubo pins already made are recognized later by clusterPinName.
 		return fmt.Errorf("%s: %w", what, errors.Join(withCause(ctx, err), b.pinner.Flush(ctx)))
 	}
 	// Sync a separate block store first, because the pinner's flush does not.
@@ -62,11 +62,11 @@ func (n *Node) updatePins(ctx context.Context, what string, change func(context.
 		}
 	}
 	if err := records.Commit(ctx); err != nil {
-		return fmt.Errorf("%s: write records: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
+		return fmt.Errorf("%s: write pin records: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
 	}
 	// The flush also syncs the records, which are in the same datastore.
 	if err := b.pinner.Flush(ctx); err != nil {
-		return fmt.Errorf("%s: flush: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
+		return fmt.Errorf("%s: flush pins to disk: %w", what, withCause(ctx, blockrepo.WrapDiskFull(err)))
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, unique 
 	direct, hasDirect := present[c][pinner.Direct]
 	switch {
 	case hasRecursive && recursive != clusterPinName, hasDirect && direct != clusterPinName && record[0] == recordDirect:
-		// The user's pin already covers this one. The unbacked record protects the blocks if the user removes it.
+		// The user's pin already covers this one. putUnbacked keeps the blocks from GC if the user removes it.
 		return b.putUnbacked(ctx, c, record)
 	case record[0] == recordRecursive && hasRecursive, record[0] == recordDirect && hasDirect:
 		old, err := b.record(ctx, c)
@@ -155,8 +155,8 @@ func (b *pinBatch) pin(ctx context.Context, p api.Pin, present kuboPins, unique 
 		if len(old) > 1 {
 			record = append(record, old[1:]...)
 		}
-		// Rewrite the record although Kubo has the pin: a change from a depth-limited pin may have been
-		// interrupted in between.
+		// Rewrite the record although Kubo has the pin: an earlier change from a depth-limited pin may have
+		// been interrupted after pinning in Kubo but before writing the record.
 		return b.putBacked(ctx, c, record)
 	case record[0] == recordDirect && hasRecursive: // the cluster changed the mode of its own pin
 		if err := b.release(ctx, c); err != nil {
@@ -204,12 +204,12 @@ func (b *pinBatch) deleteRecords(ctx context.Context, c cid.Cid) error {
 	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Delete(ctx, recordKey(c)))
 }
 
-// putBacked records a cluster pin that has its own Kubo pin.
+// putBacked records a cluster pin that is backed by a Kubo pin of its own.
 func (b *pinBatch) putBacked(ctx context.Context, c cid.Cid, record []byte) error {
 	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Put(ctx, recordKey(c), record))
 }
 
-// putUnbacked records a cluster pin that has no Kubo pin of its own.
+// putUnbacked records a cluster pin that has no Kubo pin of its own, and makes it a root for Node.GC.
 func (b *pinBatch) putUnbacked(ctx context.Context, c cid.Cid, record []byte) error {
 	return errors.Join(b.records.Put(ctx, unbackedKey(c), record), b.records.Put(ctx, recordKey(c), record))
 }
@@ -222,8 +222,8 @@ func (b *pinBatch) record(ctx context.Context, c cid.Cid) ([]byte, error) {
 	return record, err
 }
 
-// release removes the cluster's Kubo pin for c, if any, and restores the user's direct pin that it
-// displaced.
+// release removes the cluster's Kubo pin for c, if any. If that pin had replaced a direct pin of
+// the user (Kubo allows one pin per CID), the user's pin is restored.
 func (b *pinBatch) release(ctx context.Context, c cid.Cid) error {
 	record, err := b.record(ctx, c)
 	if err != nil {

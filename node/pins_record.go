@@ -29,8 +29,8 @@ var (
 	unbackedPrefix = ds.NewKey("/holdfast/lent")
 )
 
-// The first byte of a record is the pin's mode, or its number of levels. Any further bytes describe
-// the user's direct pin that the cluster's recursive pin displaced.
+// The first byte of a pin record is the pin's mode or, if it is depth-limited, its number of
+// levels. Any further bytes describe a direct pin of the user that the cluster's recursive pin replaced.
 const (
 	recordRecursive = 'r'
 	recordDirect    = 'd'
@@ -70,7 +70,8 @@ func recordKey(c cid.Cid) ds.Key { return recordPrefix.Child(dshelp.NewKeyFromBi
 
 func unbackedKey(c cid.Cid) ds.Key { return unbackedPrefix.Child(dshelp.NewKeyFromBinary(c.Bytes())) }
 
-// hasRecord reports whether the cluster has a pin record for c that covers mode.
+// hasRecord reports whether the cluster has recorded a pin of c on this node that is at least as
+// deep as mode.
 func (o *openNode) hasRecord(ctx context.Context, c cid.Cid, mode api.PinMode) (bool, error) {
 	record, err := o.core.Repo.Datastore().Get(ctx, recordKey(c))
 	if errors.Is(err, ds.ErrNotFound) {
@@ -153,7 +154,7 @@ func (o *openNode) pinState(ctx context.Context, c cid.Cid) (recorded, kept bool
 			return true, true, nil
 		}
 		has, err := o.store.Datastore.Has(ctx, blockrepo.Key(c))
-		return true, has || err != nil, nil // Check reports an unreadable root
+		return true, has || err != nil, nil // an unreadable root still counts as pinned; Check reports it
 	}
 	kept, err = o.pinnedAs(ctx, c, pinner.Recursive)
 	if err == nil && !kept && mode == api.ModeDirect {

@@ -19,8 +19,8 @@ import (
 // formerClusterPinName is the name given to pins that the cluster has handed over to the user.
 const formerClusterPinName = "left by a cluster"
 
-// userPins holds the methods of Node that move pins between the user and the cluster. It is a
-// separate type for the same reason as blockReader.
+// userPins holds the methods of Node that move pins between the user and the cluster. Embedding it
+// puts them in the method set of Node as well as *Node, like those of blockReader.
 type userPins struct{ node *Node }
 
 // UserPins yields the node's pins that the cluster did not make: those of an adopted Kubo
@@ -59,7 +59,7 @@ func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	}
 }
 
-// displacedPins yields the users' direct pins that recursive cluster pins have displaced.
+// displacedPins yields the users' direct pins that were replaced in Kubo by recursive cluster pins.
 func (o *openNode) displacedPins(ctx context.Context, yield func(api.NodePin, error) bool) error {
 	return eachRecord(ctx, o.store, query.Query{Prefix: recordPrefix.String()}, func(c cid.Cid, record []byte) bool {
 		if len(record) < 2 || record[1] != recordDisplaced {
@@ -113,7 +113,7 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 		if !relied {
 			continue
 		}
-		// The unbacked record protects the blocks until the cluster has its own Kubo pin.
+		// Until the cluster has its own Kubo pin, the record under unbackedPrefix keeps the blocks from GC.
 		if err := b.pinner.PinWithMode(ctx, c, kuboMode(record), clusterPinName); err != nil {
 			return was, err
 		}
@@ -121,7 +121,7 @@ func (b *pinBatch) drop(ctx context.Context, c cid.Cid, present map[pinner.Mode]
 			return was, err
 		}
 	}
-	if len(record) > 1 { // also forget the user's displaced pin
+	if len(record) > 1 { // also forget the user's direct pin that the cluster's pin replaced
 		return true, b.records.Put(ctx, recordKey(c), record[:1])
 	}
 	return was, nil

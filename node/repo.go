@@ -50,10 +50,11 @@ var registerDatastores = sync.OnceValue(func() error {
 	return fsrepo.AddDatastoreConfigHandler("pebbleds", blockrepo.ParsePebble)
 })
 
-// Init creates the repository with a new identity, unless it exists.
+// Init creates the repository with a new identity, unless it exists, and then writes or checks the swarm
+// key.
 func Init(c Config) error {
 	if err := c.Validate(); err != nil {
-		return api.Errorf(api.CodeInvalid, "node config: %w", err)
+		return api.Errorf(api.CodeInvalid, "invalid IPFS node config: %w", err)
 	}
 	c = c.withDefaults()
 	if err := registerDatastores(); err != nil {
@@ -110,7 +111,8 @@ func (c Config) writeSwarmKey() error {
 	return nil
 }
 
-// overlaidRepo is a repository with an in-memory config and a datastore that enforces the space limits.
+// overlaidRepo is a Kubo repository whose config is overridden in memory (see Config.overlay) and
+// whose datastore enforces the space limits.
 type overlaidRepo struct {
 	repo.Repo
 	config *kubo.Config
@@ -204,7 +206,7 @@ func readPeerID(dir string) (peer.ID, error) {
 	}
 	id, err := peer.Decode(k.Identity.PeerID)
 	if err != nil {
-		return "", fmt.Errorf("peer ID in config of %s: %w; %s", dir, err, restoreRepoHint)
+		return "", fmt.Errorf("invalid peer ID in the config of %s: %w; %s", dir, err, restoreRepoHint)
 	}
 	return id, nil
 }
@@ -248,8 +250,9 @@ func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	return stat, nil
 }
 
-// Free returns how many bytes of blocks may still be written, given the disk's reserve and
-// StorageMax. The value is at most a second old. It fails in the same cases as RepoID.
+// Free returns how many bytes of blocks may still be written, given Config.Reserve and StorageMax.
+// The value is at most a second old. Like RepoID, it fails if the repository's directory is gone or
+// replaced.
 func (n *Node) Free(ctx context.Context) (uint64, error) {
 	o, ctx, done, err := n.ops.begin(ctx, "read free space")
 	if err != nil {
@@ -263,8 +266,8 @@ func (n *Node) Free(ctx context.Context) (uint64, error) {
 }
 
 // AllowPacks sets whether the repository in dir may start to store large blocks in pack files,
-// which is the default. Without them writes are slower, but the first release can read every block.
-// A repository that has pack files keeps using them. The node may be running.
+// which is the default. Without them writes are slower, but releases that predate pack files can
+// read every block. A repository that has pack files keeps using them. The node may be running.
 func AllowPacks(dir string, allow bool) error {
 	if err := blockrepo.AllowPacks(vfs.Default, dir, allow); err != nil {
 		return fmt.Errorf("set the block format of the IPFS repository %s: %w", dir, err)

@@ -72,7 +72,7 @@ func (d *repoDir) stat() *api.Error {
 		return api.Errorf(api.CodeUnavailable, "the IPFS node %w: the repository %s was replaced while in use, or its disk is not mounted; "+
 			"restore it, or restart the peer", api.ErrNodeAway, d.dir)
 	}
-	if err == nil { // detect an emptied directory; unlike a lock file, this file is never removed on its own
+	if err == nil { // detect an emptied directory by its file "version", which unlike a lock file always exists
 		_, err = os.Stat(filepath.Join(d.dir, "version"))
 	}
 	if err != nil {
@@ -113,10 +113,11 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 	return id, mark.Cid(), err
 }
 
-// errNoMarker means that the block store does not belong to the repository ID.
+// errNoMarker means that the block holding the repository ID is missing, so the block store was
+// lost or replaced.
 var errNoMarker = errors.New("the repository's marker block is missing")
 
-// checkMarker checks that the marker block exists, and rewrites it if it is corrupt.
+// checkMarker checks that the block holding the repository ID exists, and rewrites it if it is corrupt.
 func checkMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block) error {
 	key := blockrepo.Key(mark.Cid())
 	// Bypass the corruption records: a block recorded as corrupt may be gone by now.
@@ -129,7 +130,7 @@ func checkMarker(ctx context.Context, store *blockrepo.Store, mark blocks.Block)
 	case bytes.Equal(data, mark.RawData()):
 		return nil
 	}
-	_ = store.Corrupt().Add(ctx, key, pack.ErrHashMismatch.Error()) // the returned error is meant for readers of the block
+	_ = store.Corrupt().Add(ctx, key, pack.ErrHashMismatch.Error()) // Add always returns an error, which is meant for readers of the block
 	return writeMarker(ctx, store, mark)
 }
 

@@ -4,7 +4,7 @@ import (
 	"time"
 )
 
-// Worker counts for when Config.Workers is not set.
+// Worker counts and autoscaling parameters, used when Config.Workers is 0.
 const (
 	defaultWorkers = 32
 	maxWorkers     = 256
@@ -17,7 +17,8 @@ const (
 	extraWorkerMemory = 48 << 20
 
 	rescaleInterval = 5 * time.Second
-	// A peer counts as busy if it receives this much per second, or has this many bytes waiting to be written.
+	// The peer counts as busy if it receives busyBytes or busyBlocks per second, or if busyUnwritten
+	// bytes wait to be written.
 	busyBytes     = 16 << 20
 	busyBlocks    = 1000
 	busyUnwritten = 64 << 20
@@ -27,7 +28,7 @@ const (
 type autoscaler struct {
 	current   int          // current number of workers
 	max       int          // upper bound of current
-	unwritten func() int64 // Deps.Held
+	unwritten func() int64 // bytes received but not yet written (Deps.Held); may be nil
 
 	measuredAt    time.Time
 	blocks, bytes uint64 // received since measuredAt

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// maxExamples is the maximum number of pins that a condition lists.
+// maxExamples is the maximum number of example pins in an alert message.
 const maxExamples = 5
 
 // Conditions returns the current alert conditions for this peer's pins, each with a count and a few
@@ -61,8 +61,8 @@ func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
 	return ". Examples: " + strings.Join(out, ", ")
 }
 
-// repairAge is how long a repaired pin is still reported. A repair can finish before the next
-// report to the leader, and would otherwise appear in no alert and no history.
+// repairAge is how long an alert is still shown for a repaired pin. A repair can finish before the
+// next report to the leader, and would otherwise appear in no alert and no history.
 const repairAge = time.Minute
 
 // recentRepairs counts the pins that lost blocks and were repaired recently.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Source is the pinset, the desired state.
+// Source is the replicated pinset, which says what this peer should have pinned.
 type Source interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 	GetMany([]cid.Cid, []api.Pin) error           // fills the second slice in order; Revision is 0 for a missing pin
@@ -23,7 +23,7 @@ type Source interface {
 	Applied() uint64
 }
 
-// Node is the IPFS node, the actual state.
+// Node is the IPFS node that the tracker fetches into, pins in and unpins from.
 type Node interface {
 	// Fetch returns nil once all blocks of the pin are stored locally. progress receives the running
 	// totals and may be called from any goroutine. While the node delays the fetch on purpose, it

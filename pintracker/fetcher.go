@@ -192,16 +192,17 @@ func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, s
 	return nil, store.Item{}, nil
 }
 
-// awaitWorker blocks until a fetch has a worker and may go beyond its first block.
+// awaitWorker blocks until a fetch is granted one of the limited worker slots, which it needs to go
+// beyond its first block, and the IPFS node is available.
 func (f *fetcher) awaitWorker(ctx context.Context, waiter *fetch) error {
 	turn := f.workers.request(waiter)
-	f.wake.wake() // a probe slot is free now
+	f.wake.wake() // this fetch is past its first block, so another may start
 	select {
 	case <-turn:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for f.outage.detected() { // the fetch would only fail as well
+	for f.outage.detected() { // the node is unavailable, so the fetch would only fail
 		waiter.progress(0, 0) // count as active: parked fetches free their workers, so all would run at once when the node is back
 		if !backoff.Sleep(ctx, outagePollInterval) {
 			return ctx.Err()
@@ -258,7 +259,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
 		err = stall.userError(o.fetch.blocks.Load())
 	}
-	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // after progress it counts as an attempt: it may be the cause
+	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // if blocks had arrived, this fetch may have caused the outage, so count the attempt
 	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage
 	if err == nil && !cancelled {
 		f.pinner.add(o)
@@ -280,7 +281,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 		rec = f.reconciler.policy.Failed(rec, api.StatusPinError, err, now)
 		if received := o.fetch.blocks.Load(); rec.Reason == api.ReasonNoProgress || rec.Reason == api.ReasonNoProviders {
 			rec.Reason = api.ReasonOfSilence(received)
-			if received > 0 && received <= had { // no further than an earlier attempt
+			if received > 0 && received <= had { // this attempt got no further than an earlier one
 				rec.Reason = api.ReasonIncomplete
 			}
 		}

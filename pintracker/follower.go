@@ -81,7 +81,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 			continue
 		}
 		changes, ok := f.source.Changes(since)
-		since = applied // the diff covers whatever Changes omitted up to here
+		since = applied // if the feed has a gap, the full diff below covers the changes up to here
 		if !ok {
 			f.requestDiff()
 		}

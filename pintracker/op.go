@@ -16,7 +16,7 @@ import (
 type op struct {
 	cid      string
 	rec      record.Record // current record; only this operation may change it
-	queuedAt int64         // tick at which the record was queued
+	queuedAt int64         // time of the tracker's clock at which the record was queued
 	pin      api.Pin       // the pin as read when the operation began
 	fetch    *fetch        // nil for an unpin
 
@@ -33,8 +33,8 @@ func (o *op) cancelFetch() {
 	}
 }
 
-// hasNewOrigins reports whether the fetch is receiving nothing and pin names origins that it does
-// not know. A fetch uses only the origins that it started with.
+// hasNewOrigins reports whether the fetch is receiving nothing and pin has origins (addresses to
+// fetch from) that the fetch lacks. A fetch uses only the origins that it started with.
 func (o *op) hasNewOrigins(pin api.Pin) bool {
 	if o.fetch == nil || o.fetch.blocks.Load() > 0 && o.fetch.idleFor(time.Now()) < parkAfter {
 		return false
@@ -79,8 +79,8 @@ func (r *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*
 	return o, nil
 }
 
-// basePinSize returns the size of the base of an updated pin, and whether it is pinned recursively
-// on this peer.
+// basePinSize returns the size of c, the pin that a pin update starts from, and whether c is pinned
+// recursively on this peer.
 func (r *reconciler) basePinSize(c api.Cid) (was api.Amount, complete bool, err error) {
 	rec, known, err := r.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
@@ -147,7 +147,7 @@ func (r *reconciler) finish(ops []*op, outcome func(*op, record.Record, int64) r
 				return err
 			}
 			if o.rec = rec; rec.Code == api.CodeTooLarge && next.Status == api.StatusPinQueued && pin.MaxSize != o.pin.MaxSize {
-				o.rec = next // it failed at a limit that no longer applies, which is no reason to decline it
+				o.rec = next // it failed at a max-size that has since changed, so report it as queued, not failed
 			}
 		}
 		return nil

@@ -97,7 +97,7 @@ func (s *orphanScanner) queueOrphans(cids []cid.Cid) (found int, err error) {
 			if _, wanted, err := r.desired(key); err != nil {
 				return err
 			} else if wanted {
-				continue // the diff will create its record
+				continue // allocated to this peer; the full diff will create its record
 			}
 			found++
 			orphan := record.Orphan(r.clock.tick())

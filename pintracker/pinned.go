@@ -44,7 +44,8 @@ func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, er
 	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err
 }
 
-// MarkLost requeues an incomplete pin, unless its record has changed since it was read.
+// MarkLost queues a pin with missing blocks to be fetched again, and reports whether it did. It
+// does nothing if the record has changed since Lookup returned since.
 func (p pinnedRecords) MarkLost(key string, since int64, why error) (lost bool, err error) {
 	err = p.update(func(b *store.Batch) error {
 		rec, known, err := p.store.Get(key)
@@ -88,10 +89,11 @@ func (p pinnedRecords) markAllLost(ctx context.Context, why error) error {
 	})
 }
 
-// Size returns the total of all pinned records, including those under repair, which a scrub may have read.
+// Size returns the pins, blocks and bytes of all pinned records. It includes pins under repair,
+// because a scrub may already have read them.
 func (p pinnedRecords) Size() api.Amount { return p.store.Tally().Needed() }
 
-// Progress returns the saved progress of the full scrub.
+// Progress returns the saved position of the full scrub, the periodic check of all pinned blocks.
 func (p pinnedRecords) Progress() (string, error) { return p.store.Meta(store.MetaScrub) }
 
 // SetProgress saves the progress of the full scrub.
@@ -99,5 +101,5 @@ func (p pinnedRecords) SetProgress(text string, durable bool) error {
 	return p.store.SetMeta(store.MetaScrub, text, durable)
 }
 
-// Tick returns the time of the tracker's clock.
+// Tick returns the tracker's strictly increasing time in Unix nanoseconds.
 func (p pinnedRecords) Tick() int64 { return p.clock.tick() }

@@ -39,7 +39,7 @@ type reconciler struct {
 	ops        map[string]*op
 	pinBuf     []api.Pin // reusable buffer of chunkSize pins
 	lastNewPin time.Time // when the last new pin was seen
-	losses     uint64    // see lossCount
+	losses     uint64    // number of times that a pinned CID was found incomplete
 }
 
 // chunkSize is the maximum number of CIDs reconciled under one hold of mu.
@@ -107,7 +107,8 @@ func (r *reconciler) syncLoop(ctx context.Context) error {
 	}
 }
 
-// latest returns the last tick. Every write up to that tick has been committed.
+// latest returns the last time issued by the tracker's clock. Every record written up to that time
+// has been committed to the store.
 func (r *reconciler) latest() int64 {
 	r.mu.Lock() // a writer holds mu from taking its tick until it commits
 	defer r.mu.Unlock()
@@ -132,7 +133,7 @@ func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 		b.SetIndex(index)
 		if r.store.Present.Stale(r.store.Count(api.StatusUndefined)) {
 			r.store.Present.Forget()
-			r.toDiff.wake() // the diff reads all records and so rebuilds the filter
+			r.toDiff.wake() // a full diff reads all records and so rebuilds the Bloom filter
 		}
 		now := r.clock.tick()
 		return r.store.Each(cids, func(i int, rec record.Record, known bool) error {
@@ -171,16 +172,17 @@ func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bo
 	return b.Put(key, old, &next)
 }
 
-// limitChanged reports whether a fetch must restart for a new max-size. The leader lifts the limit of a
-// claimed pin when its first copy is complete, and a restart would send the other copies to the back of
-// the queue. If such a fetch does reach its old limit, finish requeues it.
+// limitChanged reports whether a fetch must restart because the pin's max-size changed. The
+// exception is a pin with namespace claims, whose limit the leader lifts when its first copy is
+// complete: a restart would send the other copies to the back of the queue. If such a fetch does
+// reach its old limit, finish requeues it.
 func limitChanged(old, pin api.Pin) bool {
 	lifted := pin.Claimed && pin.MaxSize == 0
 	return pin.MaxSize != old.MaxSize && !lifted
 }
 
-// classChanged reports whether a fetch without a worker now belongs in another queue class. r.mu
-// must be held.
+// classChanged reports whether a fetch that has no worker yet now belongs in another queue, because
+// the pin's priority changed. r.mu must be held.
 func (r *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
 	if o.fetch == nil || o.fetch.inStage(stageWorking) {
 		return false

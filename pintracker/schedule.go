@@ -47,10 +47,11 @@ func classOrder(turn uint) (order [2 + len(classesByPriority)]record.Class) {
 	return order
 }
 
-// laneUsage counts the slots and workers that a lane uses. Parked fetches do not count.
+// laneUsage counts the fetches of one lane (the queue of a group of pins) by stage. Fetches that
+// are parked for receiving nothing do not count.
 type laneUsage struct {
 	active   [stageCount]int
-	newest   int  // fetches without a worker that skipped the queue
+	newest   int  // fetches without a worker that were taken from the back of the queue
 	lastTurn uint // turn at which the lane last got a worker
 	turns    uint // number of times it got one
 }
@@ -80,9 +81,10 @@ func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
 	return &w.lanes[record.Lanes+1] // shared by the other classes; counted but never used for scheduling
 }
 
-// laneLoad returns the number of probing fetches in a fresh lane, and whether the lane may start
-// another, provided that startable allows fresh pins. When waiting fetches fill all slots, lanes
-// with few of them may use extra slots; when probes do, so may a lane without one.
+// laneLoad returns how many fetches in a lane of fresh pins are probing (fetching their first
+// block), and whether the lane may start another, provided that startable allows fresh pins. When
+// waiting fetches fill all slots, lanes with few of them may use extra slots; when probes do, so
+// may a lane without one.
 func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,7 +96,8 @@ func (w *workerPool) laneLoad(lane uint8) (n int, allowed bool) {
 	return n, (probing < slots || n == 0) && (probing+waiting < slotsPerWorker*w.limit || s.withoutWorker() < w.extraSlots())
 }
 
-// takeNewest reports whether the next fetch of a lane should take its newest pin.
+// takeNewest reports whether the next fetch from a lane's queue should take the most recently
+// queued pin instead of the oldest (see newestEvery).
 func (w *workerPool) takeNewest(class record.Class, lane uint8) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

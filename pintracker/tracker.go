@@ -29,8 +29,9 @@ type Config struct {
 	CacheBytes int64         // cache size of the status store; default 16 MiB
 	ScrubEvery time.Duration // period in which all pinned blocks are read once; default 30 days, negative for manual only
 	ScrubBytes int           // maximum scrub rate in bytes per second; default 32 MiB
-	// KeepLayout leaves a status store of the first release in its layout until UpgradeLayout is
-	// called. Until then, pin groups are not scheduled fairly.
+	// KeepLayout keeps a status store that Holdfast's first release wrote in its old format, so that
+	// the peer can be rolled back, until UpgradeLayout is called. Until then, new pins share one queue
+	// instead of taking turns by namespace or name prefix.
 	KeepLayout bool
 	Rand       *rand.Rand // source of jitter, not to be shared; randomly seeded if nil
 }
@@ -39,16 +40,16 @@ type Config struct {
 const (
 	batchSize        = 500                    // pins per call of Node.Pin or Node.Unpin
 	maxFetched       = 4 * batchSize          // fetched pins that may wait for Node.Pin
-	parkAfter        = 3 * time.Second        // a fetch without a block for this long gives up its worker
+	parkAfter        = 3 * time.Second        // a fetch that receives no block for this long is parked: it frees its worker
 	parkedPerWorker  = 8                      // parked fetches allowed per worker; the excess is cancelled
 	minParkedTime    = 10 * time.Second       // an excess parked fetch still gets this long to receive a block
-	probesPerWorker  = 8                      // probing fetches per worker
-	slotsPerWorker   = 16                     // probing and waiting fetches per worker
-	youngPinAge      = 24 * time.Hour         // pins younger than this go before the backlog
+	probesPerWorker  = 8                      // fetches of a first block allowed per worker
+	slotsPerWorker   = 16                     // fetches allowed per worker that are at their first block or wait for a worker
+	youngPinAge      = 24 * time.Hour         // pins younger than this are fetched before older ones
 	diskFullPause    = 30 * time.Second       // no new fetches for this long after a full disk
 	batchDelay       = time.Millisecond / 2   // delay between rounds, so that work accumulates into batches
 	busyBatchDelay   = 5 * time.Millisecond   // delay after a round that started at least busyThreshold fetches
-	busyThreshold    = 16                     // fetches per round that indicate a stream of single pins
+	busyThreshold    = 16                     // fetches started in one round that count as high load
 	goroutineIdle    = time.Second            // an idle fetch goroutine exits after this long
 	pinInterval      = 100 * time.Millisecond // between Node.Pin calls under load: each syncs the disk and delays the Raft log
 	busyPinCount     = 32                     // pins per pinInterval that count as load
@@ -149,7 +150,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	// Verification does not need the pinset, which may lag until there is a leader.
+	// The scrubber and the repository checks do not need the pinset, which may lag until there is a leader.
 	g.Go(func() error { return t.reconciler.syncLoop(gctx) })
 	g.Go(func() error { return t.scrubber.ResumeCheckPins(gctx, rest) })
 	g.Go(func() error { return t.scrubber.Run(gctx) })

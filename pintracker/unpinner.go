@@ -132,7 +132,7 @@ func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) 
 	var checks errgroup.Group
 	checks.SetLimit(maxReleaseChecks)
 	for i, o := range ops {
-		// o.pin may be stale by now.
+		// Reread the pin: o.pin may be stale by now.
 		pin, here, err := u.reconciler.desired(o.cid)
 		if err != nil {
 			return nil, err
@@ -163,9 +163,9 @@ func (u *unpinner) postpone(ops []*op, keep []bool, why string) ([]*op, error) {
 	})
 }
 
-// rejected reports whether a moved pin can be dropped at once because this peer rejected it. Its
-// partial data is already garbage, and its new holders may never get it. The node is checked as
-// well, since it may hold an earlier, shallower pin of the CID.
+// rejected reports whether this peer failed to fetch a moved pin for its size or for lack of space,
+// and so can drop it at once. Its partial data is already garbage, and its new holders may never
+// get it. The node is checked as well, since it may hold an earlier, shallower pin of the CID.
 func (u *unpinner) rejected(ctx context.Context, o *op) bool {
 	if !o.rec.Rejected() {
 		return false

@@ -33,8 +33,8 @@ const (
 // fetch is the state of one attempt to fetch a pin.
 type fetch struct {
 	class     record.Class // queue class that it came from
-	lane      uint8        // lane within that class
-	newest    bool         // it skipped the queue
+	lane      uint8        // sub-queue within that class; see record.Lanes
+	newest    bool         // it was taken from the back of its queue; see newestEvery
 	dueAt     time.Time    // when it became due
 	startedAt time.Time
 	cancel    context.CancelCauseFunc
@@ -96,7 +96,7 @@ func (f *fetch) copyProgress(rec *record.Record) {
 // unavailable content does not block other pins.
 type workerPool struct {
 	limit        int           // minimum number of workers; all slot limits derive from it
-	fetchTimeout time.Duration // Config.Patience
+	fetchTimeout time.Duration // a fetch fails after this long without a block (Config.Patience)
 
 	mu          sync.Mutex
 	running     map[*fetch]struct{}
@@ -111,7 +111,7 @@ type workerPool struct {
 
 type classCounts [record.ClassCount]int
 
-// sum returns the total and the part of it that is not urgent.
+// sum returns the number of fetches in all classes, and in those other than High and Fresh.
 func (c *classCounts) sum() (all, background int) {
 	for class, n := range c {
 		all += n
@@ -166,16 +166,16 @@ func (w *workerPool) startable(now time.Time) (allowed [record.ClassCount]bool, 
 		class := record.Class(c)
 		unfinished := w.active[stageProbing][c] + w.active[stageWaiting][c]
 		allowed[c] = all && (background || urgent(class)) && unfinished+w.active[stageWorking][c] < w.classLimit(class) ||
-			class == record.High && unfinished < w.extraSlots() || // a few slots are always available
-			class == record.Fresh && probing < ceiling && probing+waiting < limit+reserved(limit) // subject to laneLoad
+			class == record.High && unfinished < w.extraSlots() || // high-priority pins always have a few slots
+			class == record.Fresh && probing < ceiling && probing+waiting < limit+reserved(limit) // laneLoad decides which lanes may use these extra slots
 		some = some || allowed[c]
 	}
 	return allowed, some
 }
 
-// probeSlots returns how many fetches may probe, and the ceiling up to which a fresh lane without a
-// probe may start one anyway. Unavailable content holds a slot for seconds, and another group must not
-// wait for that. w.mu must be held.
+// probeSlots returns how many fetches may be fetching their first block at once, and the higher
+// ceiling that applies to a lane of fresh pins with no such fetch. Unavailable content holds a slot
+// for seconds, and other pin groups must not wait for that. w.mu must be held.
 func (w *workerPool) probeSlots(now time.Time) (slots, ceiling int) {
 	if now.Sub(w.pausedUntil) <= diskFullPause { // the disk was full a moment ago
 		return w.limit, w.limit
@@ -184,7 +184,8 @@ func (w *workerPool) probeSlots(now time.Time) (slots, ceiling int) {
 	return max(w.limit, all-w.parked), all + reserved(all)
 }
 
-// extraSlots returns how many fetches may start even though the waiting limit is reached.
+// extraSlots returns how many fetches without a worker a lane, or the high-priority class, may have
+// even when all regular slots are taken.
 func (w *workerPool) extraSlots() int { return max(1, w.limit/4) }
 
 func (w *workerPool) begin(f *fetch) {
@@ -301,7 +302,7 @@ func (w *workerPool) pause(d time.Duration) {
 	}
 }
 
-// nextWake returns the time until the pool needs attention, at most limit.
+// nextWake returns the time until park must run again or a pause ends, at most limit.
 func (w *workerPool) nextWake(now time.Time, limit time.Duration) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -314,8 +315,9 @@ func (w *workerPool) nextWake(now time.Time, limit time.Duration) time.Duration 
 	return limit
 }
 
-// park parks idle fetches and unparks those that receive blocks again. It cancels fetches that have
-// been idle for fetchTimeout or, if too many are parked, for minParkedTime.
+// park frees the workers of fetches that receive no blocks, and counts them again once blocks
+// arrive. It cancels fetches that have been idle for fetchTimeout or, if too many are parked, for
+// minParkedTime.
 func (w *workerPool) park(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
-// serveOperation runs the handler of o if the caller has its scope.
+// serveOperation runs the handler of o if the caller has the required token scope. It writes an
+// audit record of a successful administrative change, unless the handler does that itself.
 func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *operation, known parameters) {
 	scope := o.Scope
 	if o.OrScope != "" && api.CallerOf(r.Context()).May(o.OrScope) {
@@ -29,7 +30,7 @@ func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *opera
 		return
 	}
 	out := &recorder.Writer{ResponseWriter: w}
-	defer func() { // also if a stream of progress is aborted
+	defer func() { // deferred so that it also runs if the handler aborts a progress stream by panicking
 		if out.Status/100 == 2 {
 			s.auditChange(r, q)
 		}
@@ -39,7 +40,7 @@ func (s *server) serveOperation(w http.ResponseWriter, r *http.Request, o *opera
 
 const (
 	adminAction  = "admin"         // api.AuditRecord.Action of an administrative request
-	auditTimeout = 2 * time.Second // the response waits for the record
+	auditTimeout = 2 * time.Second // bounds how long writing the audit record delays the response
 )
 
 // auditChange records an administrative request that has succeeded. The change stands even if that fails,
@@ -54,14 +55,14 @@ func (s *server) auditChange(r *http.Request, q *query) {
 	detail := r.Method + " " + (&url.URL{Path: r.URL.Path, RawQuery: declared.Encode()}).RequestURI()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), auditTimeout)
 	defer cancel()
-	// Before its upgrade is complete, a cluster has no audit log.
+	// Ignore "unsupported": a cluster has no audit log until all its peers are upgraded.
 	if err := s.config.Auditor.RecordAudit(ctx, adminAction, detail); err != nil && api.CodeOf(err) != api.CodeUnsupported {
 		s.log.Warn("cannot write the audit record of a change", "request", detail, "by", api.CallerOf(ctx).String(), "error", err)
 	}
 }
 
-// permitWrite checks the scopes for one pin or unpin. A forced pin can make content expire, so it
-// needs both.
+// permitWrite checks the caller's token scopes for one pin or unpin. A forced pin can make content
+// expire, so it needs both the pin and the unpin scope.
 func permitWrite(caller api.Caller, unpin, force bool) *api.Error {
 	if !unpin {
 		if err := route.Permit(caller, api.ScopePin); err != nil || !force {
@@ -71,7 +72,7 @@ func permitWrite(caller api.Caller, unpin, force bool) *api.Error {
 	return route.Permit(caller, api.ScopeUnpin)
 }
 
-// permittedLines fails the lines that the caller may not execute.
+// permittedLines passes the lines through, setting Err on those that the caller's scopes do not allow.
 func permittedLines(caller api.Caller, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkLine] {
 	if caller.May(api.ScopePin) && caller.May(api.ScopeUnpin) {
 		return lines

@@ -86,7 +86,7 @@ func (q *query) addParams(now time.Time) api.AddParams {
 	p.StreamChannels = q.boolean("stream-channels", true)
 	p.NoPin = q.boolean("no-pin", false)
 	p.OnlyHash = q.boolean("only-hash", false)
-	q.boolean("recursive", false) // validated only; the client applies these
+	q.boolean("recursive", false) // only validated: recursive and hidden are options of the client
 	q.boolean("hidden", false)
 	q.checkAdd(p)
 	return p

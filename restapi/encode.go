@@ -22,7 +22,7 @@ type encoder struct {
 	err   error
 	peers map[peer.ID]string
 	addrs map[string]encodedAddrs // IPFS node addresses, by cluster peer
-	keys  []string                // scratch
+	keys  []string                // reused buffer for sorting metadata keys
 }
 
 type encodedAddrs struct {
@@ -38,7 +38,7 @@ func newEncoder() *encoder {
 // concurrent use.
 type PinLines struct{ encoder *encoder }
 
-// NewPinLines returns a new PinLines.
+// NewPinLines returns an encoder that writes each pin as one line of JSON.
 func NewPinLines() *PinLines { return &PinLines{newEncoder()} }
 
 // Append appends pin and a newline to a buffer.
@@ -152,7 +152,7 @@ func (e *encoder) metadata(m map[string]string) {
 	e.buf = append(e.buf, '}')
 }
 
-// pin writes pinJSON(p).
+// pin writes p as JSON, with the same output as json.Marshal(pinJSON(p)).
 func (e *encoder) pin(p api.Pin) {
 	e.raw(`{"replication_factor_min":`)
 	e.integer(p.ReplicationFactorMin)
@@ -209,7 +209,7 @@ func (e *encoder) pin(p api.Pin) {
 	e.buf = append(e.buf, '}')
 }
 
-// namespace writes the field of that name, unless name is empty.
+// namespace writes the "namespace" member of a JSON object, unless name is empty.
 func (e *encoder) namespace(name string) {
 	if name != "" {
 		e.raw(`,"namespace":`)
@@ -232,8 +232,8 @@ func (e *encoder) sizedPin(p api.SizedPin) {
 	e.buf = append(e.buf, '}')
 }
 
-// newOptions writes the options added after log command version 1. It is a separate function
-// because using the Options table moves options to the heap, which most pins can avoid.
+// newOptions writes the pin options that IPFS Cluster lacks, if they are set. It is a separate
+// function because using the Options table moves options to the heap, which most pins can avoid.
 func (e *encoder) newOptions(options api.PinOptions) {
 	for _, option := range api.Options {
 		if option.Since > 0 && option.Given(&options) {
@@ -260,7 +260,7 @@ func (e *encoder) change(c api.PinChange) {
 	e.buf = append(e.buf, '}')
 }
 
-// status writes statusJSON(g).
+// status writes g as JSON, with the same output as json.Marshal(statusJSON(g)).
 func (e *encoder) status(g api.GlobalPinInfo) {
 	e.raw(`{"cid":`)
 	e.cid(g.Cid)

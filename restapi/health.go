@@ -15,8 +15,8 @@ type Health interface {
 	Readiness(context.Context) api.Readiness
 }
 
-// IsHealth reports whether NewHealth serves path. These paths need no credentials, so that probes
-// can use them.
+// IsHealth reports whether path is /health or /health/ready. These paths need no credentials, so
+// that probes can use them.
 func IsHealth(path string) bool { return path == "/health" || path == "/health/ready" }
 
 // NewHealth returns a handler for only /health and /health/ready, for use while the peer cannot
@@ -28,8 +28,8 @@ func NewHealth(health Health) http.Handler {
 	return mux
 }
 
-// NewPublicHealth is like NewHealth, for unauthenticated callers. It reports the names of the
-// reasons but not their messages, which reveal peers, disks and content.
+// NewPublicHealth is like NewHealth, for unauthenticated callers. It names the reasons why the peer
+// is not ready but omits their messages, which reveal peers, disks and content.
 func NewPublicHealth(health Health) http.Handler { return NewHealth(redactedHealth{health}) }
 
 type redactedHealth struct{ health Health }

@@ -64,8 +64,8 @@ func (s *server) changes(w http.ResponseWriter, r *http.Request, q *query) {
 
 var errStopping = api.Errorf(api.CodeUnavailable, "this peer is shutting down; continue on another peer")
 
-// followChanges streams the past changes and then new ones. It sends the header as soon as the past
-// ones are known to be available, so that the client sees that it is connected.
+// followChanges streams the past pinset changes and then new ones. It sends the header as soon as
+// the past ones are known to be available, so that the client sees that it is connected.
 func (s *server) followChanges(ctx context.Context, w http.ResponseWriter, r *http.Request, since uint64) {
 	out := s.newStreamWriter(w, r)
 	out.hold = false // the stream never ends

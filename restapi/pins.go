@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pin validates the options before it resolves a path, so that validation errors do not depend on
-// the network.
+// pin serves POST /pins/{cid} and its path form. It validates the options before it resolves a
+// path, so that validation errors do not depend on the network.
 func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 	options, force := q.pinOptions(time.Now()), q.boolean("force", false)
 	if q.err != nil {

@@ -92,8 +92,8 @@ func (q *query) rejectWith(name string, err error) {
 	}
 }
 
-// text returns a parameter. Reading an undeclared one fails the request, which keeps the route
-// table and the reference complete.
+// text returns a query parameter. Reading one that the route does not declare fails the request,
+// which keeps the route table and the reference complete.
 func (q *query) text(name string) string {
 	if !q.known[name] && q.err == nil {
 		q.err = api.Errorf(api.CodeInternal, "parameter %s is not declared in the route table", name)
@@ -185,7 +185,7 @@ func (q *query) commas(name string) []string {
 	return strings.Split(text, ",")
 }
 
-// pinOptions parses pinParams. expire-in is relative to now.
+// pinOptions parses the pin options in the query. expire-in is relative to now.
 func (q *query) pinOptions(now time.Time) api.PinOptions {
 	o, err := api.ReadPinOptions(q.values, now)
 	if q.err == nil {
@@ -204,7 +204,7 @@ func (q *query) types(name string) []api.PinType {
 	return out
 }
 
-// index parses a log index.
+// index parses a Raft log index. It returns 0 if the parameter is absent.
 func (q *query) index(name string) uint64 {
 	text := q.text(name)
 	if text == "" {
@@ -217,7 +217,7 @@ func (q *query) index(name string) uint64 {
 	return out
 }
 
-// pinFilter parses filterParams.
+// pinFilter parses the query parameters that select pins by name, metadata, peer, type and time.
 func (q *query) pinFilter() api.PinFilter {
 	f := api.PinFilter{Name: q.text("name"), NamePrefix: q.text("name-prefix"), Types: q.types("type"),
 		Peer: q.peer("peer"), CreatedAfter: q.timestamp("created-after"), CreatedBefore: q.timestamp("created-before")}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	maxConcurrentProofs = 4 // each holds about 30 MB until its client has read it
+	maxConcurrentProofs = 4 // each storage proof holds about 30 MB of memory until its client has read it
 	proofQueueTimeout   = 10 * time.Second
 )
 

@@ -202,7 +202,7 @@ func (s *server) pinOperations() []operation {
 				Example: "-F file=@hello.txt"},
 			Responses: []any{api.AddedOutput{}, []api.AddedOutput{}}, Stream: true,
 			Errors: withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}),
-		// Everything after the namespace is a content path.
+		// Everything after /pins is a content path, such as /ipfs/CID/name.
 		op("POST", byPath, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and pins the resulting CID.",
@@ -286,14 +286,14 @@ func (s *server) listOperations() []operation {
 	}
 }
 
-// rejectTokenRequest serves POST /token for requests that reach this handler. Those with a valid
-// password are served earlier, by the HTTP server's authentication.
+// rejectTokenRequest answers POST /token with an error that asks for a password. Requests with a
+// valid one never get here: the HTTP server's authentication serves them.
 func (s *server) rejectTokenRequest(w http.ResponseWriter, r *http.Request) {
 	s.fail(w, r, api.ErrWantsPassword)
 }
 
-// withReadPoint adds readParams to an operation. The handler waits for the requested consistency,
-// and reports the applied log index in a header.
+// withReadPoint adds the parameters consistent and wait-index to an operation. The handler waits
+// for the requested consistency, and reports the applied log index in a header.
 func (s *server) withReadPoint(o operation) operation {
 	o.Sets = slices.Concat(o.Sets, []route.Set{readParams})
 	o.Errors = withCodes(o.Errors, api.CodeNoLeader)

@@ -46,11 +46,12 @@ type server struct {
 	adder      Adder
 	config     Config
 	router     *mux.Router
-	proofSlots chan struct{} // semaphore for proofs being built or sent
+	proofSlots chan struct{} // semaphore for the storage proofs being built or sent
 }
 
 // New returns the handler of the REST API. The caller is responsible for listening, TLS,
-// authentication, CORS and Host checks. The handler checks the scopes of the request's api.CallerOf.
+// authentication, CORS and Host checks. The handler checks the token scopes of the client, which it
+// gets from the request context with api.CallerOf.
 func New(service Service, adder Adder, config Config) http.Handler {
 	s := &server{
 		responder:  newResponder(config.Logger, config.Spools),

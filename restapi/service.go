@@ -28,7 +28,7 @@ type Pinset interface {
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 	// Bulk executes lines and yields one result for each, in order.
 	Bulk(context.Context, iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult]
-	// ConfirmUnpins confirms the unpins that the unpin guard refused with token.
+	// ConfirmUnpins allows the unpins that were refused as a possible mass unpin; token is from that error.
 	ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error)
 	// PreviewUnpins yields what each line would unpin, without changing anything.
 	PreviewUnpins(context.Context, iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview]
@@ -59,7 +59,7 @@ type Statuses interface {
 // Peer describes the local peer.
 type Peer interface {
 	Health
-	// ReadAt waits until reads satisfy the read point, and returns a log index that they include.
+	// ReadAt waits until local reads have the requested consistency, and returns a log index they include.
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	ID(context.Context) (api.ID, error)
 	Version() api.Version
@@ -73,7 +73,7 @@ type Members interface {
 	RemovePeer(context.Context, api.RemoveRequest) error
 	SetRole(context.Context, api.RoleRequest) error
 	TransferLeadership(context.Context, peer.ID) error
-	// Drain optionally begins or cancels a drain, and returns its progress.
+	// Drain optionally begins or cancels moving all pins off a peer, and returns the progress.
 	Drain(context.Context, api.DrainRequest) (api.Drain, error)
 	// RepoGC runs GC on one peer at a time and yields progress. The run stops when ctx is cancelled or
 	// the caller stops iterating.
@@ -84,7 +84,7 @@ type Members interface {
 type NodePins interface {
 	NodePins(context.Context) iter.Seq2[api.NodePin, error]
 	RemoveNodePin(context.Context, api.Cid) error
-	// HandOver removes the pre-existing pins that the cluster now covers.
+	// HandOver removes from the IPFS node those of its own pins whose content the cluster now keeps.
 	HandOver(context.Context) (api.Handover, error)
 }
 
@@ -92,11 +92,11 @@ type NodePins interface {
 // proofs and policy. Every peer gives the same results.
 type Copies interface {
 	Repair(context.Context) (api.Repair, error)
-	// Maintain optionally begins or ends a maintenance window, and lists the windows.
+	// Maintain optionally begins or ends a maintenance window (a pause of repair), and lists the windows.
 	Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error)
 	// Rebalance optionally plans, begins or cancels a rebalance, and returns its progress.
 	Rebalance(context.Context, api.RebalanceRequest) (api.Rebalance, error)
-	// Scrub optionally starts or pauses scrubs, and returns their progress.
+	// Scrub optionally starts or pauses the verification of stored blocks, and returns its progress.
 	Scrub(context.Context, api.ScrubRequest) ([]api.Scrub, error)
 	// Usage returns the total size of the pins that a filter selects, ignoring After and Limit.
 	Usage(context.Context, api.PinFilter) (api.Usage, error)
@@ -104,8 +104,8 @@ type Copies interface {
 	Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
 	// Prove collects storage proofs from the holders of a pin.
 	Prove(context.Context, api.Challenge) (api.Proof, error)
-	// Policy optionally previews, begins or cancels applying the policy to existing pins, and returns
-	// the progress.
+	// Policy optionally previews, begins or cancels applying the default replication settings to
+	// existing pins, and returns the progress.
 	Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error)
 }
 

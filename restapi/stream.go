@@ -53,7 +53,7 @@ func stream[T any](a *responder, w http.ResponseWriter, r *http.Request, items i
 		}
 		if err != nil {
 			failed = err
-			break // end may panic, which must not happen inside the iterator
+			break // out.end may panic to abort the connection, which must not happen inside the iterator
 		}
 	}
 	out.end(failed)
@@ -70,7 +70,7 @@ type streamWriter struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	encoder *encoder
-	mark    bool                // the client asked for the end mark
+	mark    bool                // the client asked for a final line that marks the end (endMark)
 	hold    bool                // buffer the entire response
 	array   bool                // send one JSON array instead of lines; requires hold
 	spill   bool                // spool lines to a file instead of blocking on a slow client
@@ -208,7 +208,7 @@ func (o *streamWriter) sendBuffered() {
 
 // close releases the buffers. It is safe to call after end.
 func (o *streamWriter) close() {
-	_ = o.lines.close() // end has handled the error
+	_ = o.lines.close() // streamWriter.end has already handled this error
 	o.buffered.Close()
 }
 
@@ -263,7 +263,7 @@ type lineSender struct {
 func newLineSender(w http.ResponseWriter, spilled *spool.Spool) *lineSender {
 	l := &lineSender{w: w, spilled: spilled, done: make(chan struct{}), due: true}
 	l.more.L, l.drained.L = &l.mu, &l.mu
-	go l.send() // close waits for it
+	go l.send() // lineSender.close waits for this goroutine
 	return l
 }
 

@@ -29,13 +29,13 @@ type Tenancy interface {
 	// CreateToken stores a token with the Name, Namespace, Scopes and ExpiresAt of the argument, and
 	// returns it with its ID and Secret.
 	CreateToken(ctx context.Context, token api.Token) (api.Token, error)
-	// Tokens yields the API tokens of a namespace, or of all if namespace is api.AllNamespaces. It omits
-	// those of upload URLs.
+	// Tokens yields the API tokens of a namespace, or of all if namespace is api.AllNamespaces. It
+	// omits the single-use tokens behind upload URLs.
 	Tokens(ctx context.Context, namespace string) iter.Seq2[api.Token, error]
 	RevokeToken(ctx context.Context, id string) error
 
-	// UsageReport returns the usage of a namespace, with the days from that of since to today. A zero
-	// since means all recorded days.
+	// UsageReport returns the usage of a namespace, with one entry per day from the day of since until
+	// today. A zero since means all recorded days.
 	UsageReport(ctx context.Context, namespace string, since time.Time) (api.UsageReport, error)
 	// Audit yields the records that query selects. If it names no namespace, an administrator gets
 	// the records of all namespaces and any other caller those of its own.
@@ -84,7 +84,7 @@ func (s *server) audit(w http.ResponseWriter, r *http.Request, q *query) {
 // encodeValue encodes an item of a listing with encoding/json.
 func encodeValue[T any](e *encoder, item T) { e.value(item) }
 
-// namespaces parses the name of a namespace, or api.AllNamespaces.
+// namespaces parses a parameter whose value is a namespace name, or "*" for all namespaces.
 func (q *query) namespaces(name string) string {
 	text := q.text(name)
 	if text != "" && text != api.AllNamespaces {
@@ -93,9 +93,9 @@ func (q *query) namespaces(name string) string {
 	return text
 }
 
-// rejectUnread fails a request that has a body, or a parameter that is undeclared, empty or repeated.
-// Other routes ignore these, but here the result would be a namespace without its quota or a token
-// without its expiry.
+// rejectUnread fails a request that has a body, or a parameter that is undeclared, empty or
+// repeated. Other routes ignore these, but here ignoring them could create a namespace without its
+// quota or a token without its expiry.
 func (q *query) rejectUnread(r *http.Request) {
 	if q.err == nil && r.ContentLength != 0 {
 		var first [1]byte

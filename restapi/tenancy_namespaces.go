@@ -90,7 +90,7 @@ func (s *server) writeNamespace(write func(Tenancy, context.Context, string, api
 }
 
 func (s *server) removeNamespace(w http.ResponseWriter, r *http.Request, q *query) {
-	q.rejectUnread(r) // dry-run, for one, must not be ignored
+	q.rejectUnread(r) // ignoring an unknown parameter such as dry-run would really remove the namespace
 	name, force := q.pathNamespace(r), q.boolean("force", false)
 	if q.err == nil {
 		q.err = s.config.Tenancy.RemoveNamespace(r.Context(), name, force)
@@ -111,7 +111,7 @@ func (q *query) pathNamespace(r *http.Request) string {
 	return name
 }
 
-// namespaceChange parses namespaceParams.
+// namespaceChange parses the query parameters that set a namespace's quota and mass-unpin guard.
 func (q *query) namespaceChange() api.NamespaceChange {
 	change := api.NamespaceChange{MaxPins: q.limit64("max-pins"), MaxPending: q.limit64("max-pending"),
 		MaxRate: q.limit32("max-rate"), MaxReplication: q.limit32("max-replication")}
@@ -127,10 +127,10 @@ func (q *query) namespaceChange() api.NamespaceChange {
 	return change
 }
 
-// limit64 parses a limit of a quota. It returns nil if the parameter is absent.
+// limit64 parses a quota limit, where 0 means none. It returns nil if the parameter is absent.
 func (q *query) limit64(name string) *uint64 { return parseLimit[uint64](q, name) }
 
-// limit32 is like limit64.
+// limit32 parses a quota limit that must fit in 32 bits. It returns nil if the parameter is absent.
 func (q *query) limit32(name string) *uint32 { return parseLimit[uint32](q, name) }
 
 func parseLimit[T uint32 | uint64](q *query, name string) *T {

@@ -33,7 +33,7 @@ func (s *server) usageOperations() []operation {
 	}
 }
 
-// reportOptions parses reportParams.
+// reportOptions parses the since and format parameters of a usage report.
 func (q *query) reportOptions() (since time.Time, csv bool) {
 	format := q.text("format")
 	if format != "" && format != "json" && format != "csv" {
@@ -69,7 +69,7 @@ func (s *server) usageReports(w http.ResponseWriter, r *http.Request, q *query) 
 	}
 }
 
-// allReports yields the reports of the namespaces that the caller may see. The default namespace has none.
+// allReports yields the usage report of each namespace that the caller may see, except the default one.
 func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.UsageReport, error] {
 	return func(yield func(api.UsageReport, error) bool) {
 		all, err := s.config.Tenancy.Namespaces(ctx)

@@ -16,12 +16,12 @@ import (
 
 // Uploads implements upload URLs and resumable uploads.
 type Uploads interface {
-	// CreateURL issues an upload URL for the caller's namespace. It leaves the field URL empty.
+	// CreateURL issues a single-use upload URL for the caller's namespace. It sets Path, but not URL.
 	CreateURL(ctx context.Context, grant api.UploadGrant, expiry time.Duration) (api.UploadURL, error)
-	// AddByURL uses up the upload URL with this secret, adds the body of r, and returns the root.
+	// AddByURL consumes the single-use upload URL with this secret, adds r's body, and returns the root.
 	AddByURL(r *http.Request, secret, filename string) (api.AddedOutput, error)
-	// ServeResumable serves a request of the tus protocol. id is empty for the collection. If it
-	// returns an error, it has set only headers.
+	// ServeResumable serves a request of the tus resumable upload protocol. id is empty for /uploads
+	// itself. If it returns an error, it has written no status or body, so the caller can report it.
 	ServeResumable(w http.ResponseWriter, r *http.Request, id string) error
 }
 
@@ -29,13 +29,13 @@ type Uploads interface {
 // come from any origin, because its handler checks the secret in the path.
 func IsUploadURL(r *http.Request) bool { return api.IsUploadURL(r.URL.Path) }
 
-// Lifetimes of an upload URL.
+// Default and maximum time for which an upload URL is valid.
 const (
 	defaultURLExpiry = 15 * time.Minute
 	maxURLExpiry     = 7 * 24 * time.Hour
 )
 
-// dagParams are the parameters of an add that do not concern its response or its client.
+// dagParams are the parameters of POST /add that also apply to upload URLs and resumable uploads.
 var dagParams = slices.DeleteFunc(slices.Clone(addParams), func(p route.Param) bool {
 	return slices.Contains([]string{"progress", "stream-channels", "recursive", "hidden", "shard", "nocopy"}, p.Name)
 })
@@ -96,8 +96,8 @@ func (s *server) uploadOperations() []operation {
 	}
 }
 
-// ParseAddQuery parses the query string of POST /add, ignoring unknown parameters. Uploads that are
-// added after they were requested store their options in that form.
+// ParseAddQuery parses the query string of POST /add, ignoring unknown parameters. Upload URLs and
+// resumable uploads store their options in that form until the content arrives.
 func ParseAddQuery(text string) (api.AddParams, error) {
 	values, err := url.ParseQuery(text)
 	if err != nil {

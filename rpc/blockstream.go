@@ -41,7 +41,8 @@ func (c *Client) OpenBlocks(ctx context.Context, to peer.ID) *BlockStream {
 	return s
 }
 
-// Put sends a batch. The error may belong to an earlier batch; after one, only Close is allowed.
+// Put sends a batch of blocks without waiting for it to be stored, so an error may belong to an
+// earlier batch. After an error, only Close is allowed.
 func (s *BlockStream) Put(blocks []api.Block) error {
 	return s.send(api.BlockBatch{Blocks: blocks})
 }
@@ -159,8 +160,8 @@ func (s *BlockStream) fail(err error) error {
 }
 
 // PutBlocks stores batches until one has End set. It acknowledges each once it is written, and the
-// last once all are durable. The GC lease lasts until the sender, having created the pin, closes
-// the stream (INV-KEPT), or until it is idle for blockIdleTimeout.
+// last once all are durable. GC is blocked on this peer until the sender, having created the pin,
+// closes the stream (INV-KEPT), or until the stream is idle for blockIdleTimeout.
 func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, out chan<- Reply[uint64]) error {
 	defer close(out)
 	release, err := s.handler.Lease(ctx)

@@ -51,23 +51,25 @@ func (c *Client) Unpin(ctx context.Context, to peer.ID, in api.UnpinRequest) (ap
 	return call[api.UnpinRequest, api.PinResult](ctx, c, to, serviceCluster, "Unpin", in)
 }
 
-// Bulk forwards lines of a bulk write to the leader.
+// Bulk forwards a batch of pin and unpin requests to the leader, and returns their results.
 func (c *Client) Bulk(ctx context.Context, to peer.ID, in []api.BulkLine) ([]api.BulkResult, error) {
 	return call[[]api.BulkLine, []api.BulkResult](ctx, c, to, serviceCluster, "Bulk", in)
 }
 
-// Allocate requests from the leader the placement of an add.
+// Allocate asks the leader which peers should receive the blocks of content that is about to be added.
 func (c *Client) Allocate(ctx context.Context, to peer.ID, in api.PinOptions) (api.Placement, error) {
 	return call[api.PinOptions, api.Placement](ctx, c, to, serviceCluster, "Allocate", in)
 }
 
-// Decline reports to the leader that this peer cannot hold a replica.
+// Decline tells the leader that this peer cannot store a pin allocated to it, so that the leader
+// reallocates the pin.
 func (c *Client) Decline(ctx context.Context, to peer.ID, in api.DeclineRequest) error {
 	_, err := call[api.DeclineRequest, Nothing](ctx, c, to, serviceCluster, "Decline", in)
 	return err
 }
 
-// ConfirmUnpins confirms to the leader that a mass unpin is intended.
+// ConfirmUnpins tells the leader that a mass unpin, which it refused as a possible accident, is
+// intended. token comes from that refusal.
 func (c *Client) ConfirmUnpins(ctx context.Context, to peer.ID, token string) (api.UnpinsConfirmed, error) {
 	return call[string, api.UnpinsConfirmed](ctx, c, to, serviceCluster, "ConfirmUnpins", token)
 }
@@ -77,7 +79,8 @@ func (c *Client) Manage(ctx context.Context, to peer.ID, in api.ManageRequest) (
 	return call[api.ManageRequest, api.ManageResult](ctx, c, to, serviceCluster, "Manage", in)
 }
 
-// ReadIndex returns the leader's index that a consistent read must reach.
+// ReadIndex asks the leader for a log index that covers every acknowledged write. A read is
+// consistent once this peer has applied that index.
 func (c *Client) ReadIndex(ctx context.Context, to peer.ID) (uint64, error) {
 	return call[Nothing, uint64](ctx, c, to, serviceCluster, "ReadIndex", Nothing{})
 }
@@ -88,7 +91,7 @@ func (c *Client) RemovePeer(ctx context.Context, to peer.ID, in api.RemoveReques
 	return err
 }
 
-// SetRole sets a member's desired role on the leader.
+// SetRole asks the leader to make a member a voter or a learner.
 func (c *Client) SetRole(ctx context.Context, to peer.ID, in api.RoleRequest) error {
 	_, err := call[api.RoleRequest, Nothing](ctx, c, to, serviceCluster, "SetRole", in)
 	return err
@@ -100,7 +103,7 @@ func (c *Client) TransferLeadership(ctx context.Context, to, next peer.ID) error
 	return err
 }
 
-// Drain reports, starts or cancels the drain of a peer on the leader.
+// Drain asks the leader to start, cancel or report on moving all pins off a peer.
 func (c *Client) Drain(ctx context.Context, to peer.ID, in api.DrainRequest) (api.Drain, error) {
 	return call[api.DrainRequest, api.Drain](ctx, c, to, serviceCluster, "Drain", in)
 }
@@ -111,7 +114,7 @@ func (c *Client) CreateToken(ctx context.Context, to peer.ID, in api.TokenReques
 	return err
 }
 
-// PutMember sends this peer's current name and addresses to the leader.
+// PutMember asks the leader to update this peer's member record: its name, addresses and version.
 func (c *Client) PutMember(ctx context.Context, to peer.ID, in api.Member) error {
 	_, err := call[api.Member, Nothing](ctx, c, to, serviceCluster, "PutMember", in)
 	return err
@@ -122,17 +125,18 @@ func (c *Client) ID(ctx context.Context, to peer.ID) (api.ID, error) {
 	return call[Nothing, api.ID](ctx, c, to, serviceCluster, "LocalID", Nothing{})
 }
 
-// IsMember reports whether the member to knows id as a member.
+// IsMember asks a member (to) whether the peer id is a member of the cluster.
 func (c *Client) IsMember(ctx context.Context, to, id peer.ID) (bool, error) {
 	return call[peer.ID, bool](ctx, c, to, serviceCluster, "IsMember", id)
 }
 
-// Whereabouts returns the addresses at which the member to currently reaches id.
+// Whereabouts asks a member (to) for the addresses of the member id. The result has none unless the
+// two are connected.
 func (c *Client) Whereabouts(ctx context.Context, to, id peer.ID) (api.Member, error) {
 	return call[peer.ID, api.Member](ctx, c, to, serviceCluster, "Whereabouts", id)
 }
 
-// Join forwards a join request to the leader.
+// Join forwards another peer's request to join the cluster to the leader.
 func (c *Client) Join(ctx context.Context, to peer.ID, in api.JoinRequest) (api.JoinReply, error) {
 	return call[api.JoinRequest, api.JoinReply](ctx, c, to, serviceCluster, "Join", in)
 }
@@ -142,7 +146,7 @@ func (c *Client) AskToJoin(ctx context.Context, to peer.ID, in api.JoinRequest) 
 	return call[api.JoinRequest, api.JoinReply](ctx, c, to, serviceJoiner, "Join", in)
 }
 
-// Standing returns this peer's membership status according to a member.
+// Standing asks a member whether this peer is still a member. Non-members may call it too.
 func (c *Client) Standing(ctx context.Context, to peer.ID) (api.Standing, error) {
 	return call[Nothing, api.Standing](ctx, c, to, serviceJoiner, "Standing", Nothing{})
 }
@@ -163,20 +167,22 @@ func (c *Client) Recover(ctx context.Context, to peer.ID, in api.Cid) (api.PinIn
 	return call[api.Cid, api.PinInfo](ctx, c, to, serviceTracker, "Recover", in)
 }
 
-// RecoverAll makes a peer retry all failed pins now.
+// RecoverAll makes a peer retry all its failed pins now, and streams their statuses.
 func (c *Client) RecoverAll(ctx context.Context, to peer.ID) iter.Seq2[api.PinInfo, error] {
 	return frames(ctx, c, to, serviceTracker, "RecoverEach", Nothing{}, longIdleTimeout,
 		legacyStream[Nothing, api.PinInfo](ctx, c, to, serviceTracker, "RecoverAll", Nothing{}))
 }
 
-// Below streams a peer's indirectly pinned blocks. The first release returns CodeUnsupported.
+// Below streams the blocks that a peer keeps because they are linked below one of its pins
+// (indirect pins). A peer of the first release returns CodeUnsupported.
 func (c *Client) Below(ctx context.Context, to peer.ID, in api.BelowQuery) iter.Seq2[api.Below, error] {
 	return frames(ctx, c, to, serviceTracker, "Below", in, longIdleTimeout, func(yield func(api.Below, error) bool) {
 		yield(api.Below{}, api.Errorf(api.CodeUnsupported, "peer %s runs an older version that cannot list indirect pins", to))
 	})
 }
 
-// Report sends a report to the leader and returns the leader's view.
+// Report sends this peer's periodic status report to the leader, and returns the leader's view of all
+// peers.
 func (c *Client) Report(ctx context.Context, to peer.ID, in api.PeerReport) (api.Digest, error) {
 	return call[api.PeerReport, api.Digest](ctx, c, to, serviceMonitor, "Report", in)
 }
@@ -223,7 +229,8 @@ func (c *Client) CollectGarbage(ctx context.Context, to peer.ID, removed func(ap
 	return nil
 }
 
-// DrainWarnings lists what a drain would leave behind on a peer's IPFS node.
+// DrainWarnings asks a peer what would be lost with its IPFS node after its cluster pins are moved
+// away: the node's own pins and IPNS keys.
 func (c *Client) DrainWarnings(ctx context.Context, to peer.ID) ([]string, error) {
 	return call[Nothing, []string](ctx, c, to, serviceNode, "DrainWarnings", Nothing{})
 }
@@ -232,32 +239,35 @@ func (c *Client) DrainWarnings(ctx context.Context, to peer.ID) ([]string, error
 // storage proofs. A peer of the first release returns CodeUnsupported for them.
 type CopiesClient struct{ c *Client }
 
-// Repair returns the leader's repair status.
+// Repair returns the leader's progress in replacing lost replicas and moving others.
 func (c CopiesClient) Repair(ctx context.Context, to peer.ID) (api.Repair, error) {
 	return call[Nothing, api.Repair](ctx, c.c, to, serviceCluster, "Repair", Nothing{})
 }
 
-// Maintain lists, starts or ends maintenance windows on the leader.
+// Maintain asks the leader to list, start or end maintenance windows, during which a peer's pins
+// are not moved away.
 func (c CopiesClient) Maintain(ctx context.Context, to peer.ID, in api.MaintenanceRequest) ([]api.Maintenance, error) {
 	return call[api.MaintenanceRequest, []api.Maintenance](ctx, c.c, to, serviceCluster, "Maintain", in)
 }
 
-// Policy reports, starts or cancels applying the default options to existing pins.
+// Policy asks the leader to preview, start, cancel or report on applying the current default pin
+// options to existing pins.
 func (c CopiesClient) Policy(ctx context.Context, to peer.ID, in api.PolicyRequest) (api.PolicyChange, error) {
 	return call[api.PolicyRequest, api.PolicyChange](ctx, c.c, to, serviceCluster, "Policy", in)
 }
 
-// Rebalance reports, starts or cancels a rebalance on the leader.
+// Rebalance asks the leader to plan, start, cancel or report on moving pins from fuller to emptier peers.
 func (c CopiesClient) Rebalance(ctx context.Context, to peer.ID, in api.RebalanceRequest) (api.Rebalance, error) {
 	return call[api.RebalanceRequest, api.Rebalance](ctx, c.c, to, serviceCluster, "Rebalance", in)
 }
 
-// Scrub reports, starts or pauses a peer's scrub.
+// Scrub starts, pauses or reports on a peer's scrub, which reads its blocks to find corruption.
 func (c CopiesClient) Scrub(ctx context.Context, to peer.ID, in api.ScrubRequest) (api.Scrub, error) {
 	return call[api.ScrubRequest, api.Scrub](ctx, c.c, to, serviceTracker, "Scrub", in)
 }
 
-// Prove sends a storage challenge to a peer.
+// Prove asks a peer to prove that it stores a pin, by signing a hash of blocks that the challenge's
+// nonce selects.
 func (c CopiesClient) Prove(ctx context.Context, to peer.ID, in api.Challenge) (api.ChallengeAnswer, error) {
 	return call[api.Challenge, api.ChallengeAnswer](ctx, c.c, to, serviceTracker, "Prove", in)
 }

@@ -18,7 +18,7 @@ type Events struct {
 	Called  func(method string, code api.Code, took time.Duration)
 	Serves  func() // an incoming call starts
 	Served  func(method string, failed bool, took time.Duration)
-	Refused func() // a non-member was refused
+	Refused func() // a non-member's call was refused, as not allowed or over a rate limit
 }
 
 func (e Events) refused() {

@@ -22,7 +22,7 @@ type Frame[T any] struct {
 const (
 	// batchSize is the maximum number of items per frame.
 	batchSize = 256
-	// keepAliveInterval is how often a busy server sends a frame.
+	// keepAliveInterval is how often a server sends an empty frame to show that it is still working.
 	keepAliveInterval = time.Second
 	// A client gives up after waiting this long for a frame. Heavy operations get the longer timeout.
 	idleTimeout     = 5 * time.Second
@@ -34,7 +34,8 @@ func sendFrames[In, T any](ctx context.Context, in <-chan In, out chan<- Frame[T
 	return sendWeightedFrames(ctx, func(T) int { return 1 }, batchSize, in, out, items)
 }
 
-// sendWeightedFrames is sendFrames with a frame sent whenever its items weigh at least limit.
+// sendWeightedFrames is like sendFrames, but a frame is full when the sum of weigh over its items
+// reaches limit.
 func sendWeightedFrames[In, T any](ctx context.Context, weigh func(T) int, limit int, in <-chan In,
 	out chan<- Frame[T], items func(context.Context, In) iter.Seq2[T, error]) error {
 	defer close(out)
@@ -97,7 +98,7 @@ func batch[T any](ctx context.Context, weigh func(T) int, limit int, items iter.
 		}
 		next.Items = append(next.Items, item)
 		weight += weigh(item)
-		// Slow items are flushed by time.
+		// Send a frame that is not full after keepAliveInterval, so that slow items are not held back.
 		if weight >= limit || time.Since(flushed) > keepAliveInterval {
 			if !pass() {
 				return
@@ -109,7 +110,8 @@ func batch[T any](ctx context.Context, weigh func(T) int, limit int, items iter.
 	pass()
 }
 
-// drain discards remaining requests, because gorpc ends a stream only after reading them all.
+// drain discards the remaining requests in the background, because gorpc ends a stream only after
+// reading them all.
 func drain[T any](in <-chan T) {
 	go func() {
 		for range in {
@@ -117,8 +119,8 @@ func drain[T any](in <-chan T) {
 	}()
 }
 
-// readAhead buffers a window of items, because gorpc notices a lost caller only while it reads.
-// Once ctx is done it discards them.
+// readAhead keeps reading from in, buffering up to window items, because gorpc notices a lost
+// caller only while it reads. Once ctx is done it discards the items.
 func readAhead[T any](ctx context.Context, in <-chan T) <-chan T {
 	out := make(chan T, window)
 	go func() {

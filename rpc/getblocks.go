@@ -24,11 +24,11 @@ import (
 // 4-byte big-endian length, a zero byte and the CIDs. Replies are batches as in the blocks
 // protocol; after a failure, the last header holds the error as JSON.
 const (
-	// flagFailed marks a final header that holds an error.
+	// flagFailed is the flag byte of a final reply header that holds an error instead of block sizes.
 	flagFailed = 2
-	// getFrameBytes is the target size of a reply frame; it may be exceeded by one block.
+	// getFrameBytes is the target size of a reply frame in bytes; it may be exceeded by one block.
 	getFrameBytes = 64 << 10
-	// maxGetFrame limits a reply frame. Blocks over 2 MiB are rare but allowed.
+	// maxGetFrame is the largest reply frame in bytes. Blocks over 2 MiB are rare but allowed.
 	maxGetFrame = 16 << 20
 	// maxWanted limits the CIDs in a request.
 	maxWanted = 4096
@@ -124,7 +124,8 @@ func writeBlockFrame(to *bufio.Writer, frame Frame[api.Block]) error {
 	return to.Flush()
 }
 
-// readBlockFrame reads a frame. Any error means that it is incomplete.
+// readBlockFrame reads one reply frame. An error means that the frame could not be read; a failure
+// that the other peer reports is in the frame's Err.
 func readBlockFrame(ctx context.Context, from io.Reader, slots chan struct{}) (Frame[api.Block], error) {
 	header, err := readHeader(from)
 	if err != nil {
@@ -133,7 +134,7 @@ func readBlockFrame(ctx context.Context, from io.Reader, slots chan struct{}) (F
 	if header[0] == flagFailed {
 		failed := &api.Error{}
 		if err := json.Unmarshal(header[1:], failed); err != nil {
-			return Frame[api.Block]{}, fmt.Errorf("decode remote error: %w", err)
+			return Frame[api.Block]{}, fmt.Errorf("decode the error that the peer sent instead of blocks: %w", err)
 		}
 		return Frame[api.Block]{End: true, Err: failed}, nil
 	}

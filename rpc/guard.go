@@ -19,15 +19,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/msgpack"
 )
 
-// Message limits. Members are trusted, but must not be able to crash another peer.
+// Limits on the nesting depth and the decoded size in bytes of one RPC message. Members are
+// trusted, but must not be able to crash another peer.
 var (
 	requestLimits = msgpack.Limits{Depth: 32, Cost: 16 << 20}
-	// The first release sends a complete list in one reply.
+	// Replies may be larger, because a peer of the first release sends a complete list in one reply.
 	replyLimits = msgpack.Limits{Depth: 32, Cost: 256 << 20}
 )
 
 const (
-	// A message that costs more than largeMessage needs one of its sender's maxLargeMessages slots.
+	// A message whose decoded size exceeds largeMessage bytes needs one of its sender's
+	// maxLargeMessages slots while it is being received.
 	largeMessage     = 1 << 20
 	maxLargeMessages = 16
 	// messageTimeout is how long a message may take once it has started to arrive.
@@ -45,7 +47,8 @@ type guardedHost struct {
 	slots map[peer.ID]chan struct{} // semaphores for large messages
 }
 
-// SetStreamHandler serves members only. Input from non-members is never read (INV-MEMBERS).
+// SetStreamHandler registers serve for streams from members, with the message limits applied. A
+// non-member is refused without its input being read (INV-MEMBERS).
 func (g *guardedHost) SetStreamHandler(id protocol.ID, serve network.StreamHandler) {
 	g.Host.SetStreamHandler(id, func(s network.Stream) {
 		caller := s.Conn().RemotePeer()
@@ -121,7 +124,7 @@ type guardedStream struct {
 
 var (
 	errNotMember = errors.New("the caller is no longer a member")
-	errNilReply  = errors.New("reply has no value")
+	errNilReply  = errors.New("a streamed RPC reply has a header but no value")
 	errTooMany   = errors.New("too many large RPC messages are being received at once")
 )
 
@@ -133,7 +136,7 @@ func (s *guardedStream) Read(p []byte) (int, error) {
 	n, err := s.Stream.Read(p)
 	good, refused := s.check(p[:n])
 	if refused != nil {
-		s.failed = fmt.Errorf("rpc with peer %s: %w", s.Conn().RemotePeer(), refused)
+		s.failed = fmt.Errorf("rejected an RPC message from peer %s: %w", s.Conn().RemotePeer(), refused)
 		if good == 0 {
 			return 0, s.failed
 		}

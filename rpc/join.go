@@ -183,7 +183,7 @@ func (j *joinServer) handle(q joinRequest, caller peer.ID) joinResponse {
 		_ = j.joiner.Standing(ctx, Nothing{}, &reply) // the error is in the reply
 		return joinResponse{Error: reply.Err, Standing: (*standingMessage)(&reply.Value)}
 	}
-	return joinResponse{Error: api.Errorf(api.CodeInvalid, "the request must contain exactly one of join and standing")}
+	return joinResponse{Error: api.Errorf(api.CodeInvalid, "a join protocol request must have exactly one of the fields \"join\" and \"standing\"")}
 }
 
 // callJoiner calls a member over the join protocol.
@@ -235,7 +235,7 @@ func readMessage(r io.Reader, out any, limit uint32) error {
 		return fmt.Errorf("decode message: %w", err)
 	}
 	if decoder.InputOffset() != int64(length) {
-		return errors.New("unexpected data after JSON value")
+		return errors.New("the message has unexpected data after its JSON value")
 	}
 	return nil
 }

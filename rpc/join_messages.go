@@ -106,7 +106,7 @@ func (a joinResponse) into(out any) error {
 			return nil
 		}
 		if a.Join == nil {
-			return errors.New("the response does not match the request")
+			return errors.New("the join protocol response has neither an error nor the requested result")
 		}
 		out.Value.ClusterID = a.Join.ClusterID
 		for _, m := range a.Join.Members {
@@ -122,7 +122,7 @@ func (a joinResponse) into(out any) error {
 			return nil
 		}
 		if a.Standing == nil {
-			return errors.New("the response does not match the request")
+			return errors.New("the join protocol response has neither an error nor the requested result")
 		}
 		out.Value = api.Standing(*a.Standing)
 	}

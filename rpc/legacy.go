@@ -82,22 +82,23 @@ func sendLegacyBatches[In, T any](ctx context.Context, in <-chan In, out chan<- 
 	return nil
 }
 
-// Standing serves peers of the first release; later ones call the Joiner.
+// Standing reports whether the caller is a member. Only peers of the first release call it here;
+// later ones use the join protocol.
 func (s *clusterService) Standing(ctx context.Context, in Nothing, out *Reply[api.Standing]) error {
 	return (&joinerService{s.joiner}).Standing(ctx, in, out)
 }
 
-// StatusAll is StatusEach for peers of the first release.
+// StatusAll streams this peer's pin statuses like StatusEach, in the first release's format.
 func (s *trackerService) StatusAll(ctx context.Context, in <-chan api.StatusQuery, out chan<- Reply[[]api.PinInfo]) error {
 	return sendLegacyBatches(ctx, in, out, s.handler.LocalStatusAll)
 }
 
-// RecoverAll is RecoverEach for peers of the first release.
+// RecoverAll retries all failed pins like RecoverEach, and replies in the first release's format.
 func (s *trackerService) RecoverAll(ctx context.Context, in <-chan Nothing, out chan<- Reply[[]api.PinInfo]) error {
 	return sendLegacyBatches(ctx, in, out, s.recoverAll)
 }
 
-// RepoGC is CollectGarbage for peers of the first release.
+// RepoGC runs GC for a caller of the first release, which expects all removed blocks in one reply.
 func (s *nodeService) RepoGC(ctx context.Context, _ Nothing, out *Reply[api.RepoGC]) error {
 	return out.set(s.handler.LocalRepoGC(ctx))
 }

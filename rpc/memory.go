@@ -179,7 +179,8 @@ func pump(ctx context.Context, from, to reflect.Value) {
 	}
 }
 
-// handle is configured like gorpc's, and caches type information.
+// handle is the MessagePack codec, configured like gorpc's. It is shared because it caches type
+// information.
 var handle = new(codec.MsgpackHandle)
 
 // recode copies a message by encoding and decoding it.

@@ -28,7 +28,7 @@ const (
 	maxHeader = 1 << 20
 	maxBatch  = 4 << 20 // the adder sends 1 MiB plus up to one block
 	maxReply  = 64 << 10
-	// blockOverhead is the memory that a block uses besides its data.
+	// blockOverhead is the memory in bytes that a block is assumed to use besides its data.
 	blockOverhead = 512
 	// streamBufferSize lets small blocks share a read or write.
 	streamBufferSize = 32 << 10
@@ -38,7 +38,8 @@ const (
 	flagEnd = 1
 )
 
-// blockServer serves the blocks and lend protocols to members.
+// blockServer serves members the two protocols that bypass gorpc: api.BlocksProtocol to store
+// blocks here, and api.LendProtocol to fetch them.
 type blockServer struct {
 	host   *guardedHost
 	roleOf func(peer.ID) Role
@@ -194,7 +195,7 @@ func readHeader(from io.Reader) ([]byte, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size == 0 || size > maxHeader {
-		return nil, fmt.Errorf("invalid header size %d (maximum %d)", size, maxHeader)
+		return nil, fmt.Errorf("invalid block transfer header of %d bytes (maximum %d)", size, maxHeader)
 	}
 	header := make([]byte, size)
 	_, err := io.ReadFull(from, header)
@@ -244,16 +245,17 @@ func readBlocks(ctx context.Context, from io.Reader, header []byte, in batchLimi
 	return batch, nil
 }
 
-// parseHeader returns a batch without block data, the size of each block, and the total memory.
+// parseHeader returns a batch without block data, the size of each block, and the bytes of memory
+// that the batch needs. It fails if that exceeds limit.
 func parseHeader(header []byte, limit uint64) (batch api.BlockBatch, sizes []uint64, total uint64, err error) {
 	batch.End = header[0] == flagEnd
 	for header = header[1:]; len(header) > 0; {
 		size, n := binary.Uvarint(header)
 		if n <= 0 || size > limit {
-			return batch, nil, 0, errors.New("invalid block size")
+			return batch, nil, 0, errors.New("a block size in the batch header is malformed or over the limit")
 		}
 		if total += size + blockOverhead; total > limit {
-			return batch, nil, 0, fmt.Errorf("batch exceeds %d bytes", limit)
+			return batch, nil, 0, fmt.Errorf("a batch of blocks exceeds the limit of %d bytes", limit)
 		}
 		length, name, err := cid.CidFromBytes(header[n:])
 		if err != nil {

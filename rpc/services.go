@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Cluster is the service of the leader and, for Directory, of every member.
+// Cluster handles the calls of the "Cluster" service. Every member answers those of Directory; only
+// the leader accepts the others.
 type Cluster interface {
 	Pins
 	Members
@@ -17,7 +18,7 @@ type Cluster interface {
 	Directory
 }
 
-// Pins is the leader's service for pins.
+// Pins handles the calls to the leader that change or place pins, and ReadIndex.
 type Pins interface {
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
@@ -28,7 +29,7 @@ type Pins interface {
 	ReadIndex(context.Context) (uint64, error)
 }
 
-// Members is the leader's service for membership.
+// Members handles the calls to the leader that add, change, drain or remove members.
 type Members interface {
 	RemovePeer(context.Context, api.RemoveRequest) error
 	SetRole(context.Context, api.RoleRequest) error
@@ -39,7 +40,7 @@ type Members interface {
 	Join(context.Context, api.JoinRequest) (api.JoinReply, error) // forwarded by another member
 }
 
-// Copies is the leader's service for moving replicas.
+// Copies handles the calls to the leader that inspect or control the movement of replicas between peers.
 type Copies interface {
 	Repair(context.Context) (api.Repair, error)
 	Maintain(context.Context, api.MaintenanceRequest) ([]api.Maintenance, error)
@@ -47,12 +48,14 @@ type Copies interface {
 	Policy(context.Context, api.PolicyRequest) (api.PolicyChange, error)
 }
 
-// Tenancy is a Cluster that can change namespaces and API tokens.
+// Tenancy is optionally implemented by a Cluster, to change namespaces and API tokens and to add
+// audit records.
 type Tenancy interface {
 	Manage(context.Context, api.ManageRequest) (api.ManageResult, error)
 }
 
-// Directory is what any member knows about itself and the others.
+// Directory handles the calls that any member answers: its own identity, and other peers'
+// membership and addresses.
 type Directory interface {
 	LocalID(context.Context) (api.ID, error)
 	IsMember(context.Context, peer.ID) (bool, error)
@@ -60,13 +63,15 @@ type Directory interface {
 	Whereabouts(context.Context, peer.ID) (api.Member, error)
 }
 
-// Joiner is the only service open to non-members.
+// Joiner is the only service open to non-members: Join requests admission to the cluster, and
+// Standing reports whether a peer is a member.
 type Joiner interface {
 	Join(context.Context, api.JoinRequest) (api.JoinReply, error)
 	Standing(context.Context, peer.ID) (api.Standing, error)
 }
 
-// Tracker is the service for a peer's local pin state.
+// Tracker handles the calls about the pins on this peer: their status, retries, integrity checks
+// and storage proofs.
 type Tracker interface {
 	LocalStatus(context.Context, api.Cid) (api.PinInfo, error)
 	LocalStatusAll(context.Context, api.StatusQuery) iter.Seq2[api.PinInfo, error]
@@ -78,7 +83,8 @@ type Tracker interface {
 	LocalProve(context.Context, api.Challenge) (api.ChallengeAnswer, error)
 }
 
-// Monitor receives peer reports on the leader.
+// Monitor receives each member's periodic status report on the leader, and returns the leader's
+// view of all peers.
 type Monitor interface {
 	Receive(ctx context.Context, from peer.ID, report api.PeerReport) (api.Digest, error)
 }
@@ -239,7 +245,7 @@ func (s *joinerService) Join(ctx context.Context, in api.JoinRequest, out *Reply
 	return out.set(s.joiner.Join(ctx, in))
 }
 
-// Standing reports only on the caller.
+// Standing reports whether the caller is a member. A caller cannot ask about another peer.
 func (s *joinerService) Standing(ctx context.Context, _ Nothing, out *Reply[api.Standing]) error {
 	id, err := sender(ctx)
 	if err != nil {
@@ -323,7 +329,8 @@ func (s *trackerService) Prove(ctx context.Context, in api.Challenge, out *Reply
 	return out.set(s.handler.LocalProve(ctx, in))
 }
 
-// DrainWarner is a Node that can list what a drain leaves behind on it.
+// DrainWarner is optionally implemented by a Node, to list the IPFS node's own pins and IPNS keys,
+// which do not move when the peer is drained.
 type DrainWarner interface {
 	DrainWarnings(context.Context) []string
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Transport carries calls to other peers. Stream takes channels and closes out.
+// Transport carries calls to other peers. For Call, in is the request and out points to the reply.
+// For Stream, both are channels, and Stream closes out.
 type Transport interface {
 	Call(ctx context.Context, to peer.ID, service, method string, in, out any) error
 	Stream(ctx context.Context, to peer.ID, service, method string, in, out any) error

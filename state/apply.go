@@ -20,10 +20,10 @@ import (
 // limits bounds the replicated tables. All peers must use the same values: changing one changes the
 // effect of old log entries and requires a new CommandVersion.
 type limits struct {
-	requests uint64 // minimum number of request IDs kept
-	changes  uint64 // CIDs in the change feed
-	indexes  uint64 // log indexes in the change feed
-	tokens   int    // join tokens
+	requests uint64 // minimum number of request IDs kept to detect retries
+	changes  uint64 // maximum number of CIDs in the change feed
+	indexes  uint64 // maximum number of log entries in the change feed
+	tokens   int    // maximum number of join tokens
 }
 
 // defaultLimits allows about 15 MB for requests and 10 MB for changes.
@@ -55,8 +55,8 @@ func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 		return results, nil
 	}
 	if err := p.apply(g, index, commands, all); err != nil {
-		// A failed background write is the likely cause: the fence hides it from Pebble, which may then
-		// look for data that was never written.
+		// A failed background write is the likely cause: g.fence hides write errors from Pebble, which may
+		// then look for data that was never written.
 		if failed := g.fence.Err(); failed != nil {
 			err = failed
 		}
@@ -226,7 +226,7 @@ func (t *tx) finish() error {
 	if err := t.requests.write(); err != nil {
 		return err
 	}
-	if err := t.writeNamespaces(); err != nil { // after writeChanges, which can move their floors
+	if err := t.writeNamespaces(); err != nil { // after writeChanges, which can raise a namespace's ChangeFloor
 		return err
 	}
 	if err := t.writeAudit(); err != nil {
@@ -252,7 +252,7 @@ const trimSlack = 64
 func trim(db *pebble.DB, batch *pebble.Batch, prefix byte, floor uint64, fn func(index uint64, value []byte) (bool, error)) error {
 	it, err := db.NewIter(&pebble.IterOptions{LowerBound: layout.LogKey(prefix, floor+1), UpperBound: layout.PrefixEnd([]byte{prefix})})
 	if err != nil {
-		return fmt.Errorf("trim %q: %w", prefix, err)
+		return fmt.Errorf("delete old records with key prefix %q: %w", prefix, err)
 	}
 	more := true
 	for ok := it.First(); ok && more; ok = it.Next() {
@@ -264,7 +264,7 @@ func trim(db *pebble.DB, batch *pebble.Batch, prefix byte, floor uint64, fn func
 			err = batch.Delete(it.Key(), nil)
 		}
 		if err != nil {
-			return errors.Join(fmt.Errorf("trim %q: %w", prefix, err), it.Close())
+			return errors.Join(fmt.Errorf("delete old records with key prefix %q: %w", prefix, err), it.Close())
 		}
 	}
 	return errors.Join(it.Error(), it.Close())
@@ -286,7 +286,7 @@ func (t *tx) commit() error {
 	}
 	g.filter.add(t.pins.changes)
 	if err := t.batch.Commit(sync); err != nil {
-		return fmt.Errorf("write: %w", err)
+		return fmt.Errorf("write to the pinset database: %w", err)
 	}
 	return g.fence.Err()
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// clusterWideScopes has the bits of the scopes metrics, node and admin.
+// clusterWideScopes is the bit mask of the API token scopes metrics, node and admin.
 const clusterWideScopes = 16 | 32 | 64
 
 func (t *tx) putAPIToken(op *statepb.PutAPITokenOp) (Result, error) {

@@ -16,7 +16,7 @@ import (
 // claimChange is a claim before and after a command. nil means that it does not exist.
 type claimChange struct{ old, next *statepb.Claim }
 
-// claim returns next or, for a deletion, old.
+// claim returns the claim after the change or, if it is deleted, before it.
 func (c claimChange) claim() *statepb.Claim {
 	if c.next != nil {
 		return c.next
@@ -36,7 +36,7 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 	if s.invalid != nil {
 		return reject(api.CodeInvalid, "cannot claim an invalid CID: %w", s.invalid), nil
 	}
-	// Marking a claim as replaced is an unpin, whose retry may find the claim gone.
+	// A command that marks a claim as replaced counts as an unpin; its retry may find the claim gone.
 	unpin := len(op.Put) == 0 || len(op.Put[len(op.Put)-1].ReplacedBy) > 0
 	if first, repeated, err := t.previousResult(op.Request, s, unpin); repeated || err != nil {
 		return first, err
@@ -74,7 +74,7 @@ func findClaim(claims []*statepb.Claim, namespace, key []byte) int {
 	return slices.IndexFunc(claims, func(c *statepb.Claim) bool { return bytes.Equal(c.Namespace, namespace) && bytes.Equal(c.Key, key) })
 }
 
-// claimsIn returns the claims of one namespace.
+// claimsIn returns those of claims that belong to namespace.
 func claimsIn(claims []*statepb.Claim, namespace []byte) (out []*statepb.Claim) {
 	for _, claim := range claims {
 		if bytes.Equal(claim.Namespace, namespace) {
@@ -109,7 +109,8 @@ func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim) (change
 			changes, after = append(changes, claimChange{next: claim}), append(after, claim)
 			continue
 		}
-		// The leader may have read the claim before its size was set, which does not change the revision.
+		// Keep a measured size that the leader may not have seen: setting it does not change the pin's
+		// revision, so op.Expect cannot detect that.
 		if old := after[i]; old.Measured && old.Options.Mode == claim.Options.Mode && (claim.Pending || claim.Bytes == old.Bytes) {
 			claim.Pending, claim.Bytes, claim.Measured = false, old.Bytes, true
 		}
@@ -125,7 +126,7 @@ func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, chang
 			return unknownNamespace(string(claim.Namespace))
 		}
 		if err := t.validateClaim(claim); err != nil {
-			return api.Errorf(api.CodeInvalid, "claim on %s: %w", c, err)
+			return api.Errorf(api.CodeInvalid, "invalid claim on %s: %w", c, err)
 		}
 	}
 	switch {
@@ -140,7 +141,7 @@ func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, chang
 	}
 	for n, claim := range op.Put {
 		if len(claimsIn(op.Put[:n], claim.Namespace)) > 0 {
-			continue // already checked
+			continue // this namespace's quota was already checked
 		}
 		if refused := t.checkQuota(string(claim.Namespace), changes, op.NoQuota); refused != nil {
 			return refused
@@ -149,11 +150,11 @@ func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, chang
 	return nil
 }
 
-// validateClaim is like validatePin for a claim.
+// validateClaim checks that readers will be able to parse a claim's replacement CID and options.
 func (t *tx) validateClaim(claim *statepb.Claim) error {
 	if len(claim.ReplacedBy) > 0 {
 		if _, _, err := cid.CidFromBytes(claim.ReplacedBy); err != nil {
-			return fmt.Errorf("replacement: %w", err)
+			return fmt.Errorf("parse the CID of the claim that replaces it: %w", err)
 		}
 	}
 	return t.validatePin(claim.Options)
@@ -207,12 +208,12 @@ func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan c
 	return result, nil
 }
 
-// writeClaim changes a claim on the binary CID c with its indexes and counters (INV-USAGE). It reports
-// whether the claim differs from what it was.
+// writeClaim stores or deletes a claim on the binary CID c and updates its indexes and usage
+// counters (INV-USAGE). It reports whether the stored value changed.
 func (t *tx) writeClaim(c []byte, change claimChange, at int64) (differs bool, err error) {
 	if change.next != nil {
 		if err := checkEnums(change.next.Options); err != nil {
-			return false, fmt.Errorf("claim on %x: %w", c, err)
+			return false, fmt.Errorf("store a claim on %x: %w", c, err)
 		}
 	}
 	old, next := layout.ClaimValue(change.old), layout.ClaimValue(change.next)
@@ -231,7 +232,7 @@ func (t *tx) writeClaim(c []byte, change claimChange, at int64) (differs bool, e
 	return true, t.oldKeys.WriteDiff(&t.newKeys, t.indexes.For)
 }
 
-// claimsOn returns the claim records on a pin, which may be nil. Only a claimed pin costs lookups.
+// claimsOn returns the claim records on pin, which may be nil. It reads nothing unless pin.Claimed is set.
 func (t *tx) claimsOn(s *txPin, pin *statepb.Pin) (claims []*statepb.Claim, err error) {
 	if !pin.GetClaimed() {
 		return nil, nil
@@ -266,7 +267,8 @@ func (t *tx) storedClaim(c []byte, ref layout.ClaimRef) (*statepb.Claim, error) 
 	return layout.DecodeClaim(ref, value)
 }
 
-// repeatClaim completes the result of a repeated ClaimOp, given its recorded subject.
+// repeatClaim adds the claims to the result of a retried ClaimOp. subject is the encoded claim that
+// the first attempt stored or removed.
 func (t *tx) repeatClaim(result *Result, s *txPin, subject []byte) error {
 	result.claim = &statepb.Claim{}
 	if err := result.claim.UnmarshalVTUnsafe(subject); err != nil {

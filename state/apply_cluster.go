@@ -68,9 +68,9 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 	return Result{}, nil
 }
 
-// clusterOps holds the cluster-wide operations that operators requested.
+// clusterOps holds the latest maintenance period, rebalance and policy that operators requested.
 type clusterOps struct {
-	maintenance api.Span // applies to all members
+	maintenance api.Span // period in which no pins are moved off any member
 	rebalance   api.RebalanceOrder
 	policy      api.PolicyOrder
 }

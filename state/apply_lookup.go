@@ -21,11 +21,11 @@ type txPin struct {
 	invalid error // set if the CID cannot be parsed
 	key     []byte
 	value   []byte // nil if not pinned
-	loaded  bool   // value is valid
+	loaded  bool   // value has been read or set
 	changed bool   // written or removed by this entry
 
-	changedForDefault bool              // the change belongs in the default namespace's feed
-	changedFor        []string          // the other namespaces whose feeds have it
+	changedForDefault bool              // list the change in the default namespace's change feed
+	changedFor        []string          // other namespaces whose change feeds list it
 	owners            []layout.ClaimRef // the claims on the pin, if a command has read or changed them
 }
 
@@ -85,7 +85,7 @@ func (t *txPins) resolve(commands []statepb.Command) ([]*txPin, error) {
 	return of, t.prefetch(all, candidates)
 }
 
-// prefetchThreshold is the number of pins at which an iterator beats point reads.
+// prefetchThreshold is the number of pins from which one iterator is faster than single reads.
 const prefetchThreshold = 32
 
 func (t *txPins) prefetch(all []txPin, order []int) error {
@@ -129,7 +129,7 @@ func (t *txPins) stored(s *txPin) (pin *statepb.Pin, err error) {
 	return decodeStored(s.cidBytes(), s.value)
 }
 
-// markChanged records that a pin is written or removed.
+// markChanged adds a pin, once, to the list of pins that this log entry writes or removes.
 func (t *txPins) markChanged(s *txPin) {
 	if !s.changed {
 		s.changed = true

@@ -13,11 +13,11 @@ import (
 // namespaceTable is a transaction's view of the namespaces. It copies only those that change. The default
 // namespace has no record.
 type namespaceTable struct {
-	stored  map[string]*statepb.Namespace // generation.namespaces
+	stored  map[string]*statepb.Namespace // the namespaces before this log entry; shared with the generation
 	changed map[string]*statepb.Namespace // nil marks a removed namespace
 }
 
-// get returns a namespace that the caller must not modify, or nil.
+// get returns the named namespace, or nil if it has no record. The caller must not modify it.
 func (n *namespaceTable) get(name string) *statepb.Namespace {
 	if namespace, changed := n.changed[name]; changed {
 		return namespace
@@ -29,7 +29,8 @@ func (n *namespaceTable) exists(name string) bool {
 	return name == api.DefaultNamespace || n.get(name) != nil
 }
 
-// edit returns a namespace whose modifications will be stored, or nil.
+// edit returns a copy of the named namespace that is stored with this log entry, including the
+// caller's modifications. It returns nil if the namespace has no record.
 func (n *namespaceTable) edit(name string) *statepb.Namespace {
 	if _, changed := n.changed[name]; !changed && n.stored[name] != nil {
 		n.set(name, proto.CloneOf(n.stored[name]))
@@ -44,7 +45,7 @@ func (n *namespaceTable) set(name string, namespace *statepb.Namespace) {
 	n.changed[name] = namespace
 }
 
-// publish updates the generation's namespaces. generation.mu must be held.
+// publish copies the changed namespaces into the map that readers use. generation.mu must be held.
 func (n *namespaceTable) publish() {
 	for name, namespace := range n.changed {
 		if n.stored[name] = namespace; namespace == nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// peerTable assigns numbers to peers and counts the pins allocated to each.
+// peerTable assigns the small numbers that stand for peer IDs in stored pins, and counts the pins
+// allocated to each peer.
 type peerTable struct {
 	g     *generation
 	batch *pebble.Batch
@@ -41,7 +42,7 @@ func (t *peerTable) number(data []byte) (uint32, error) {
 	return t.meta.Peers, t.batch.Set(layout.PeerKey(layout.PrefixPeer, t.meta.Peers), []byte(id), nil)
 }
 
-// count adjusts the pin count of a peer, or of the pins allocated everywhere.
+// count adds by to the pin count of a peer or, for layout.EveryPeer, of the pins held by all peers.
 func (t *peerTable) count(number uint32, by int) {
 	if number == layout.EveryPeer {
 		t.meta.Everywhere += uint64(by)

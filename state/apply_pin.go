@@ -48,12 +48,13 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	return t.success(c, op.Pin), nil
 }
 
-// checkPin returns the reason why a command's pin cannot replace old and serve the claims, or nil.
+// checkPin returns why pin must not replace old, or nil: it is malformed, has no allocations, is
+// newly allocated to a non-member, or gives less than one of the claims asks for.
 func (t *tx) checkPin(c cid.Cid, pin, old *statepb.Pin, claims []*statepb.Claim) *api.Error {
 	if err := t.validatePin(pin); err != nil {
 		return api.Errorf(api.CodeInvalid, "pin %s: %w", c, err)
 	}
-	// Version 1 did not have this check, and old entries must keep their effect.
+	// Command version 1 did not have this check, and replaying old log entries must give the same result.
 	if id, gone := findNonMember(pin, old, t.members.all, t.g.numbers); gone && layout.EnabledVersion(t.meta) >= 2 {
 		return api.Errorf(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id)
 	}
@@ -140,13 +141,13 @@ func decodeStored(c, value []byte) (*statepb.Pin, error) {
 // checkEnums fails on enum values that only a newer release could have written.
 func checkEnums(pin *statepb.Pin) error {
 	if _, known := layout.TypeNames[pin.Type]; !known {
-		return fmt.Errorf("unknown type %d", pin.Type)
+		return fmt.Errorf("unknown pin type %d", pin.Type)
 	}
 	if !layout.KnownMode(pin.Mode) {
-		return fmt.Errorf("unknown mode %d", pin.Mode)
+		return fmt.Errorf("unknown pin mode %d", pin.Mode)
 	}
 	if _, known := statepb.Priority_name[int32(pin.Priority)]; !known {
-		return fmt.Errorf("unknown priority %d", pin.Priority)
+		return fmt.Errorf("unknown pin priority %d", pin.Priority)
 	}
 	return nil
 }
@@ -160,7 +161,7 @@ func (t *tx) validatePin(pin *statepb.Pin) error {
 			continue // a peer that has a number was validated earlier
 		}
 		if _, err := peer.IDFromBytes(data); err != nil {
-			return fmt.Errorf("allocation: %w", err)
+			return fmt.Errorf("invalid peer ID in the allocations: %w", err)
 		}
 	}
 	if pin.Micros >= 1e6 {
@@ -168,7 +169,7 @@ func (t *tx) validatePin(pin *statepb.Pin) error {
 	}
 	if len(pin.PinUpdate) > 0 {
 		if _, err := cid.Cast(pin.PinUpdate); err != nil {
-			return fmt.Errorf("pin-update CID: %w", err)
+			return fmt.Errorf("invalid pin-update CID: %w", err)
 		}
 	}
 	return nil

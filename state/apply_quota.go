@@ -25,10 +25,10 @@ func usageOf(claim *statepb.Claim) (usage api.NamespaceUsage) {
 func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.Error {
 	now := t.namespaces.get(name)
 	if now == nil {
-		return nil // the default namespace
+		return nil // the default namespace has no quota
 	}
 	next := api.NamespaceUsage{Pins: now.Claims, Pending: now.Pending, Bytes: now.Bytes}
-	fetches := false // a claim becomes pending
+	fetches := false // a claim becomes pending, so content of unknown size will be fetched
 	for _, change := range changes {
 		if string(change.claim().Namespace) != name {
 			continue
@@ -62,7 +62,8 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 	return nil
 }
 
-// countClaim updates the counters for a claim that changes at a time in Unix seconds (INV-USAGE).
+// countClaim updates the claim and byte counters of the named namespace for a changed claim
+// (INV-USAGE). at is the time of the change in Unix seconds.
 func (t *tx) countClaim(name string, change claimChange, at int64) error {
 	removed, added := usageOf(change.old), usageOf(change.next)
 	t.meta.Claims += added.Pins - removed.Pins

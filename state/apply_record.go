@@ -13,7 +13,7 @@ type recordTable struct {
 	db      *pebble.DB
 	batch   *pebble.Batch
 	meta    *statepb.Meta
-	written map[string][]byte // by this entry; nil marks a deleted record
+	written map[string][]byte // records written by this log entry, by key; nil marks a deleted one
 }
 
 // get returns a value as earlier commands of the entry left it, or nil.

@@ -110,7 +110,7 @@ func (m *requestTable) outcome(id []byte) (*statepb.Outcome, uint64, error) {
 		return nil, 0, err
 	}
 	if at.position >= len(outcomes.Outcomes) {
-		return nil, 0, fmt.Errorf("outcome %d of log entry %d is missing", at.position, at.index)
+		return nil, 0, fmt.Errorf("the recorded result of request %d in log entry %d is missing", at.position, at.index)
 	}
 	return outcomes.Outcomes[at.position], at.index, nil
 }
@@ -133,7 +133,7 @@ func (m *requestTable) outcomesOf(index uint64) (*statepb.Outcomes, error) {
 	}
 	outcomes := &statepb.Outcomes{}
 	if err := outcomes.UnmarshalVTUnsafe(value); err != nil {
-		return nil, fmt.Errorf("decode outcomes of log entry %d: %w", index, err)
+		return nil, fmt.Errorf("decode the recorded request results of log entry %d: %w", index, err)
 	}
 	m.cached = entryOutcomes{index, outcomes}
 	return outcomes, nil
@@ -152,8 +152,8 @@ func (m *requestTable) record(id []byte, s *txPin, pin []byte, claim *statepb.Cl
 	}
 }
 
-// add returns the empty outcome of a new request. It updates the generation before the commit. That is
-// safe because no entry is applied after one fails.
+// add registers a new request ID and returns its outcome for the caller to fill in. The ID enters
+// the in-memory table before the commit, which is safe because no entry is applied after one fails.
 func (m *requestTable) add(id []byte) *statepb.Outcome {
 	n := len(m.buf)
 	m.g.requests[requestKey(id)] = outcomeRef{index: m.index, position: n}

@@ -36,7 +36,8 @@ func (t *tokenTable) create(op *statepb.CreateTokenOp) (Result, error) {
 	return Result{}, t.write(hash, token{expiresAt: op.ExpiresAt, reusable: op.Reusable})
 }
 
-// firstToExpire returns the token to evict when the table is full. The lowest hash breaks ties.
+// firstToExpire returns the hash of the join token that expires first, which is evicted when the
+// table is full. The lowest hash breaks ties.
 func (t *tokenTable) firstToExpire() [32]byte {
 	var out [32]byte
 	first := true
@@ -82,7 +83,7 @@ func (t *tokenTable) ensureCloned() {
 
 func tokenHash(data []byte) ([32]byte, error) {
 	if len(data) != 32 {
-		return [32]byte{}, fmt.Errorf("token hash has %d bytes, want 32", len(data))
+		return [32]byte{}, fmt.Errorf("join token hash has %d bytes, want 32", len(data))
 	}
 	return [32]byte(data), nil
 }

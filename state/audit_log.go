@@ -21,11 +21,12 @@ import (
 // and time share a group, so each costs little more than its CID.
 type auditLog struct {
 	entry  statepb.AuditEntry
-	groups map[string]uint32 // position by encoded group
+	groups map[string]uint32 // position in entry.Groups, by encoded caller, action, time and namespace
 	key    []byte            // scratch buffer
 }
 
-// add records an action, unless by is nil. c is a binary CID, or nil.
+// add appends an audit record for the action in by, or does nothing if by is nil. c is a binary
+// CID, or nil.
 func (a *auditLog) add(by *statepb.Actor, namespace string, at int64, c, detail []byte) {
 	if by == nil {
 		return
@@ -73,7 +74,7 @@ func (t *tx) addAudit(op *statepb.AuditOp) (Result, error) {
 	return Result{}, nil
 }
 
-// trimAudit drops earlier log entries' records with one range deletion, however many there are.
+// trimAudit deletes the audit records from before op.Before with a single range deletion.
 func (t *tx) trimAudit(op *statepb.TrimAuditOp) error {
 	floor, err := lastAuditBefore(t.g.db, t.meta.AuditFloor, op.Before)
 	if err != nil || floor == t.meta.AuditFloor {

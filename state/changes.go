@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// markChangedFor records that a pin changes as a namespace sees it.
+// markChangedFor adds a pin to the change feed of a namespace, at most once per log entry.
 func (t *tx) markChangedFor(s *txPin, namespace string) {
 	if namespace == api.DefaultNamespace {
 		s.changedForDefault = true
@@ -101,7 +101,7 @@ func (r *reader) Changes(since uint64) ([]api.Change, bool) {
 	return out, err == nil
 }
 
-// SomeChanges is like Changes but stops at the end of the log entry that brings the result to
+// SomeChanges is like Changes but stops after the first log entry at which the result has at least
 // enough changes. Continue from the index of the last change. It fails with code gone if the feed
 // no longer covers since, and with unavailable if the pinset has not reached it.
 func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
@@ -188,8 +188,8 @@ func appendChanges(out []api.Change, it *pebble.Iterator, skipForeign bool) ([]a
 	return out, nil
 }
 
-// hasDiverged reports whether the change feed of next proves that next does not descend from old.
-// It compares the last change of old, and returns false if the feed of next does not cover that index.
+// hasDiverged reports whether next and old provably applied different logs: they changed different
+// CIDs at the log index of old's last change. It returns false if next's feed lacks that index.
 func hasDiverged(next, old *generation) (bool, error) {
 	index, err := lastChange(old.db)
 	if err != nil || index <= next.meta.ChangeFloor || index > next.meta.Applied {

@@ -162,8 +162,8 @@ func copyFile(fs vfs.FS, from, to string) error {
 	return errors.Join(err, target.Close())
 }
 
-// recoverError returns a panic with an error value as an error. Pebble panics if it cannot sync the
-// directory of a checkpoint.
+// recoverError calls fn and, if it panics with an error value, returns that error. Pebble panics if
+// it cannot sync the directory of a checkpoint.
 func recoverError(fn func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

@@ -43,7 +43,7 @@ type PinCommand struct {
 	By     api.Caller
 }
 
-// Version returns the lowest command version that can express the pin's options.
+// Version returns the lowest command version that can express the pin and its audit record.
 func (c PinCommand) Version() uint32 {
 	switch {
 	case c.Action != "":
@@ -80,8 +80,8 @@ func (c UnpinCommand) Version() uint32 {
 	return firstVersion
 }
 
-// PutMemberCommand replaces the record of a member, keeping its join time and role. It fails with
-// not_found if the peer is not a member.
+// PutMemberCommand replaces the record of a member, keeping its role, its drain and maintenance
+// state and, unless one is given, its join time. It fails with not_found if the peer is not a member.
 type PutMemberCommand struct {
 	Member api.Member
 }
@@ -120,8 +120,8 @@ type SetRoleCommand struct {
 	Role api.Role
 }
 
-// SetDrainingCommand starts or stops draining a member. It fails with not_found if the peer is not a
-// member.
+// SetDrainingCommand starts or stops draining a member, that is, moving its pins to other peers. It
+// fails with not_found if the peer is not a member.
 type SetDrainingCommand struct {
 	ID       peer.ID
 	Draining bool
@@ -140,8 +140,8 @@ type SetMaintenanceCommand struct {
 // Version returns the command version that introduced this command.
 func (c SetMaintenanceCommand) Version() uint32 { return 3 }
 
-// SetRebalanceCommand starts or ends a rebalance. It fails with conflict if Expect does not match
-// the latest rebalance.
+// SetRebalanceCommand starts or ends a rebalance, which moves pins to even out the peers' storage
+// use. It fails with conflict if Expect is not the start time of the latest rebalance.
 type SetRebalanceCommand struct {
 	Rebalance api.RebalanceOrder
 	Expect    time.Time // start time of the latest one; zero if there was none
@@ -178,8 +178,8 @@ type Result struct {
 	pin   *statepb.Pin
 	peers []peer.ID
 
-	claim     *statepb.Claim   // the subject of a ClaimCommand
-	visible   []*statepb.Claim // the claims that make up the view of the subject's namespace
+	claim     *statepb.Claim   // the claim that a ClaimCommand was about; see ClaimCommand.Put
+	visible   []*statepb.Claim // the claims of that claim's namespace on the pin, from which View is built
 	namespace *api.Namespace
 }
 
@@ -192,7 +192,8 @@ func (r *Result) Pin() (api.Pin, error) {
 	return layout.PinFromProto(r.cid, r.pin, r.peers)
 }
 
-// Claim returns the subject of a ClaimCommand as it was stored or removed, or nil for other results.
+// Claim returns the claim that a ClaimCommand stored or removed (if several, the subject; see
+// ClaimCommand.Put). It returns nil for other commands and for rejected ones.
 func (r *Result) Claim() (*api.Claim, error) {
 	if r.claim == nil {
 		return nil, nil
@@ -363,8 +364,9 @@ func marshal(m interface{ MarshalVT() ([]byte, error) }) []byte {
 	return data
 }
 
-// requestID returns the 16-byte hash that the log stores for a request ID. Hashing keeps clients
-// from controlling the size of the request table. Each namespace has its own IDs.
+// requestID returns the 16-byte hash that the log stores for a request ID, or nil for an empty ID.
+// Hashing keeps clients from controlling the size of the request table. The hash covers the
+// caller's namespace, so equal IDs of different namespaces do not collide.
 func requestID(id string, by api.Caller) []byte {
 	if id == "" {
 		return nil

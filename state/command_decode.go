@@ -37,7 +37,8 @@ func decodeCommand(c *statepb.Command, data []byte, known uint32) error {
 	return nil
 }
 
-// appendParts appends the messages within a command: those that are present, and those that are required.
+// appendParts appends the messages nested in a command, for validation. A required message is
+// appended even if it is nil, so that the caller notices.
 func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
@@ -77,7 +78,8 @@ func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 	return parts
 }
 
-// appendNamespaceParts is appendParts for the operations of version 8.
+// appendNamespaceParts is appendParts for the operations on claims, namespaces, API tokens and the audit
+// log.
 func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Claim:
@@ -113,7 +115,7 @@ func appendPin(parts []proto.Message, pin *statepb.Pin) []proto.Message {
 	return appendEach(append(parts, pin), pin.GetMetadata())
 }
 
-// appendActor appends an optional actor.
+// appendActor appends by, the caller recorded for the audit log, unless it is nil.
 func appendActor(parts []proto.Message, by *statepb.Actor) []proto.Message {
 	if by == nil {
 		return parts

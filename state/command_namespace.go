@@ -43,8 +43,9 @@ type ClaimRef struct {
 	Key       string
 }
 
-// SetSizesCommand completes pending claims. It changes neither pins nor the change feed, ignores
-// quotas, and skips claims that are gone, complete or of another mode.
+// SetSizesCommand stores the measured sizes of pending claims, which then stop being pending. It
+// changes neither pins nor the change feed, ignores quotas, and skips claims that are gone, are no
+// longer pending or have changed their pin mode.
 type SetSizesCommand struct {
 	Sizes []ClaimSize
 	At    time.Time
@@ -58,7 +59,7 @@ type ClaimSize struct {
 	Bytes     uint64
 }
 
-// PutMode says what a PutNamespaceCommand expects to find.
+// PutMode says whether a PutNamespaceCommand may create a namespace, update it, or do either.
 type PutMode int
 
 // The values of PutMode.
@@ -253,7 +254,7 @@ func actor(action string, by api.Caller) *statepb.Actor {
 	return &statepb.Actor{Action: []byte(action), User: []byte(by.User), Token: []byte(by.Token), From: []byte(by.From)}
 }
 
-// auditedBy is like actor, but returns nil if there is no action to record.
+// auditedBy returns the action and caller for the audit log, or nil if action is empty.
 func auditedBy(action string, by api.Caller) *statepb.Actor {
 	if action == "" {
 		return nil

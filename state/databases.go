@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// databases reference-counts the current generation and the replaced ones that still have readers.
+// databases reference-counts the open Pebble databases (generations): the current one, and those
+// that Restore replaced but that still have readers.
 type databases struct {
 	fs vfs.FS
 
@@ -60,7 +61,7 @@ func (d *databases) replace(g *generation) {
 	d.notify()
 }
 
-// acquire returns the current generation. The caller must release it.
+// acquire returns the current database generation, or an error after close. The caller must release it.
 func (d *databases) acquire() (*generation, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

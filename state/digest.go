@@ -32,7 +32,7 @@ type digest struct {
 	known   bool
 	pins    uint64
 	cluster uint64 // hash of the command version, members and tokens
-	tenancy uint64 // see tenancySum
+	tenancy uint64 // checksum of claims, namespaces, usage, API tokens and audit log
 	samples [len(sampleSteps)]sample
 }
 
@@ -41,7 +41,8 @@ type sample struct{ index, sum uint64 }
 
 func (d *digest) sum() uint64 { return d.pins + d.cluster + d.tenancy }
 
-// tenancySum covers claims, namespaces, usage, API tokens and the audit log. It is 0 if there never were any.
+// tenancySum returns the checksum of the claims, namespaces, usage, API tokens and audit log. It is
+// 0 if there never were any.
 func tenancySum(meta *statepb.Meta) uint64 { return meta.RecordSum + meta.AuditSum + meta.AuditFloor }
 
 // sample records the current digest at the sampled indexes from applied to next-1, over which it
@@ -75,7 +76,8 @@ func (d *digest) store(w pebble.Writer, applied uint64) error {
 	return w.Set(layout.KeyDigest, value, pebble.NoSync)
 }
 
-// loadDigest reads the digest. The members and tokens must be loaded.
+// loadDigest reads the stored checksum of the pinset into g.digest. The members and join tokens
+// must already be loaded.
 func (g *generation) loadDigest() error {
 	value, _, err := layout.Get(g.db, layout.KeyDigest)
 	if err != nil {
@@ -94,7 +96,8 @@ func (g *generation) loadDigest() error {
 	return nil
 }
 
-// clusterSum hashes the state other than pins that affects the outcome of later commands.
+// clusterSum hashes the enabled command version, the member IDs with their draining flags, and the
+// join token hashes, all of which affect the outcome of later commands.
 func clusterSum(version uint32, members map[peer.ID]api.Member, tokens map[[32]byte]token) uint64 {
 	sum := xxhash.Sum64(binary.BigEndian.AppendUint32([]byte{layout.PrefixMeta}, version))
 	for id, member := range members {
@@ -130,8 +133,8 @@ func (r *reader) Digests() []api.PinsetDigest {
 	return out
 }
 
-// ComputeDigest reads all pins once if the digest is not known, and otherwise does nothing.
-// Apply continues while it reads.
+// ComputeDigest reads all pins to compute the pinset's checksum (see Digests), unless it is already
+// known. Apply continues while it reads.
 func (p *Pinset) ComputeDigest(ctx context.Context) error {
 	if p.Digests() != nil {
 		return nil

@@ -133,7 +133,7 @@ func StartOver(fs vfs.FS, dir string) (kept string, err error) {
 	return kept, errors.Join(fs.Rename(fs.PathJoin(dir, current), kept), atomicfile.SyncDir(fs, dir))
 }
 
-// createEmpty creates an empty pinset database in dir.
+// createEmpty creates an empty pinset database in dbDir.
 func createEmpty(fs vfs.FS, dbDir string) error {
 	if err := fs.MkdirAll(dbDir, 0o700); err != nil {
 		return err

@@ -20,7 +20,7 @@ type cidFilter struct {
 	missed atomic.Uint64 // database lookups that found nothing since the last build
 }
 
-// minMissesToBuild is the minimum number of failed lookups that triggers a filter build.
+// minMissesToBuild is the minimum number of lookups of absent pins that triggers a filter build.
 const minMissesToBuild = 4096
 
 // absent reports whether the binary CID is certainly not pinned.
@@ -84,13 +84,14 @@ func (s *filterBuilder) upToDate() bool {
 	return g.filter.set.IsComplete() && !g.filter.set.Stale(pins)
 }
 
-// recordMisses counts failed lookups and requests a build once it would pay off.
+// recordMisses counts database lookups that found no pin, and requests a build of the Bloom filter
+// once they have cost as much as a build would.
 func (s *filterBuilder) recordMisses(g *generation, missed int) {
 	if missed == 0 {
 		return
 	}
 	n := g.filter.missed.Add(uint64(missed))
-	// A failed lookup costs about as much as scanning four keys.
+	// Looking up an absent pin costs about as much as scanning four keys.
 	if n >= minMissesToBuild && n >= g.cached().meta.Pins/4 {
 		s.wake()
 	}

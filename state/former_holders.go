@@ -43,7 +43,7 @@ func (f *formerHolders) lookupLocked(key string) []api.FormerHolder {
 	return f.old[key]
 }
 
-// departure is a holder that the current entry removes from a pin.
+// departure is a peer that the current log entry removes from a pin's allocations.
 type departure struct {
 	key string // binary CID
 	api.FormerHolder

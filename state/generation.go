@@ -215,7 +215,7 @@ func (g *generation) loadPeers() error {
 	err := layout.ScanFixed(g.db, layout.PrefixPeer, 4, func(key, value []byte) error {
 		id := peer.ID(value)
 		if number := binary.BigEndian.Uint32(key); int(number) != len(peers)+1 {
-			return fmt.Errorf("peer table: number %d follows %d", number, len(peers))
+			return fmt.Errorf("the peer table is corrupt: peer number %d follows %d", number, len(peers))
 		}
 		peers = append(peers, id)
 		g.numbers[id] = uint32(len(peers))
@@ -270,7 +270,7 @@ func (g *generation) loadTokens() error {
 	return layout.ScanFixed(g.db, layout.PrefixToken, 32, func(key, value []byte) error {
 		stored := &statepb.Token{}
 		if err := proto.Unmarshal(value, stored); err != nil {
-			return fmt.Errorf("decode token: %w", err)
+			return fmt.Errorf("decode join token: %w", err)
 		}
 		g.tokens[[32]byte(key)] = token{expiresAt: stored.ExpiresAt, usedBy: peer.ID(stored.UsedBy), reusable: stored.Reusable}
 		return nil

@@ -38,7 +38,7 @@ func (r *reader) Select(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 	return list(ctx, r, filter, (*listing.Selection).Pins)
 }
 
-// list turns read into an iterator and applies filter.Limit.
+// list returns an iterator over the items that read finds for filter, ending after filter.Limit items.
 func list[T api.Pin | api.Claim](ctx context.Context, r *reader, filter api.PinFilter,
 	read func(*listing.Selection, func(T) (bool, error)) error) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
@@ -70,7 +70,7 @@ func (r *reader) Count(ctx context.Context, filter api.PinFilter) (uint64, error
 	return count, err
 }
 
-// withSelection calls fn with the filter's selection on a snapshot of the database.
+// withSelection plans the query for filter on a snapshot of the database and calls fn with the plan.
 func (r *reader) withSelection(ctx context.Context, filter api.PinFilter, fn func(*listing.Selection) error) error {
 	return r.withSnapshot(func(g *generation, snapshot pebble.Reader) error {
 		meta, err := layout.LoadMeta(snapshot)

@@ -83,5 +83,6 @@ func (p *Pinset) Close() error {
 	return err
 }
 
-// Known returns the highest command version that this pinset supports.
+// Known returns the highest command version that this peer can apply. Version returns the highest
+// that the cluster has enabled.
 func (p *Pinset) Known() uint32 { return p.maxVersion }

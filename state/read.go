@@ -90,7 +90,7 @@ func (r *reader) Expired(now time.Time, each func(api.Pin) (more bool)) error {
 		}
 		c, err := cid.Cast(key[9:])
 		if err != nil {
-			return fmt.Errorf("expiry key %x: %w", key, err)
+			return fmt.Errorf("parse the CID in expiry index key %x: %w", key, err)
 		}
 		value, found, err := layout.Get(snapshot, layout.PinKey(c.Bytes()))
 		if err != nil {

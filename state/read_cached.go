@@ -115,7 +115,8 @@ func (r *reader) Admits(hash [32]byte, id peer.ID, at time.Time) error {
 	return nil
 }
 
-// Unused reports whether hash is a single-use token that has not been redeemed.
+// Unused reports whether hash is that of a single-use join token that no peer has used yet. It does
+// not check the token's expiry.
 func (r *reader) Unused(hash [32]byte) (bool, error) {
 	g, err := r.databases.acquire()
 	if err != nil {

@@ -16,13 +16,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// PlainClaim returns the default namespace's primary claim that a plain pin stands for.
+// PlainClaim returns the claim that a pin without claim records stands for: one of the default
+// namespace, with an empty key and the pin's options.
 func PlainClaim(pin api.Pin) api.Claim {
 	return api.Claim{Namespace: api.DefaultNamespace, ID: api.ClaimID{Cid: pin.Cid}, Options: pin.PinOptions,
 		Inherited: pin.Inherited, Created: pin.Timestamp}
 }
 
-// HasClaims reports whether any claim record exists. It reads only memory.
+// HasClaims reports whether the pinset has any claim record. It does not access the disk.
 func (r *reader) HasClaims() bool { return r.databases.current().cached().meta.Claims > 0 }
 
 // ClaimsOn returns the claim records of all namespaces on a CID, oldest first. A plain pin has none.
@@ -64,8 +65,8 @@ func (r *reader) ClaimsOf(namespace string, c cid.Cid) (claims []api.Claim, err 
 	return claims, err
 }
 
-// View returns a pin as a namespace sees it, and whether the namespace has a claim on it. An empty name
-// means the default namespace, and api.AllNamespaces the placement record.
+// View returns a pin with the options of one namespace's claims on it, and whether there are any.
+// An empty name means the default namespace; api.AllNamespaces returns the stored pin that all share.
 func (r *reader) View(namespace string, c cid.Cid) (view api.Pin, found bool, err error) {
 	namespace = cmp.Or(namespace, api.DefaultNamespace)
 	pin, pinned, err := r.Get(c)
@@ -119,8 +120,8 @@ func (r *reader) CountClaims(ctx context.Context, filter api.PinFilter) (count u
 	return count, err
 }
 
-// PendingClaims lists the pending claims of a namespace, ordered by binary CID and key. If after is
-// defined, it starts after that claim.
+// PendingClaims lists a namespace's claims whose size has not been measured yet, ordered by binary
+// CID and key. If after is defined, it starts after that claim.
 func (r *reader) PendingClaims(namespace string, after api.ClaimID) iter.Seq2[api.Claim, error] {
 	scope := layout.Scope(layout.PrefixClaimPending, cmp.Or(namespace, api.DefaultNamespace))
 	end := layout.PrefixEnd(scope)
@@ -140,7 +141,7 @@ func (r *reader) ExpiredClaims(now time.Time) iter.Seq2[api.Claim, error] {
 	return r.indexedClaims([]byte{layout.PrefixClaimExpiry}, layout.AppendSeconds([]byte{layout.PrefixClaimExpiry}, now.Unix()+1))
 }
 
-// indexedClaims lists the claims in a range of an index.
+// indexedClaims lists the claims that the index keys from from up to, but excluding, to refer to.
 func (r *reader) indexedClaims(from, to []byte) iter.Seq2[api.Claim, error] {
 	return snapshotSeq(r, func(snapshot pebble.Reader, yield func(api.Claim) error) error {
 		stop := r.databases.stopCheck(context.Background())

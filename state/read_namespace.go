@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/internal/listing"
 )
 
-// defaultNamespace has no record. Its unpin guard is configured in the peers' settings.
+// defaultNamespace describes the default namespace, which has no stored record. Its guard against
+// mass unpins is configured in the peers' settings.
 func defaultNamespace() api.Namespace {
 	return api.Namespace{Name: api.DefaultNamespace, UnpinGuard: true}
 }
@@ -100,7 +101,7 @@ type Dumper struct {
 	Begin     func(applied uint64) error
 	Namespace func(api.Namespace, []api.DailyUsage) error // all but the default namespace
 	Token     func(api.StoredToken) error
-	// Pin receives every placement record with its claims, oldest first. A plain pin has none.
+	// Pin receives every stored pin with the claim records on it, if any, oldest first.
 	Pin func(api.Pin, []api.Claim) error
 }
 

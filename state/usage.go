@@ -27,8 +27,9 @@ const (
 // clampTime limits a time in Unix seconds to the range in which usage is counted.
 func clampTime(at int64) int64 { return min(max(at, 0), lastSecond) }
 
-// accrue charges a namespace for its current size up to a time, and returns the days that have ended.
-// A time before the last one charges nothing, so no period counts twice if a leader's clock goes back.
+// accrue adds to a namespace's byte-seconds its current size times the seconds up to at (Unix), and
+// returns the days that have ended. An earlier time adds nothing, so no period counts twice if a
+// leader's clock goes back.
 func accrue(n *statepb.Namespace, at int64) (ended []*statepb.UsageDay) {
 	at = clampTime(at)
 	if first := (at/secondsPerDay - usageDays + 1) * secondsPerDay; n.AccruedAt < first {
@@ -46,7 +47,7 @@ func accrue(n *statepb.Namespace, at int64) (ended []*statepb.UsageDay) {
 	return ended
 }
 
-// takeAccrued moves the byte-seconds out of a namespace's record.
+// takeAccrued returns a namespace's accumulated byte-seconds as the usage of day, and resets them.
 func takeAccrued(n *statepb.Namespace, day int64) *statepb.UsageDay {
 	out := &statepb.UsageDay{Day: day, High: n.AccruedHigh, Low: n.AccruedLow}
 	n.AccruedHigh, n.AccruedLow = 0, 0
@@ -100,7 +101,8 @@ func usageDayToProto(in api.DailyUsage) *statepb.UsageDay {
 	return out
 }
 
-// byteHours rounds down. It saturates at a size of about 680 PiB.
+// byteHours converts a day's byte-seconds to byte-hours, rounding down. The result is capped at
+// math.MaxUint64, which is about 680 PiB stored for a day.
 func byteHours(day *statepb.UsageDay) uint64 {
 	if day.High >= secondsPerHour {
 		return math.MaxUint64
@@ -117,7 +119,7 @@ func decodeUsage(namespace string, value []byte) ([]*statepb.UsageDay, error) {
 	return stored.Days, nil
 }
 
-// addUsage adds to the stored days of a namespace.
+// addUsage adds the byte-seconds in more to the stored daily usage of a namespace.
 func (t *tx) addUsage(namespace string, more []*statepb.UsageDay) error {
 	if len(more) == 0 {
 		return nil
@@ -125,7 +127,8 @@ func (t *tx) addUsage(namespace string, more []*statepb.UsageDay) error {
 	return t.editUsage(namespace, func(days []*statepb.UsageDay) []*statepb.UsageDay { return mergeDays(days, more, sumDays) })
 }
 
-// importUsage raises the days of a namespace to the imported figures, so that a second import adds nothing.
+// importUsage raises each day's usage of a namespace to the imported figure if that is higher, so
+// that repeating an import adds nothing.
 func (t *tx) importUsage(namespace string, imported []*statepb.UsageDay, at int64) error {
 	if len(imported) == 0 {
 		return nil
@@ -136,7 +139,8 @@ func (t *tx) importUsage(namespace string, imported []*statepb.UsageDay, at int6
 	})
 }
 
-// editUsage replaces the stored days of an existing namespace, and drops those that are too old.
+// editUsage applies edit to the stored daily usage of an existing namespace, and drops the days
+// that are more than usageDays old.
 func (t *tx) editUsage(namespace string, edit func([]*statepb.UsageDay) []*statepb.UsageDay) error {
 	key := layout.UsageKey(namespace)
 	old, err := t.records.get(key)

@@ -15,7 +15,7 @@ import (
 type Peer struct {
 	Name     string            `json:"name"`
 	Capacity uint64            `json:"capacity_bytes"`
-	Used     uint64            `json:"used_bytes"` // before the simulation
+	Used     uint64            `json:"used_bytes"` // bytes in use: before the simulation in Config, after it in Result
 	Tags     map[string]string `json:"tags,omitempty"`
 }
 
@@ -39,8 +39,8 @@ type Config struct {
 	SpreadBy []string // tags, as for allocator.NewPeers
 }
 
-// SizeToFill returns the mean pin size at which the given number of pins fills the peers to the
-// fraction part of their capacity.
+// SizeToFill returns the mean pin size, in bytes, at which the given number of pins fills the peers
+// to the fraction part of their capacity.
 func (c Config) SizeToFill(part float64, pins int) uint64 {
 	space := 0.0
 	for _, p := range c.Peers {
@@ -67,7 +67,7 @@ type Cluster struct {
 // unplaced marks a replica that found no peer.
 const unplaced = -1
 
-// maxReplicas limits the simulation's memory to 1 GB.
+// maxReplicas limits the replicas in one simulation, which keeps its memory to about 1 GB.
 const maxReplicas = 250_000_000
 
 // Play runs the simulation, placing the pins in order. Errors: invalid.
@@ -136,7 +136,7 @@ type Move struct {
 	Ideal uint64  `json:"ideal_bytes"` // the minimum: what the lost peer held or the new peer gets
 	Ratio float64 `json:"ratio"`       // Bytes/Ideal; 1 means no needless movement
 	Share float64 `json:"share"`       // Bytes as a fraction of the total size of all replicas
-	// Highest is the fill of the fullest peer after a loss.
+	// Highest is the used fraction of the fullest peer's capacity, after the lost replicas are replaced.
 	Highest float64 `json:"highest_fill,omitempty"`
 	// Unplaced counts the pins that lack a replica after a loss because no peer has space.
 	Unplaced int `json:"unplaced_pins,omitempty"`
@@ -147,7 +147,7 @@ func (m *Move) finish(all uint64) {
 	m.Share = float64(m.Bytes) / float64(max(all, 1))
 }
 
-// Lose simulates the loss of the peer with index lost.
+// Lose simulates the loss of the peer with index lost and reports the data that must be copied.
 func (c *Cluster) Lose(lost int) (Move, error) {
 	out := Move{Peer: c.cfg.Peers[lost].Name}
 	used := slices.Clone(c.used)

@@ -16,7 +16,7 @@ const (
 	meanSize  = 7.126022049438604
 )
 
-// MadeUp returns count synthetic pins with roughly the given mean size. The same seed gives the same pins.
+// MadeUp returns count synthetic pins of roughly mean bytes on average. The same seed gives the same pins.
 func MadeUp(count int, mean, seed uint64) Pins {
 	return Pins{Count: count, At: func(i int) Pin {
 		r := random(mix(seed) + uint64(i)*8)

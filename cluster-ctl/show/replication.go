@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// repairReasons are the labels of the repair reasons.
+// repairReasons are the labels that 'repair status' prints for the reasons why replicas are moved.
 var repairReasons = map[api.RepairReason]string{
 	api.RepairLost:    "lost peers",
 	api.RepairShort:   "too few copies",
@@ -26,7 +26,7 @@ var repairReasons = map[api.RepairReason]string{
 	api.RepairSpare:   "too many copies",
 }
 
-// Repair writes one line per repair reason, followed by what blocks it.
+// Repair writes the repair progress: one line per reason for moving replicas, and what blocks it.
 func Repair(w io.Writer, r api.Repair) {
 	limit := "no byte limit"
 	if r.BytesPerSecond > 0 {

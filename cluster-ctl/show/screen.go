@@ -12,7 +12,7 @@ import (
 	"github.com/schollz/progressbar/v3"
 )
 
-// Screen is the output of a command.
+// Screen holds a command's output streams and how to format what is written to them.
 type Screen struct {
 	Out, Err io.Writer
 	Terminal bool // Err is a terminal, so progress can be drawn
@@ -90,12 +90,12 @@ type Progress struct {
 // Draws reports whether progress bars are shown.
 func (s *Screen) Draws() bool { return s.Terminal && !s.JSON }
 
-// Bytes returns a progress bar labelled done that counts up to the given number of bytes (-1: unknown).
+// Bytes returns a progress bar with the label done, for a total of "of" bytes (-1: unknown).
 func (s *Screen) Bytes(done string, of int64) *Progress {
 	return s.progress(done, of, progressbar.OptionShowBytes(true), progressbar.OptionShowTotalBytes(true), progressbar.OptionUseIECUnits(true))
 }
 
-// Things returns a progress bar labelled done that counts up to the given number of items (-1: unknown).
+// Things returns a progress bar with the label done, for a total of "of" items (-1: unknown).
 func (s *Screen) Things(done string, of int64) *Progress {
 	return s.progress(done, of, progressbar.OptionShowCount())
 }
@@ -123,7 +123,7 @@ func (p *Progress) Set(bytes int64) {
 	_ = p.bar.Set64(bytes)
 }
 
-// Aside clears the bar and calls print.
+// Aside erases the progress bar and calls print, so that its output does not mix with the bar.
 func (p *Progress) Aside(print func() error) error {
 	if p.bar == nil {
 		return print()

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Scrubs writes one line per peer, followed by the problems found.
+// Scrubs writes each peer's progress in verifying its stored blocks, and the problems found.
 func Scrubs(w io.Writer, all []api.Scrub) {
 	for _, s := range all {
 		fmt.Fprintf(w, "%-20s | %s\n", Name(cmp.Or(s.PeerName, s.Peer.String())), strings.Join(scrubColumns(s), " | "))
@@ -138,7 +138,7 @@ func Proven(w io.Writer, all []api.Proven) {
 			if p.Partly != "" {
 				text = fmt.Sprintf("had part of %s at %s, nonce %s: %s", p.Cid, utc(*p.At), Name(p.Nonce), Sentence(p.Partly))
 			}
-			if p.Blocks > 0 { // the peer's claim; not verified
+			if p.Blocks > 0 { // the size is as reported by the peer, not verified
 				text += fmt.Sprintf("; it claims %s in %s", humanize.IBytes(p.Bytes), english.Plural(int(p.Blocks), "block", ""))
 			}
 		}

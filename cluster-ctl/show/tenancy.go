@@ -95,7 +95,7 @@ func AuditRecord(w io.Writer, r api.AuditRecord) {
 		r.Index, utc(r.Time), Name(r.Namespace), Name(r.Action), cmp.Or(strings.Join(subject, " "), "-"), caller)
 }
 
-// cell is like Name, and also quotes text that could pass for several columns.
+// cell escapes s like Name, and also quotes it if it contains the column separator "|".
 func cell(s string) string {
 	if strings.Contains(s, "|") {
 		return strconv.Quote(s)

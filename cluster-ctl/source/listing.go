@@ -52,7 +52,7 @@ func (l *listing) run(ctx context.Context) error {
 		return err
 	}
 	orderly, err := l.walk(ctx)
-	if err != nil || len(l.seen) == l.total && (orderly || l.total%pageSize != 0) { // a round count may be a cap, not the total
+	if err != nil || len(l.seen) == l.total && (orderly || l.total%pageSize != 0) { // a count that is a multiple of pageSize may be a cap, not the total
 		return err
 	}
 	if len(l.seen) > l.total {
@@ -108,7 +108,7 @@ func (l *listing) fetch(ctx context.Context, w window, limit int) (p page, fresh
 
 // walk pages from the newest pin to the oldest, until a page brings nothing new. Creation times may
 // be equal across the end of a page, so each page begins within the second in which the last one
-// ended. orderly says that all pages were sorted, and that the walk never had to skip.
+// ended. orderly reports that all pages were sorted and that no pins can have been skipped.
 func (l *listing) walk(ctx context.Context) (orderly bool, err error) {
 	orderly = true
 	for w := (window{}); ; {
@@ -140,7 +140,7 @@ func (l *listing) walk(ctx context.Context) (orderly bool, err error) {
 	}
 }
 
-// raiseLimit switches to larger pages if the service returns them.
+// raiseLimit raises the page size to largePageSize if the service returns pages that long.
 func (l *listing) raiseLimit(ctx context.Context) error {
 	if l.longest < pageSize {
 		return nil
@@ -155,8 +155,8 @@ func (l *listing) raiseLimit(ctx context.Context) error {
 	return err
 }
 
-// bisect reads every window and splits those whose page may be truncated. It continues past a
-// window that cannot be split, and returns an error for it.
+// bisect lists pins by time window, splitting each window whose page may be truncated. It continues
+// past a window that cannot be split, and returns an error for it.
 func (l *listing) bisect(ctx context.Context) (incomplete error) {
 	for todo := []window{{}}; len(todo) > 0; {
 		w := todo[len(todo)-1]

@@ -18,7 +18,7 @@ func (s server) local() bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// maxOrigins bounds the origins of an imported pin, because every pin stores its own.
+// maxOrigins limits the provider addresses (origins) per imported pin, since each pin stores its own.
 const maxOrigins = 8
 
 // reachable picks the addresses to store as the origins of imported pins. For each node it keeps

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxAttempts is how often one request is sent. With the backoff, that takes about three minutes.
+	// maxAttempts is the most times that one request is sent. With backoff, they take about three minutes.
 	maxAttempts = 11
 	minBackoff  = 250 * time.Millisecond
 	maxBackoff  = time.Minute
@@ -102,7 +102,7 @@ func (s server) retry(ctx context.Context, retryable func(error) bool, attempt f
 type idleBody struct{ io.ReadCloser }
 
 func (b idleBody) Read(p []byte) (int, error) {
-	timer := time.AfterFunc(idleTimeout, func() { _ = b.Close() }) // ends the read
+	timer := time.AfterFunc(idleTimeout, func() { _ = b.Close() }) // closing the body unblocks the pending Read
 	n, err := b.ReadCloser.Read(p)
 	switch {
 	case !timer.Stop():

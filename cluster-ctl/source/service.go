@@ -23,13 +23,13 @@ type page struct {
 	Results []request
 }
 
-// count returns 0 if the service reports none.
+// count returns the number of matching pins that the service reports, or 0 if it reports none.
 func (p page) count() int {
 	n, _ := strconv.Atoi(p.Count.String())
 	return n
 }
 
-// request is a pin of a pinning service.
+// request is one pin as a pinning service lists it: the PinStatus object of the specification.
 type request struct {
 	RequestID text
 	Status    string
@@ -76,7 +76,7 @@ func (t *timestamp) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// key identifies a request, also at a service whose request IDs are missing or not unique.
+// key identifies a listed pin, even if the service's request IDs are missing or not unique.
 func (r request) key() string {
 	if r.RequestID == "" {
 		return r.Created.String() + " " + string(r.Pin.Cid)
@@ -121,7 +121,8 @@ func openService(ctx context.Context, s service) (Source, error) {
 	if err != nil && !rejected(err) {
 		return Source{}, err
 	}
-	// Some services reject a list of statuses, and some read only its first.
+	// Some services reject a list of statuses, and some use only the first one. To detect the latter,
+	// compare with a query for "pinned" alone.
 	var pinned page
 	if err := s.retry(ctx, overloaded, func() (err error) {
 		pinned, err = s.page(ctx, url.Values{"status": {"pinned"}, "limit": {"1"}})

@@ -22,7 +22,7 @@ import (
 // list its pins.
 const idleTimeout = 5 * time.Minute
 
-// maxResponse is the size of the largest JSON response that is read.
+// maxResponse is the size in bytes of the largest JSON response that is read.
 const maxResponse = 256 << 20
 
 // Pin is a pin of a source. Err is set if it cannot be imported.
@@ -61,7 +61,8 @@ func Open(ctx context.Context, address, token string) (Source, error) {
 	return OpenWith(ctx, address, Options{Token: token})
 }
 
-// OpenWith is Open with options. Requests that are rate-limited or fail transiently are retried.
+// OpenWith detects whether address is a Kubo RPC API or a pinning service, like Open, and returns
+// it as a source of pins. Requests that are rate-limited or fail transiently are retried.
 func OpenWith(ctx context.Context, address string, options Options) (Source, error) {
 	base, err := parseAddress(address)
 	if err != nil {
@@ -141,7 +142,7 @@ func parseAddress(address string) (*url.URL, error) {
 	return base, nil
 }
 
-// server is an HTTP API that has pins.
+// server is the HTTP endpoint of the Kubo node or pinning service that pins are imported from.
 type server struct {
 	base   *url.URL
 	token  string
@@ -167,7 +168,7 @@ func (s server) do(ctx context.Context, method, path string, query url.Values) (
 	response, err := s.http.Do(request)
 	var failed *url.Error
 	if errors.As(err, &failed) {
-		return nil, connectionError{failed.Err} // without the URL
+		return nil, connectionError{failed.Err} // unwrap the url.Error, to keep the URL out of the message
 	}
 	if err != nil {
 		return nil, err

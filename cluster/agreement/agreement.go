@@ -38,7 +38,7 @@ type Deps struct {
 	Logger *slog.Logger
 	// LeaderWait is how long a request is retried while there is no leader.
 	LeaderWait time.Duration
-	// HoldVersion keeps the cluster at its current command version.
+	// HoldVersion keeps the cluster at its current version of the log commands, to allow downgrades.
 	HoldVersion bool
 }
 
@@ -46,7 +46,7 @@ type Deps struct {
 // leader and orders reads.
 type Agreement struct {
 	deps        Deps
-	leaderReads *readIndexBatcher // batches the quorum checks that this peer still leads
+	leaderReads *readIndexBatcher // batches the checks that this peer is still the leader
 	sharedReads *readIndexBatcher // batches the read-index requests made for non-members
 
 	// written is the highest log index of a write made through this peer. Local reads wait for it
@@ -54,7 +54,7 @@ type Agreement struct {
 	written atomic.Uint64
 }
 
-// New returns an Agreement.
+// New returns this peer's access to the Raft log and its leader. It starts nothing.
 func New(deps Deps) *Agreement {
 	c := &Agreement{deps: deps}
 	c.leaderReads, c.sharedReads = newReadIndexBatcher(c.deps.Log.ReadIndex), newReadIndexBatcher(c.ReadIndex)
@@ -64,7 +64,7 @@ func New(deps Deps) *Agreement {
 // Command is a change to the replicated state.
 type Command interface{ Encode() []byte }
 
-// ErrNothingToDo is returned by a decision that needs no command.
+// ErrNothingToDo is returned instead of a command when the state needs no change.
 var ErrNothingToDo = errors.New("nothing to do")
 
 // NotLeader returns the no_leader error of a peer that is not the leader.

@@ -27,7 +27,7 @@ func Ask[In, Out any](ctx context.Context, c *Agreement, in In, here func(contex
 		func(ctx context.Context, leader peer.ID) (Out, error) { return there(ctx, leader, in) }, certain...)
 }
 
-// Tell is Ask for a request without a result.
+// Tell runs a request that has no result on the leader, with the same retries as Ask.
 func Tell[In any](ctx context.Context, c *Agreement, in In, here func(context.Context, In) error,
 	there func(context.Context, peer.ID, In) error) error {
 	_, err := onLeader(ctx, c,

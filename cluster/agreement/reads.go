@@ -15,8 +15,8 @@ import (
 // readTimeout bounds how long ReadAt waits for this peer to catch up.
 const readTimeout = 10 * time.Second
 
-// ReadAt waits until local reads satisfy at and returns the applied log index. Errors: no_leader;
-// unavailable if this peer does not catch up in time.
+// ReadAt waits until the local pinset is as fresh as at requires and returns the applied log index.
+// Errors: no_leader; unavailable if this peer does not catch up in time.
 func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error) {
 	if at == (api.ReadPoint{}) {
 		c.CatchUp(ctx)
@@ -58,7 +58,7 @@ func (c *Agreement) Barrier(ctx context.Context) error {
 	return c.deps.Log.WaitApplied(ctx, index)
 }
 
-// SawWrite records the index of a write made through this peer, for CatchUp.
+// SawWrite records the log index of a write made through this peer, so that local reads wait for it.
 func (c *Agreement) SawWrite(index uint64) {
 	for {
 		old := c.written.Load()

@@ -36,7 +36,8 @@ func (c *Agreement) AllowsOptions(ctx context.Context, options api.PinOptions) e
 	return c.AllowsVersion(ctx, options.Since())
 }
 
-// AllowsVersion is AllowsOptions for any feature of a command version.
+// AllowsVersion returns an unsupported error if the cluster's log commands are older than version.
+// It first catches up with the leader, in case the version has just been raised.
 func (c *Agreement) AllowsVersion(ctx context.Context, version uint32) error {
 	if c.allows(version) == nil {
 		return nil
@@ -54,11 +55,11 @@ func (c *Agreement) AllowsVersion(ctx context.Context, version uint32) error {
 	return c.allows(version)
 }
 
-// raiseWait is how long a request waits for a command version that all members offer.
+// raiseWait is how long a request waits for the leader to enable a version that all members support.
 const raiseWait = 3 * time.Second
 
-// Offered returns the highest command version that this peer allows. With HoldVersion it is the
-// current version, so that no leader of any release raises it.
+// Offered returns the highest version of the log commands that this peer allows. With HoldVersion
+// it is the cluster's current version, so that no leader of any release raises it.
 func (c *Agreement) Offered() uint32 {
 	if c.deps.HoldVersion {
 		return c.deps.State.Version()
@@ -79,7 +80,7 @@ func (c *Agreement) MinVersion() (uint32, error) {
 	return lowest, nil
 }
 
-// RaiseVersion raises the cluster's command version once all members support it.
+// RaiseVersion raises the cluster's version of the log commands to the highest that all members allow.
 func (c *Agreement) RaiseVersion(ctx context.Context) {
 	version, err := c.MinVersion()
 	if err != nil {

@@ -91,7 +91,8 @@ func (c *Statuses) yieldUnproven(of, live []peer.ID, yield func(api.Pin, error) 
 	return true
 }
 
-// onlyAmong reports whether pin has live holders and all of them appear in info.
+// onlyAmong reports whether pin has live holders and all of them appear in info, which lists only
+// the peers without a complete copy.
 func onlyAmong(pin api.Pin, live []peer.ID, info api.GlobalPinInfo) bool {
 	holders := 0
 	for _, id := range live {

@@ -40,7 +40,7 @@ type Lineage struct {
 	recentRoots []cid.Cid // roots that matched recent searches, most recent last
 }
 
-// NewLineage returns a Lineage.
+// NewLineage returns the service that finds blocks pinned indirectly, as descendants of a pin.
 func NewLineage(cfg Config, pinset *state.Pinset, node LineageNode, remote LineageRemote, others *peers.Peers) *Lineage {
 	return &Lineage{cfg: cfg, state: pinset, node: node, remote: remote, peers: others, listSlot: make(chan struct{}, 1)}
 }
@@ -51,12 +51,12 @@ func (c *Lineage) Above(ctx context.Context, sought []api.Cid) ([]api.Cid, error
 	return c.above(ctx, api.BelowQuery{Sought: sought})
 }
 
-// AboveIn is Above for the pins of one namespace.
+// AboveIn returns, for each block, a pin of the namespace that has it as a descendant; see Above.
 func (c *Lineage) AboveIn(ctx context.Context, namespace string, sought []api.Cid) ([]api.Cid, error) {
 	return c.above(ctx, api.BelowQuery{Sought: sought, Namespace: namespace})
 }
 
-// above is Above with a query that may restrict the pins searched.
+// above returns, for each block in q.Sought, a pin selected by q that has it as a descendant.
 func (c *Lineage) above(ctx context.Context, q api.BelowQuery) ([]api.Cid, error) {
 	sought := q.Sought
 	ancestors, left := make([]api.Cid, len(sought)), len(sought)
@@ -83,7 +83,7 @@ func (c *Lineage) above(ctx context.Context, q api.BelowQuery) ([]api.Cid, error
 // suppressed within a bounded window, so a very long listing may repeat a block.
 func (c *Lineage) Below(ctx context.Context) iter.Seq2[api.Cid, error] { return c.BelowIn(ctx, "") }
 
-// BelowIn is Below for the pins of one namespace.
+// BelowIn streams the blocks that the pins of one namespace keep indirectly; see Below.
 func (c *Lineage) BelowIn(ctx context.Context, namespace string) iter.Seq2[api.Cid, error] {
 	return func(yield func(api.Cid, error) bool) {
 		var reported recentSet

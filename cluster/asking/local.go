@@ -39,7 +39,7 @@ type Local struct {
 	node    Node
 }
 
-// NewLocal returns a Local.
+// NewLocal returns the service that reports, retries and scrubs this peer's own pins.
 func NewLocal(cfg Config, pinset *state.Pinset, tracker Tracker, node Node) *Local {
 	return &Local{cfg: cfg, state: pinset, tracker: tracker, node: node}
 }
@@ -103,7 +103,8 @@ func (s peerIdentity) write(short *api.PinInfoShort) {
 	short.PeerName, short.IPFS, short.IPFSAddresses = s.name, s.ipfs, s.addresses
 }
 
-// restore fills in the identity that a SignedOnce listing sends only with its first status.
+// restore fills in the peer's name, IPFS ID and addresses, which a status listing may send only
+// with its first item.
 func (s *peerIdentity) restore(short *api.PinInfoShort) {
 	if short.PeerName != "" || short.IPFS != "" {
 		*s = peerIdentity{name: short.PeerName, ipfs: short.IPFS, addresses: short.IPFSAddresses}

@@ -96,7 +96,8 @@ func (s *source) status() api.PinInfo {
 	return info
 }
 
-// replaceIfFailed switches a failed source to the pinset fallback.
+// replaceIfFailed makes a peer's stream that has failed continue from the pinset, with
+// cluster_error as the status of the peer's pins.
 func (m *merge) replaceIfFailed(s *source, after api.Cid) {
 	if s.ok && s.err != nil && s.failed == "" {
 		reason := s.err.Error()

@@ -26,7 +26,7 @@ type Pinset struct {
 	resolver  Resolver
 }
 
-// NewPinset returns a Pinset.
+// NewPinset returns a reader of the local pinset that first waits for writes made through this peer.
 func NewPinset(pinset *state.Pinset, agreed *agreement.Agreement, resolver Resolver) *Pinset {
 	return &Pinset{state: pinset, agreement: agreed, resolver: resolver}
 }
@@ -42,7 +42,7 @@ func (c *Pinset) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
 	return c.AllocationIn(ctx, api.AllNamespaces, id)
 }
 
-// AllocationIn returns a namespace's view of the pin for a CID. Errors: not_found.
+// AllocationIn returns the pin for a CID with the options that one namespace gave it. Errors: not_found.
 func (c *Pinset) AllocationIn(ctx context.Context, namespace string, id api.Cid) (api.Pin, error) {
 	c.agreement.CatchUp(ctx)
 	pin, exists, err := pinIn(c.state, namespace, id.Cid)
@@ -99,11 +99,11 @@ func (c *Pinset) Changes(ctx context.Context, since uint64, follow bool) iter.Se
 	return c.ChangesIn(ctx, api.AllNamespaces, since, follow)
 }
 
-// idleFollowDelay is how long a follower pauses after it was woken by the changes of other
-// namespaces. It bounds what a busy namespace costs the followers of quiet ones.
+// idleFollowDelay is how long a reader of the change feed pauses after it was woken by the changes
+// of other namespaces. It bounds what a busy namespace costs the readers of quiet ones.
 const idleFollowDelay = 100 * time.Millisecond
 
-// ChangesIn is Changes for one namespace, with its views of the pins.
+// ChangesIn is Changes for one namespace: it streams only that namespace's pins, with its own options.
 func (c *Pinset) ChangesIn(ctx context.Context, namespace string, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
 	return func(yield func(api.PinChange, error) bool) {
 		c.agreement.CatchUp(ctx)

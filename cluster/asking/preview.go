@@ -28,7 +28,7 @@ type Previews struct {
 	lineage   *Lineage
 }
 
-// NewPreviews returns a Previews.
+// NewPreviews returns the service that performs dry runs of unpins.
 func NewPreviews(pinset *state.Pinset, agreed *agreement.Agreement, lineage *Lineage) *Previews {
 	return &Previews{state: pinset, agreement: agreed, lineage: lineage}
 }
@@ -90,7 +90,8 @@ func nextBatch(lines <-chan api.BulkLine) (out []api.BulkLine) {
 	return out
 }
 
-// preview previews one batch. If the search is cut short, LastCopy stays nil for the pins not found.
+// preview does the dry run of one batch of unpins. If the search for other pins that keep the same
+// content is cut short, LastCopy stays nil (unknown) for the pins not found.
 func (c *Previews) preview(searchCtx context.Context, namespace string, lines []api.BulkLine) []api.UnpinPreview {
 	out := make([]api.UnpinPreview, len(lines))
 	var cids []cid.Cid

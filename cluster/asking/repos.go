@@ -30,7 +30,7 @@ type Repos struct {
 	logger *slog.Logger
 }
 
-// NewRepos returns a Repos.
+// NewRepos returns the service that sums the IPFS repository statistics of the members.
 func NewRepos(cfg Config, node RepoNode, remote RepoRemote, others *peers.Peers, logger *slog.Logger) *Repos {
 	return &Repos{cfg: cfg, node: node, remote: remote, peers: others, logger: logger}
 }

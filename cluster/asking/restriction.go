@@ -8,17 +8,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// restriction is what some of the claims on a CID ask for. The peers report on the placement record,
-// which satisfies all claims; a restriction removes from their reports what is due to the others.
+// restriction holds the limits of some of the claims (pin requests) on a CID. Peers report on one
+// shared pin that satisfies all claims; a restriction hides from their reports what other claims caused.
 type restriction struct {
 	since     time.Time // when the oldest claim was created
-	limit     uint64    // the largest size that a claim accepts; 0 means no limit
+	limit     uint64    // the largest size in bytes that a claim accepts; 0 means no limit
 	byQuota   bool      // limit comes from a quota, not from max-size
-	rootOnly  bool      // the claims are direct, and the placement record is deeper
+	rootOnly  bool      // the claims want only the root block, but the shared pin keeps more
 	rootBytes uint64    // the size of the root block, if rootOnly and known
 }
 
-// restrictionOf returns the restriction of claims, oldest first, on a pin that is placed in the given mode.
+// restrictionOf combines the limits of claims, sorted oldest first. placed is the mode of the shared pin.
 func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
 	r := restriction{since: claims[0].Created, rootOnly: placed != api.ModeDirect}
 	for i, claim := range claims {
@@ -34,7 +34,8 @@ func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
 	return r
 }
 
-// sizeLimit returns the size above which a claim fails, or 0. A claim that is already charged has none.
+// sizeLimit returns the size in bytes above which a claim (pin request) fails, or 0 for no limit,
+// as when its size already counts toward the namespace's quota.
 func sizeLimit(claim api.Claim) (limit uint64, byQuota bool) {
 	limit = uint64(claim.Options.MaxSize)
 	switch {
@@ -46,7 +47,7 @@ func sizeLimit(claim api.Claim) (limit uint64, byQuota bool) {
 	return limit, false
 }
 
-// apply returns a peer's status as it concerns the claims.
+// apply returns the status that a peer would report if the CID had only the restriction's claims.
 func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	if short.Timestamp.Before(r.since) {
 		short.Timestamp = r.since
@@ -57,10 +58,10 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	if r.rootOnly && short.Blocks > 0 {
 		short.Blocks, short.Bytes = 1, r.rootBytes
 	}
-	// The peer's message names the limit of the placement record, which may be that of another claim.
+	// The peer's message names the shared pin's size limit, which may come from another claim.
 	overPlaced := short.Reason == api.ReasonTooLarge && strings.Contains(short.Error, "max-size")
 	switch {
-	case overPlaced && (r.limit == 0 || r.rootOnly): // the peer has yet to try with these claims
+	case overPlaced && (r.limit == 0 || r.rootOnly): // the peer has not yet retried with these claims' limit
 		short.Status, short.Error, short.ErrorCode, short.Reason = api.StatusPinQueued, "", "", ""
 	case overPlaced, r.limit > 0 && short.Bytes > r.limit:
 		short.Status, short.ErrorCode, short.Reason = api.StatusPinError, api.CodeTooLarge, api.ReasonTooLarge

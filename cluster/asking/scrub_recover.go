@@ -73,7 +73,7 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 			for info, err := range items {
 				if err != nil {
 					c.peers.Unanswered(ctx, member, begun, err)
-					failed = append(failed, fmt.Errorf("peer %s (%s): %w", c.peers.NameOf(member), member, err))
+					failed = append(failed, fmt.Errorf("cannot retry the failed pins of peer %s (%s): %w", c.peers.NameOf(member), member, err))
 					break
 				}
 				pin, exists := c.pinOf(info.Cid)

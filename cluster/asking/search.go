@@ -35,7 +35,7 @@ type SearchStatuses interface {
 // that have no index, such as status.
 type Latest struct{ source pinSource }
 
-// NewLatest returns a Latest.
+// NewLatest returns the service that answers Pinning Service API searches, newest pins first.
 func NewLatest(pinset SearchPinset, statuses SearchStatuses) *Latest {
 	return &Latest{pinSource{pinset: pinset, statuses: statuses}}
 }
@@ -161,7 +161,7 @@ func (s searcher) searchPages(ctx context.Context, q query, found *topN, next pa
 const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinning | api.StatusUnpinned |
 	api.StatusQueued | api.StatusUnexpectedlyUnpinned
 
-// searchUnpinned searches the pins that are queued, being fetched or failed on some peer.
+// searchUnpinned adds to found the matching pins that are queued, being fetched or failed on some peer.
 func (s searcher) searchUnpinned(ctx context.Context, q query, found *topN) error {
 	return s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
 		for i, pin := range pins {
@@ -294,8 +294,8 @@ func (s searcher) fillStatuses(ctx context.Context, q query, found *topN) error 
 // query adds planning methods to a search.
 type query struct{ api.PinSearch }
 
-// Selects also excludes replaced pins. The cluster keeps them only for their blocks, and the
-// Pinning Service API treats them as deleted.
+// Selects reports whether pin matches the query, ignoring status. Replaced pins never match: the
+// cluster keeps them only for their blocks, and the Pinning Service API treats them as deleted.
 func (q query) Selects(pin entry) bool {
 	return !pin.replaced() && q.PinSearch.Selects(pin.Pin)
 }

@@ -7,13 +7,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// SearchClaims is Latest.Search for the claims of one namespace. Each claim is a result of its own.
+// SearchClaims answers a Pinning Service API search in one namespace. Each claim (pin request) is a
+// result of its own, so a CID can appear several times.
 func (c *Statuses) SearchClaims(ctx context.Context, namespace string, wanted api.PinSearch) (api.FoundPins, error) {
 	c.agreement.CatchUp(ctx)
 	return searcher{claimSource{c, namespace}}.find(ctx, wanted)
 }
 
-// ClaimStatus returns one claim in the form of a pin, with its status.
+// ClaimStatus returns one claim (a namespace's request to pin a CID) as a pin, with its status.
 func (c *Statuses) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundPin, error) {
 	c.agreement.CatchUp(ctx)
 	e := claimEntry(claim)
@@ -24,7 +25,7 @@ func (c *Statuses) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundP
 	return e.withStatus(infos[0]), nil
 }
 
-// claimSource is the searchSource of a namespace's claims.
+// claimSource lets a search read the claims (pin requests) of one namespace.
 type claimSource struct {
 	statuses  *Statuses
 	namespace string
@@ -62,8 +63,8 @@ func (s claimSource) count(ctx context.Context, filter api.PinFilter) (uint64, e
 	return s.statuses.state.CountClaims(ctx, filter)
 }
 
-// unfinished yields the pending claims first. Other claims can lack copies too; it finds those
-// among the peers' unfinished pins or among all claims of the namespace, whichever are fewer.
+// unfinished yields the claims that may not be fully pinned: first those not yet measured, then the
+// others, found among the peers' unfinished pins or all the namespace's claims, whichever are fewer.
 func (s claimSource) unfinished(ctx context.Context) iter.Seq2[entry, error] {
 	return func(yield func(entry, error) bool) {
 		for claim, err := range s.statuses.state.PendingClaims(s.namespace, api.ClaimID{}) {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// entry is a candidate of a search: a pin, or one claim in the form of a pin.
+// entry is a candidate of a search: a pin, or one claim (pin request) in the form of a pin.
 type entry struct {
 	api.Pin
 	claim *api.Claim // nil for a pin
@@ -25,7 +25,7 @@ func (e entry) replaced() bool {
 	return e.Metadata[api.MetaReplacedBy] != "" || e.claim != nil && e.claim.ReplacedBy.Defined()
 }
 
-// withStatus returns e as a result. A claim has no holders of its own; they come with its status.
+// withStatus returns e and its status as a search result. A claim takes its holders from the status.
 func (e entry) withStatus(info api.GlobalPinInfo) api.FoundPin {
 	if e.claim != nil {
 		e.Allocations = info.Allocations
@@ -39,7 +39,7 @@ func (e entry) serviceStatus(info api.GlobalPinInfo) api.ServiceStatus {
 
 // searchSource provides the candidates of a search.
 type searchSource interface {
-	// on returns the entries with a CID.
+	// on returns the entries for the given CID.
 	on(context.Context, api.Cid) ([]entry, error)
 	// matching yields the entries that a filter selects, in any order.
 	matching(context.Context, api.PinFilter) iter.Seq2[entry, error]
@@ -52,7 +52,7 @@ type searchSource interface {
 	statusesOf(context.Context, []entry) ([]api.GlobalPinInfo, error)
 }
 
-// pinSource is the searchSource of placement records.
+// pinSource lets a search read the pinset, which has one entry per CID.
 type pinSource struct {
 	pinset   SearchPinset
 	statuses SearchStatuses

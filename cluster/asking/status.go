@@ -55,7 +55,7 @@ type Statuses struct {
 	logger    *slog.Logger
 }
 
-// NewStatuses returns a Statuses.
+// NewStatuses returns the service that gathers pin statuses from all peers.
 func NewStatuses(cfg Config, deps Deps) *Statuses {
 	return &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement,
 		peers: deps.Peers, logger: deps.Logger}

@@ -97,7 +97,8 @@ func keepMatching(info api.GlobalPinInfo, filter api.TrackerStatus) bool {
 	return len(info.PeerMap) > 0
 }
 
-// isStuck is false for a CID that the namespace has not pinned.
+// isStuck reports whether the namespace pins the CID, no holder has a complete copy, and none can fetch
+// one.
 func (c *Statuses) isStuck(namespace string, info api.GlobalPinInfo) bool {
 	if !info.Stuck(time.Now()) {
 		return false
@@ -131,7 +132,8 @@ func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 	return c.statusMerged(ctx, q)
 }
 
-// statusMerged is StatusAll without conditions on the pins, for all namespaces or the default one.
+// statusMerged streams the statuses of all pins, or those of the default namespace, by merging the
+// peers' sorted listings.
 func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		c.agreement.CatchUp(ctx)

@@ -20,7 +20,8 @@ const (
 	unfetchedMax = 20_000
 	// unfetchedIdleFactor is the delay between polls of a peer, as a multiple of the last poll's duration.
 	unfetchedIdleFactor = 5
-	// unfetchedStale is how long a peer's last answer stays valid while it is up and polls fail.
+	// unfetchedStale is how long a peer's last list of pins without blocks is trusted while the peer is
+	// up and polls fail.
 	unfetchedStale = 15 * time.Second
 )
 
@@ -32,7 +33,7 @@ type poll struct{ answered, next time.Time }
 // the peer that dies may be the leader. See docs/internals/decisions/repair.md.
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
-	settled := uint64(0) // the pinset's index one round ago
+	settled := uint64(0) // the pinset's log index one round ago
 	backoff.Every(ctx, unfetchedInterval, func() {
 		applied, members, held, votes := c.state.Applied(), c.peers.Members(), c.state.Stats().Peers, c.peers.Votes()
 		c.peers.ForgetUnfetched(func(id peer.ID) bool { return !votes || held[id] == 0 && !slices.Contains(members, id) })

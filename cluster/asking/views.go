@@ -12,10 +12,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// isScoped reports whether namespace selects one namespace's views, as opposed to placement records.
+// isScoped reports whether namespace names a single namespace, as opposed to all of them.
 func isScoped(namespace string) bool { return namespace != "" && namespace != api.AllNamespaces }
 
-// pinIn returns a namespace's view of a pin, or the placement record if namespace is not scoped.
+// pinIn returns the pin for c with one namespace's options, or the shared pin if namespace is "" or
+// means all namespaces.
 func pinIn(pinset *state.Pinset, namespace string, c cid.Cid) (api.Pin, bool, error) {
 	if isScoped(namespace) {
 		return pinset.View(namespace, c)
@@ -23,7 +24,7 @@ func pinIn(pinset *state.Pinset, namespace string, c cid.Cid) (api.Pin, bool, er
 	return pinset.Get(c)
 }
 
-// pinsIn is pinIn for many CIDs. It stores the zero Pin for those that are absent.
+// pinsIn reads into pins the pin for each CID, as the namespace sees it; the zero Pin if there is none.
 func pinsIn(pinset *state.Pinset, namespace string, cids []cid.Cid, pins []api.Pin) error {
 	err := pinset.GetMany(cids, pins)
 	for i := 0; i < len(pins) && err == nil && isScoped(namespace); i++ {
@@ -37,7 +38,8 @@ func pinsIn(pinset *state.Pinset, namespace string, cids []cid.Cid, pins []api.P
 	return err
 }
 
-// asPlaced returns a view whose AllocatedTo is right even if another namespace has the content on every peer.
+// asPlaced adjusts a namespace's view of a pin so that AllocatedTo is right even if another
+// namespace has pinned the content on every peer.
 func asPlaced(view api.Pin) api.Pin {
 	if view.Claimed && len(view.Allocations) == 0 {
 		view.ReplicationFactorMin, view.ReplicationFactorMax = api.Everywhere, api.Everywhere
@@ -45,7 +47,8 @@ func asPlaced(view api.Pin) api.Pin {
 	return view
 }
 
-// hasAllPins reports whether the views of a namespace are the placement records.
+// hasAllPins reports whether a query for namespace covers the entire pinset: it means all
+// namespaces, or it is the default one and no other has pins.
 func (c *Statuses) hasAllPins(ctx context.Context, namespace string) bool {
 	if namespace != api.DefaultNamespace {
 		return !isScoped(namespace)
@@ -57,7 +60,7 @@ func (c *Statuses) hasAllPins(ctx context.Context, namespace string) bool {
 	return !slices.ContainsFunc(c.state.Namespaces(), func(n api.Namespace) bool { return n.Name != namespace && n.Usage.Pins > 0 })
 }
 
-// mergeAdvantage is about how much cheaper a status is in a merge than in a request by CID.
+// mergeAdvantage is about how many times cheaper a status is in a full listing than in a request by CID.
 const mergeAdvantage = 4
 
 // hasMostPins reports whether merging the statuses of all pins is the cheapest way to list those of
@@ -119,8 +122,8 @@ func (c *Statuses) unpinnedStatus(id api.Cid, local bool) api.GlobalPinInfo {
 	return info
 }
 
-// StatusAsSeenIn converts the status of a placement record to that of a namespace's view, reusing its
-// PeerMap. It returns false if the namespace has no claim on the CID.
+// StatusAsSeenIn converts the status of a pin that namespaces may share to what one of them may
+// see, reusing its PeerMap. It returns false if that namespace has not pinned the CID.
 func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api.GlobalPinInfo, bool, error) {
 	view, exists, err := c.state.View(namespace, info.Cid.Cid)
 	if err != nil || !exists {
@@ -131,13 +134,13 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 	return out, true, c.restrict(namespace, out)
 }
 
-// inDefault converts a merged status for the default namespace. The PeerMap of the result is empty if
-// there is nothing to show. alone says that no other namespace has pins.
+// inDefault converts a pin's status to what the default namespace may see. The PeerMap of the
+// result is empty if there is nothing to show. alone says that no other namespace has pins.
 func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus, alone bool) (api.GlobalPinInfo, error) {
 	switch {
 	case info.Namespace != "":
 		return api.GlobalPinInfo{}, nil
-	case info.Created.IsZero() && !alone: // being unpinned, and it is not known for whom
+	case info.Created.IsZero() && !alone: // being unpinned, so its namespace is no longer known
 		return api.GlobalPinInfo{}, nil
 	case !info.Claimed:
 		return info, nil
@@ -147,7 +150,7 @@ func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus, a
 	return info, err
 }
 
-// statusOfViews is StatusOf for pins that were read in the namespace of q.Pins.
+// statusOfViews fetches the statuses of pins as the namespace of q.Pins may see them.
 func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.StatusQuery) ([]api.GlobalPinInfo, error) {
 	if !isScoped(q.Pins.Namespace) || !slices.ContainsFunc(views, func(view api.Pin) bool { return view.Claimed }) {
 		return c.StatusOf(ctx, views, q), nil
@@ -155,7 +158,7 @@ func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.Sta
 	for i := range views {
 		views[i] = asPlaced(views[i])
 	}
-	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local}) // a restriction can change a status, so filter later
+	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local}) // the namespace's size limits can change a status, so filter later
 	for _, info := range infos {
 		if err := c.restrict(q.Pins.Namespace, info); err != nil {
 			return nil, err
@@ -164,7 +167,8 @@ func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.Sta
 	return slices.DeleteFunc(infos, func(info api.GlobalPinInfo) bool { return !keepMatching(info, q.Filter) }), nil
 }
 
-// restrict applies the restriction of a namespace's claims to the peers' statuses in info.
+// restrict rewrites the peers' statuses in info so that they reveal nothing of other namespaces'
+// pins of the same CID.
 func (c *Statuses) restrict(namespace string, info api.GlobalPinInfo) error {
 	if !info.Claimed {
 		return nil
@@ -176,7 +180,7 @@ func (c *Statuses) restrict(namespace string, info api.GlobalPinInfo) error {
 	return err
 }
 
-// restrictSizes is like restrict for the results of sizesOf.
+// restrictSizes limits the size of each pin to what the namespace itself has pinned of that CID.
 func (c *Statuses) restrictSizes(namespace string, views []api.Pin, sizes []api.Amount) error {
 	for i, view := range views {
 		if !isScoped(namespace) || !view.Claimed || sizes[i].Pins == 0 {
@@ -200,7 +204,7 @@ func (c *Statuses) restrictionIn(namespace string, id api.Cid) (restriction, err
 		return restriction{}, err
 	}
 	placed := api.Pin{PinOptions: claims[0].Options}
-	if placed.Mode != api.ModeRecursive { // otherwise no claim can be deeper
+	if placed.Mode != api.ModeRecursive { // a recursive claim implies that the shared pin is recursive
 		placed, _, err = c.state.Get(id.Cid)
 	}
 	return restrictionOf(claims, placed.Mode), err

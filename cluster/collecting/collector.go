@@ -34,7 +34,7 @@ type Monitor interface {
 	View() []api.PeerView
 }
 
-// Guard delays GC while pending pins may need unpinned blocks.
+// Guard delays GC while pins that are not complete yet may need the blocks that it would remove.
 type Guard interface {
 	// Await is called before a GC. err says why some garbage must be kept, and proceed whether the GC
 	// should still run because it can remove the rest.
@@ -170,12 +170,12 @@ func (c *Collector) LocalRepoGC(ctx context.Context) (api.RepoGC, error) {
 	return api.RepoGC{Peer: c.deps.Self, PeerName: c.deps.Name, Keys: keys.Take()}, err
 }
 
-// gcProgress accumulates removed blocks between two steps. GC must not wait for a slow caller,
-// because writers wait for the GC.
+// gcProgress accumulates removed blocks between two progress reports. GC must not wait for a slow
+// caller, because writers wait for the GC.
 type gcProgress struct {
 	mu   sync.Mutex
 	step api.RepoGCStep
-	keys api.GCKeys // since the last step
+	keys api.GCKeys // blocks removed since the last progress report
 }
 
 func (t *gcProgress) add(key api.RepoGCKey) {

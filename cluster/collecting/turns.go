@@ -13,10 +13,10 @@ import (
 // maxTurn is how long one peer's GC can delay the others', so that a hung GC cannot fill their disks.
 const maxTurn = time.Hour
 
-// Turn claims the turn for a scheduled GC and returns a function that releases it. It returns nil
-// if another peer is running GC, no leader answers, or pending pins may need the garbage; try again
-// in about a minute. Peers take turns because GC loads the disk and blocks writes, which should
-// find other peers free. urgent, for a full disk, does not wait for other peers.
+// Turn asks for this peer's turn to run a scheduled GC and returns a function that ends the turn.
+// It returns nil if another peer is running GC, no leader answers, or pending pins may need the
+// garbage; try again in about a minute. Peers take turns because GC loads the disk and blocks
+// writes, which should find other peers free. urgent, for a full disk, does not wait for other peers.
 //
 // A peer reports its GC to the leader and then reads the leader's view, so of two peers that start
 // together the second sees the first. Without a leader the GC would be refused and recorded as
@@ -36,7 +36,8 @@ func (c *Collector) Turn(ctx context.Context, urgent bool) (end func()) {
 	return end
 }
 
-// takeTurn is Turn without the wait for pending pins.
+// takeTurn announces a GC to the leader and returns the function that ends it. It returns nil if no
+// leader answers or, unless urgent, if another peer is running GC.
 func (c *Collector) takeTurn(ctx context.Context, urgent bool) (end func()) {
 	other := otherCollector(c.deps.Monitor.View(), c.deps.Self)
 	if other == "" || urgent {
@@ -74,7 +75,7 @@ func otherCollector(views []api.PeerView, self peer.ID) peer.ID {
 type activeRuns struct {
 	mu    sync.Mutex
 	count int
-	since time.Time // start of the first
+	since time.Time // since when at least one GC has been running
 }
 
 func (w *activeRuns) begin() (end func()) {

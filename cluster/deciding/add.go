@@ -73,7 +73,7 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 	return holders
 }
 
-// decidePlacement is the leader's side of Allocate.
+// decidePlacement chooses, on the leader, the peers to receive content being added through peer at.
 func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.PinOptions) (api.Placement, error) {
 	if !c.deps.Log.IsLeader() {
 		return api.Placement{}, agreement.NotLeader()

@@ -64,7 +64,7 @@ type bulk struct {
 	lastLen int                    // length of the previous chunk
 }
 
-// bulkLine is a line whose CID is resolved once ready is closed or nil.
+// bulkLine is one request of a bulk write. Its CID is known if ready is nil or closed.
 type bulkLine struct {
 	api.BulkLine
 	ready chan struct{}
@@ -182,7 +182,8 @@ func (b *bulk) await() *bulkLine {
 	return nil
 }
 
-// fits reports whether the line can join chunk.
+// fits reports whether the line can join chunk: the chunk has room, the line's path is resolved,
+// and none of its CIDs is in own, the chunk's CIDs.
 func (l *bulkLine) fits(chunk *bulkChunk, own map[cid.Cid]bool) bool {
 	if len(chunk.lines) == maxChunkLines || chunk.size+l.approxSize() > maxChunkBytes {
 		return false

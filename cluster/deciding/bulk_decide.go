@@ -26,10 +26,10 @@ type bulkDecision struct {
 	throttleUntil time.Time // until when the chunk yields to single writes
 	committed     bool      // some lines are committed
 	by            api.Caller
-	counted       []bool // per line: the unpin guard has counted it
+	counted       []bool // per line: the guard against mass unpinning has counted it
 }
 
-// decideBulk is the leader's side of BulkChunk.
+// decideBulk applies one chunk of a bulk write on the leader and returns a result per line.
 func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
 	if !c.deps.Log.IsLeader() {
 		return nil, agreement.NotLeader()
@@ -76,12 +76,13 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 // their CID's lock, one by one.
 const bulkRounds = 8
 
-// decideThrottled runs round on the open lines, in parts sized by the bulk throttle.
+// decideThrottled applies the lines with the indexes in open, in small parts while single writes
+// are active. It returns the lines that must be decided again.
 func (d *bulkDecision) decideThrottled(ctx context.Context, open []int) (again []int, err error) {
 	for len(open) > 0 {
 		size, done, err := d.c.bulkThrottle.acquire(ctx, d.throttleUntil, len(open))
 		if err != nil {
-			return nil, api.Errorf(api.CodeUnavailable, "%d lines were still queued behind single writes: %w", len(open), err)
+			return nil, api.Errorf(api.CodeUnavailable, "gave up on %d lines of a bulk write that were still queued behind single writes: %w", len(open), err)
 		}
 		changed, err := d.round(ctx, open[:size])
 		done()
@@ -111,7 +112,8 @@ func (d *bulkDecision) decideLocked(ctx context.Context, i int) error {
 	return nil
 }
 
-// round decides and proposes the open lines, and returns those that must be decided again.
+// round builds and commits the commands for the lines with the indexes in open, and returns the
+// lines whose pin changed concurrently.
 func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err error) {
 	current, err := d.read(open)
 	if err != nil {

@@ -20,7 +20,7 @@ const snapshotTTL = 50 * time.Millisecond
 // peerSnapshot is a cached view of all peers, prepared for the allocator.
 type peerSnapshot struct {
 	peers     *allocator.Peers
-	undecided bool // some peer's state should be known soon
+	undecided bool // some peer's health is not known yet, but should be within seconds
 	at        time.Time
 	changed   <-chan struct{} // closed when a peer joins, leaves or changes state
 	members   uint64          // state.MembersChanged at the time of the snapshot
@@ -56,8 +56,8 @@ func (c *Decider) Peers(excluded map[peer.ID]bool) *allocator.Peers {
 	return allocator.NewPeers(candidates, c.cfg.SpreadBy)
 }
 
-// Look returns the allocator candidates, and whether some peer's state is still undecided and
-// should be known soon. Both come from one snapshot; otherwise a report arriving in between could
+// Look returns all members as allocator candidates, and whether some peer's health is not known yet
+// but should be soon. Both come from one snapshot; otherwise a report arriving in between could
 // make a temporary shortage look final.
 func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool) {
 	members := c.members()
@@ -96,7 +96,7 @@ func (c *Decider) Look(excluded map[peer.ID]bool) (candidates []allocator.Candid
 // MeanSize returns the mean replica size in bytes, from the peers' reports.
 func (c *Decider) MeanSize() float64 { return meanSize(c.deps.Monitor.View(), c.deps.State.Stats()) }
 
-// maxInitialMeanSize caps the estimated replica size while no peer holds any.
+// maxInitialMeanSize caps the estimated replica size, in bytes, while no peer holds any.
 const maxInitialMeanSize = 1 << 20
 
 // meanSize returns the mean replica size. It is used to estimate the bytes that a peer has yet to

@@ -21,12 +21,14 @@ const (
 	actionReplace = "replace"
 )
 
-// isPlain reports whether a write to the claim with the given key needs no claim record.
+// isPlain reports whether a write needs only the pin and no separate claim record: it is in the
+// default namespace, names no claim key, and the pin has no claim records yet.
 func isPlain(by api.Caller, key string, current api.Pin) bool {
 	return !current.Claimed && key == "" && by.In() == api.DefaultNamespace
 }
 
-// auditable returns the action and caller to put into a plain command: none until the cluster has an audit log.
+// auditable returns the action and caller for a command's audit record, or zero values while the
+// cluster's command version has no audit log.
 func (c *Decider) auditable(action string, by api.Caller) (string, api.Caller) {
 	if c.deps.State.Version() < api.NamespacesSince {
 		return "", api.Caller{}
@@ -34,7 +36,8 @@ func (c *Decider) auditable(action string, by api.Caller) (string, api.Caller) {
 	return action, by
 }
 
-// planClaim returns the command that writes the caller's claim. The claim is its last Put.
+// planClaim returns the command that stores the caller's claim (its request to pin the CID), as its
+// only Put, and the pin that satisfies all claims on that CID.
 func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.ClaimCommand, error) {
 	namespace, err := c.admitOptions(req.By, req.Options, req.Revision == 0)
 	if err != nil {
@@ -67,7 +70,8 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	claim = charge(ctx, by, set, namespace, claim, req.Size)
 	if claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
-		// The depth-limited claim has no size limit, so the fetch of the entire DAG would have none either.
+		// Another claim on the CID is depth-limited and has no size limit, so the quota could not stop a
+		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
 	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
@@ -141,7 +145,7 @@ func appendMissing(ids, more []peer.ID) []peer.ID {
 	return ids
 }
 
-// reallocateClaimed serves a request that only replaces holders of a claimed pin.
+// reallocateClaimed returns the command that changes only the holders of a pin that has claim records.
 func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.PinCommand, error) {
 	pin := set.Pin
 	if pin.Revision != req.Revision || len(set.Of(req.By.In())) == 0 {
@@ -154,7 +158,8 @@ func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set
 	return state.PinCommand{Pin: pin, Expect: pin.Revision, RequestID: req.RequestID, By: req.By, At: now}, nil
 }
 
-// viewOf returns a placement record as a namespace sees it. It is empty if the namespace has no claim.
+// viewOf returns pin with the options that one namespace gave it, or the zero Pin if that namespace
+// has not pinned the CID.
 func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
 	if isPlain(api.Caller{Namespace: namespace}, "", pin) || pin.Revision == 0 {
 		return pin, nil
@@ -167,7 +172,8 @@ func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
 	return view, nil
 }
 
-// sameClaim reports whether two versions of a claim differ at most in their creation and their Limit.
+// sameClaim reports whether two versions of a claim have the same options, size and state. It
+// ignores their creator, creation time and quota limit.
 func sameClaim(a, b api.Claim) bool {
 	return a.Options.Same(b.Options) && a.Inherited == b.Inherited && a.Pending == b.Pending && a.Bytes == b.Bytes &&
 		a.ReplacedBy == b.ReplacedBy

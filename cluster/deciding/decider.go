@@ -75,10 +75,10 @@ type Decider struct {
 	creation creationClock
 	snapshot atomic.Pointer[peerSnapshot]
 
-	lastRestore atomic.Int64 // when a claim was last restored, in Unix nanoseconds
+	lastRestore atomic.Int64 // when a claim was last restored from a backup, in Unix nanoseconds
 }
 
-// NewDecider returns a Decider.
+// NewDecider returns the handler of pin writes that this peer uses while it is the leader.
 func NewDecider(cfg Config, deps Deps) *Decider {
 	return &Decider{cfg: cfg, deps: deps, sizes: newSizeCache(),
 		Unpins: newUnpins(cfg.Unpins, deps), overReplicated: &overReplicated{}, bulkThrottle: newBulkThrottle()}

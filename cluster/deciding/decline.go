@@ -20,19 +20,19 @@ import (
 )
 
 const (
-	// declineBackoff is how long a peer that declined a pin is not offered it again. minDeclineBackoff
-	// applies instead if the pin's size is known and the peer has gained much free space.
+	// declineBackoff is the minimum time before a peer that could not store a pin is offered it again.
+	// minDeclineBackoff applies instead if the pin's size is known.
 	declineBackoff    = 10 * time.Minute
 	minDeclineBackoff = time.Minute
-	// declineRetention is how long a decline is remembered.
+	// declineRetention is how long the leader remembers that a peer could not store a pin.
 	declineRetention = 30 * 24 * time.Hour
-	// maxDeclinedPins limits the number of pins whose declines are remembered.
+	// maxDeclinedPins limits the pins for which the leader remembers the peers that could not store them.
 	maxDeclinedPins = 1 << 16
 )
 
 // attempt records the allocation of a pin to one peer.
 type attempt struct {
-	at       time.Time // time of the decline, or else of the allocation
+	at       time.Time // when the peer declined the pin, or else when it was allocated
 	declined bool
 	free     uint64 // estimated bytes that were free for the pin; 0 if unknown
 }
@@ -217,8 +217,8 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// dropClaimedMaxSize removes the max-size of the claims on a pin. It leaves their quota limits, which
-// end when the claims are charged.
+// dropClaimedMaxSize returns the command that removes the max-size of the claims on a pin. It
+// leaves their quota limits, which end once the pin is complete and its size is counted.
 func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 	set, err := claims.Load(c.deps.State, pin.Cid, pin)
 	if err != nil {

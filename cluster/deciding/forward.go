@@ -78,8 +78,8 @@ func checkClaimKey(id api.Cid, key string) error {
 	return err
 }
 
-// allowsClaims rejects a request that needs claim records while the cluster has none: an older leader
-// would apply it to the default namespace. needed is set if the request names a claim.
+// allowsClaims rejects a request that needs namespace support until all peers have it: an older
+// leader would apply it to the default namespace. needed is set if the request names a claim.
 func (c *Pins) allowsClaims(ctx context.Context, needed bool) error {
 	if !needed && api.CallerOf(ctx).In() == api.DefaultNamespace {
 		return nil
@@ -94,10 +94,10 @@ func (c *Pins) caller(ctx context.Context) api.Caller {
 	return by
 }
 
-// ConfirmUnpins lifts the unpin guard for the user whose unpins were rejected with token, in the
-// caller's namespace. Errors: not_found, no_leader.
+// ConfirmUnpins suspends the guard against mass unpinning for the user whose unpins were rejected
+// with token, in the caller's namespace. Errors: not_found, no_leader.
 func (c *Pins) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
-	if strings.Contains(token, "/") { // it would name a namespace
+	if strings.Contains(token, "/") { // the leader would read the part before the slash as a namespace
 		return api.UnpinsConfirmed{}, unknownTokenError(token)
 	}
 	return agreement.Ask(ctx, c.agreement, qualified(api.CallerOf(ctx), token), c.decider.ConfirmUnpins, c.remote.ConfirmUnpins)

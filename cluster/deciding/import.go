@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// planImport returns the command that stores a line of an export as a plain pin.
+// planImport returns the command that stores a line of a pinset export as a pin without claim records.
 func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api.Caller, current api.Pin, now time.Time,
 	by placer) (state.PinCommand, error) {
 	pin, err := c.importedPin(line, current, now)
@@ -48,14 +48,15 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 	return pin, nil
 }
 
-// planClaimImport returns the command that stores a line of an export as a claim: the one that the line
-// carries, or else the primary claim of the caller's namespace, within its quota.
+// planClaimImport returns the command that stores a line of a pinset export as a claim (pin
+// request): the one that the line carries, or else the keyless one of the caller's namespace,
+// within its quota.
 func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
 	by placer) (state.ClaimCommand, error) {
 	saved, claim := line.Import.Claim, api.Claim{Creator: caller.Principal()}
 	if saved != nil {
 		if !caller.May(api.ScopeAdmin) {
-			return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "only administrators can restore claims")
+			return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "only administrators can import the namespaces' pin records (claims) from a backup")
 		}
 		if err := checkClaimKey(line.Cid, saved.ID.Key); err != nil {
 			return state.ClaimCommand{}, err
@@ -101,7 +102,7 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 	return cmd, err
 }
 
-// restoreQuiet is how long after its last line a restore is assumed to be still running.
+// restoreQuiet is how long after its last imported claim a restore from a backup counts as running.
 const restoreQuiet = 10 * time.Minute
 
 // Restoring reports whether claims are being restored from a backup, so that a missing claim may yet arrive.
@@ -140,7 +141,7 @@ func filterMembers(ids, members []peer.ID) (out []peer.ID) {
 	return out
 }
 
-// samePin reports whether two pins are equal apart from their revision.
+// samePin reports whether two pins of one CID have the same options, type, creation time and holders.
 func samePin(a, b api.Pin) bool {
 	return a.Same(b.PinOptions) && a.Type == b.Type && a.Inherited == b.Inherited && a.Timestamp.Equal(b.Timestamp) &&
 		slices.Equal(a.Allocations, b.Allocations)

@@ -131,10 +131,10 @@ func unionInherited(a, b api.Inherited) api.Inherited {
 	return api.Inherited{Replication: a.Replication || b.Replication, Require: a.Require || b.Require, Avoid: a.Avoid || b.Avoid}
 }
 
-// storedInherited returns the flags to store with a pin: none until the command version supports
-// them, and none for empty constraints.
+// storedInherited returns the flags, stored with a pin, that mark its options as cluster defaults:
+// none until the command version supports them, and none for empty constraints.
 func storedInherited(version uint32, i api.Inherited, options *api.PinOptions) api.Inherited {
-	if version < (state.SetPolicyCommand{}).Version() { // introduced in the same version
+	if version < (state.SetPolicyCommand{}).Version() { // the flags came with the same command version as SetPolicyCommand
 		return api.Inherited{}
 	}
 	i.Require, i.Avoid = i.Require && len(options.Require) > 0, i.Avoid && len(options.Avoid) > 0

@@ -20,7 +20,7 @@ import (
 // retry competes with only one or two writers, so the limit is not reached in practice.
 const maxRedecisions = 1000
 
-// decidePin is the leader's side of Pin.
+// decidePin chooses the holders of a pin and commits it. It runs on the leader.
 func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
 	defer c.bulkThrottle.beginSingle()()
 	isNew := false
@@ -85,7 +85,8 @@ func (c *Decider) Decide(ctx context.Context, id api.Cid, next func(context.Cont
 	return result, err
 }
 
-// decideLocked runs Decide's loop under the CID lock. refusal is the error returned by next.
+// decideLocked locks the CID, then proposes the command that next returns until there is no
+// revision conflict. refusal is the error returned by next.
 func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 	next func(context.Context) (agreement.Command, error)) (_ api.PinResult, refusal, err error) {
 	done, err := c.locks.lock(ctx, id.Cid)
@@ -116,7 +117,7 @@ func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 		id, maxRedecisions)
 }
 
-// planPlain returns the command for a request whose pin has no claim records and needs none.
+// planPlain returns the command that stores a pin of the default namespace without claim records.
 func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (state.PinCommand, error) {
 	if req.Revision != 0 && current.Revision != req.Revision {
 		return state.PinCommand{}, changedError(req.Cid)
@@ -173,7 +174,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	case current.Protect && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
 		err = earlierExpiryError(current)
 	case current.Revision != 0 && !req.By.May(api.ScopeUnpin) && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
-		err = api.Errorf(api.CodeForbidden, "%s is already pinned for longer; an earlier expiry needs the scope unpin", req.Cid)
+		err = api.Errorf(api.CodeForbidden, "%s is already pinned for longer; setting an earlier expiry needs the 'unpin' scope", req.Cid)
 	case !req.Force:
 		err = checkModeCovers(current, options.Mode)
 	}

@@ -91,7 +91,8 @@ func (c *Decider) Fewer(pin api.Pin, status func(peer.ID) api.TrackerStatus) (al
 	return c.Peers(nil).Place(c.withStatuses(c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations), status))
 }
 
-// withStatuses adds the holders' statuses to req.
+// withStatuses adds the holders' statuses to req, and whether one that is not draining has a
+// complete copy.
 func (c *Decider) withStatuses(req allocator.Request, status func(peer.ID) api.TrackerStatus) allocator.Request {
 	req.Status = status
 	req.Copied = slices.ContainsFunc(req.Have,
@@ -240,7 +241,8 @@ func (s *overReplicated) track(pin api.Pin) {
 	}
 }
 
-// trackCommand is track for the pin that a command stores. Call it before the commit, which may go unacknowledged.
+// trackCommand records the pin that cmd stores if it is over-replicated. Call it before the commit,
+// which may succeed without being acknowledged.
 func (s *overReplicated) trackCommand(cmd agreement.Command) {
 	switch cmd := cmd.(type) {
 	case state.PinCommand:

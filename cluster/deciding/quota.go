@@ -73,9 +73,10 @@ func checkMFSScope(by api.Caller, pin api.Pin) error {
 	return nil
 }
 
-// charge sets the size of a claim if it is known, and otherwise makes the claim pending and limits it
-// to the bytes that the namespace has left. added is the size that an add reported, or 0. The state
-// machine checks the claim against the quota, because only it can do so exactly.
+// charge sets the bytes that a claim (pin request) counts toward its namespace's quota. If its size
+// is unknown, it marks the claim as pending and limits it to the bytes that the namespace has left.
+// added is the size that an add reported, or 0. Only the state machine can check the quota exactly,
+// so it does that.
 func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namespace, claim api.Claim, added uint64) api.Claim {
 	if namespace.Name == api.DefaultNamespace {
 		return claim
@@ -100,8 +101,8 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 	return claim
 }
 
-// storedSize returns the size of content that is already complete in the given mode, or 0. If no claim
-// has the size, it queries the holders only if query is set.
+// storedSize returns the size in bytes of content that is already complete in the given mode, or 0.
+// If no claim records the size, it asks the holders, but only if query is set.
 func storedSize(ctx context.Context, by placer, set claims.Set, mode api.PinMode, query bool) uint64 {
 	if set.Pin.Revision == 0 || set.Pin.Mode != mode {
 		return 0
@@ -118,7 +119,8 @@ func storedSize(ctx context.Context, by placer, set claims.Set, mode api.PinMode
 	return size
 }
 
-// checkClaimSize is checkMaxSize for a claim, whose previous version is own.
+// checkClaimSize rejects a new or lowered max-size that is below the size of the stored content.
+// own is the caller's previous pin of the CID.
 func checkClaimSize(ctx context.Context, by placer, set claims.Set, own api.Pin, options api.PinOptions) error {
 	if options.MaxSize == 0 || own.MaxSize != 0 && options.MaxSize >= own.MaxSize {
 		return nil

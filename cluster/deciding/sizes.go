@@ -58,7 +58,7 @@ func (s *sizeCache) update(id api.Cid, now pinSize) {
 	}
 }
 
-// improves reports whether s is at least as informative as before.
+// improves reports whether s should replace before: it is larger, or equal and of a complete copy.
 func (s pinSize) improves(before pinSize) bool {
 	return s.bytes > before.bytes || s.bytes == before.bytes && !s.partial
 }
@@ -105,7 +105,7 @@ func NoteSizes(c *Decider, pins []api.Pin, infos []api.GlobalPinInfo) {
 	}
 }
 
-// largest returns the best size that the holders report.
+// largest returns the largest size that any holder reports for a pin, and whether that copy is partial.
 func largest(info api.GlobalPinInfo) (out pinSize) {
 	for _, short := range info.PeerMap {
 		if one := (pinSize{short.Bytes, short.Status != api.StatusPinned}); one.improves(out) {

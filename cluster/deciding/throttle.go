@@ -9,13 +9,13 @@ import (
 )
 
 const (
-	// throttledLines is the size of a bulk part while single writes are active. Larger parts delay
-	// single writes; smaller ones cost more log entries.
+	// throttledLines is how many lines of a bulk write are applied at a time while single writes are
+	// active. Larger parts delay single writes; smaller ones cost more log entries.
 	throttledLines = 128
-	// gapFactor is the idle time after a part, as a multiple of the part's duration. The followers and
-	// trackers process the part in that time.
+	// gapFactor is the pause after each part of a throttled bulk write, as a multiple of the part's
+	// duration. The followers and trackers process the part in that time.
 	gapFactor = 2
-	// maxGap caps the idle time, because a part can be slow merely from waiting for peers.
+	// maxGap caps the pause between two parts, because a part can be slow merely from waiting for peers.
 	maxGap = 500 * time.Millisecond
 	// singleWriteWindow is how long after a single write more are expected.
 	singleWriteWindow = 100 * time.Millisecond
@@ -68,8 +68,8 @@ func (g *bulkThrottle) Busy() bool {
 	return g.singles >= busyWrites
 }
 
-// acquire waits until a part of lines may be decided and returns its size. Call done afterwards.
-// After until, it no longer waits. It fails only if ctx ends.
+// acquire waits until a bulk write may continue and returns how many of its lines it may apply.
+// Call done afterwards. Past the time until, it no longer waits. It fails only if ctx ends.
 func (g *bulkThrottle) acquire(ctx context.Context, until time.Time, lines int) (size int, done func(), err error) {
 	left := time.Until(until)
 	if left <= 0 || !g.active() {

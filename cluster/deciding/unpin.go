@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Unpin removes the caller's claims on a CID, and the pin if no other claim remains.
+// Unpin removes the caller's claims (pin requests) on a CID, and the pin if no other claim remains.
 func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
 	defer c.bulkThrottle.beginSingle()()
 	counted := false
@@ -54,7 +54,8 @@ func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time
 	return cmd, nil
 }
 
-// planUnclaim is planUnpin for claim records.
+// planUnclaim returns the command that removes the caller's claims on a CID or, with req.After,
+// marks them for removal once that replacement is pinned.
 func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
 	namespace, err := c.namespaceOf(req.By)
 	if err != nil {
@@ -78,7 +79,7 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	action := actionUnpin
 	switch _, exists := set.Find(namespace.Name, key); {
 	case len(selected) == 0 && exists:
-		return nil, api.Errorf(api.CodeInvalid, "%s cannot replace itself", req.After)
+		return nil, api.Errorf(api.CodeInvalid, "pin request %s cannot replace itself", req.After)
 	case len(selected) == 0:
 		selected = []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}
 	case req.After != nil:
@@ -96,8 +97,9 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	return cmd, nil
 }
 
-// admitUnpin checks an unpin against the pin's revision, its protection and the guard. last means that
-// the CID leaves the namespace. An unpin that is part of replacing a pin bypasses the guard.
+// admitUnpin checks an unpin against the pin's revision, its protection and the mass-unpin guard.
+// last means that the CID leaves the namespace. An unpin that is part of replacing a pin bypasses the
+// guard.
 func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, last bool, now time.Time, counted *bool) (err error) {
 	switch {
 	case req.Revision != 0 && req.Revision != revision:
@@ -139,9 +141,9 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 	return err == nil, err
 }
 
-// releasePredecessors is called before the leader removes an incomplete claim. The claims that it was to
-// replace then wait for its own replacement, or stay if it has none. Otherwise they would go too, and the
-// namespace would have neither version.
+// releasePredecessors keeps the claims that an incomplete claim was to replace, before the leader
+// removes it. They then wait for its own replacement, or stay if it has none. Otherwise they would
+// go too, and the namespace would have neither version.
 func (c *Decider) releasePredecessors(ctx context.Context, claim api.Claim) error {
 	var waiting []api.ClaimID
 	for other, err := range c.deps.State.ReplacedClaims() {

@@ -27,9 +27,9 @@ type Guard struct {
 }
 
 const (
-	// maxAccounts limits the number of users that are tracked.
+	// maxAccounts limits the number of users whose unpins are counted.
 	maxAccounts = 1000
-	// maxReportedAccounts limits the accounts that are shared with the other peers.
+	// maxReportedAccounts limits the per-user unpin counts that the leader shares with the other peers.
 	maxReportedAccounts = 32
 )
 
@@ -48,7 +48,7 @@ type Unpins struct {
 // unapplied tracks the counted unpins of a namespace that may not be applied yet.
 type unapplied struct {
 	unpins int
-	left   float64 // the namespace's pins once they are
+	left   float64 // pins that the namespace will have once they are applied
 }
 
 func newUnpins(cfg Guard, deps Deps) *Unpins {
@@ -63,7 +63,7 @@ func qualified(by api.Caller, name string) string {
 	return by.In() + "/" + name
 }
 
-// accountName identifies a caller's account. It is also the subject of its alert.
+// accountName returns the key under which a caller's unpins are counted. Its alert has that subject.
 func accountName(by api.Caller) string {
 	if by.Token != "" {
 		return qualified(by, by.Principal())
@@ -93,7 +93,7 @@ func (u *Unpins) pinsLeft(name string) float64 {
 	return float64(pins)
 }
 
-// account returns a user's account, decayed to now. The caller holds u.mu.
+// account returns a user's count of recent unpins, decayed to now. The caller holds u.mu.
 func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 	if u.users == nil {
 		u.users = map[string]*api.UnpinAccount{}
@@ -124,17 +124,17 @@ func (u *Unpins) decay(a *api.UnpinAccount, now time.Time) {
 	}
 }
 
-// validToken reports whether token is the account's current confirmation token.
+// validToken reports whether token is the unexpired token that confirms this user's mass unpin.
 func (u *Unpins) validToken(a *api.UnpinAccount, token string, now time.Time) bool {
 	return token != "" && token == a.Token && now.Sub(a.Used) < u.cfg.Window
 }
 
-// limit returns the net number of unpins allowed for an account.
+// limit returns how many unpins, minus new pins, a user is allowed without confirmation.
 func (u *Unpins) limit(a *api.UnpinAccount) float64 {
 	return max(float64(u.cfg.Free), u.baseline(a)*float64(u.cfg.Percent)/100)
 }
 
-// baseline estimates the size of the user's namespace without the user's unpins.
+// baseline estimates how many pins the user's namespace would have without the user's recent unpins.
 func (u *Unpins) baseline(a *api.UnpinAccount) float64 { return u.pinsLeft(a.By.In()) + max(a.Net, 0) }
 
 // admit counts an unpin or rejects it with code unconfirmed. If it was counted, call release once the
@@ -169,8 +169,8 @@ func (u *Unpins) admit(by api.Caller, confirm string, now time.Time) (counted bo
 	return true, nil
 }
 
-// reject blocks the account and returns the error that carries its confirmation token. The caller holds
-// u.mu.
+// reject blocks a user's further unpins and returns the error that carries the token to confirm
+// them. The caller holds u.mu.
 func (u *Unpins) reject(a *api.UnpinAccount, by api.Caller, now time.Time) error {
 	if a.Asked.IsZero() {
 		a.Asked, a.Refused = now, 0
@@ -186,7 +186,7 @@ func (u *Unpins) reject(a *api.UnpinAccount, by api.Caller, now time.Time) error
 		u.describe(a), a.Token, confirmCommand(a))}
 }
 
-// release marks admitted unpins as no longer pending.
+// release records that unpins counted by admit have been applied or have failed.
 func (u *Unpins) release(by api.Caller, pins int) {
 	if pins == 0 {
 		return
@@ -199,7 +199,7 @@ func (u *Unpins) release(by api.Caller, pins int) {
 	}
 }
 
-// credit subtracts a user's new pins from the account.
+// credit subtracts a user's new pins from that user's count of recent unpins.
 func (u *Unpins) credit(by api.Caller, pins int, now time.Time) {
 	if pins == 0 || !u.guards(by) {
 		return
@@ -225,7 +225,7 @@ func (u *Unpins) describe(a *api.UnpinAccount) string {
 	return fmt.Sprintf("%s has shrunk %s by %.0f of %.0f pins within %s", who, what, a.Net, u.baseline(a), shortDuration(u.cfg.Window))
 }
 
-// confirmCommand returns the command that lifts the guard for a blocked account.
+// confirmCommand returns the cluster-ctl command that allows a blocked user's unpins.
 func confirmCommand(a *api.UnpinAccount) string {
 	if a.By.In() == api.DefaultNamespace {
 		return "cluster-ctl pin confirm " + a.Token
@@ -292,7 +292,7 @@ func (u *Unpins) Conditions() []api.Condition {
 	return found
 }
 
-// UnpinAccounts returns the accounts to pass on to the next leader, or nil on a follower.
+// UnpinAccounts returns the highest per-user unpin counts, for the next leader, or nil on a follower.
 func (u *Unpins) UnpinAccounts() []api.UnpinAccount {
 	if !u.deps.Log.IsLeader() {
 		return nil
@@ -310,7 +310,7 @@ func (u *Unpins) UnpinAccounts() []api.UnpinAccount {
 	return out[:min(len(out), maxReportedAccounts)]
 }
 
-// TakeOver loads the accounts that the previous leader last reported.
+// TakeOver loads the per-user unpin counts that the previous leader last reported.
 func (u *Unpins) TakeOver() {
 	for _, view := range u.deps.Monitor.View() {
 		if len(view.Report.Unpins) == 0 || view.Report.Peer == u.deps.Peers.Self() {

@@ -26,7 +26,7 @@ const (
 	maxRecheck = time.Minute
 	// idleRecheck is how often an unchanged root is checked, in case a user unpinned it.
 	idleRecheck = 10 * time.Minute
-	// maxTrees is how many roots Register lets accumulate before it unpins superseded ones.
+	// maxTrees is how many pinned MFS roots Register lets accumulate before it unpins superseded ones.
 	maxTrees = 8
 )
 
@@ -204,7 +204,7 @@ func (k *Keeper) pin(ctx context.Context, repo string, root cid.Cid, before []ap
 	}
 	result, err := k.cluster.Pin(ctx, request)
 	if err != nil {
-		return api.Pin{}, fmt.Errorf("pin: %w", err)
+		return api.Pin{}, fmt.Errorf("pin the current MFS root: %w", err)
 	}
 	return result.Pin, nil
 }
@@ -219,7 +219,7 @@ func (k *Keeper) unpinOld(ctx context.Context, root cid.Cid, pins []api.Pin) (wa
 		waiting = len(gone) < len(pins)-1
 	}
 	for _, pin := range gone {
-		primary := "" // other claims on the root are not this peer's
+		primary := "" // remove only the keyless claim: others on the root are not this peer's
 		_, err := k.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &primary, Revision: pin.Revision, Force: true})
 		switch {
 		case errors.Is(err, api.ErrConflict): // a user may have pinned it; check again later

@@ -46,7 +46,7 @@ func (k *Keeper) superseded(ctx context.Context, trees []api.Pin) ([]api.Pin, er
 // copies is the replication state of an MFS root.
 type copies struct {
 	others int  // complete copies on other peers
-	all    bool // fully replicated
+	all    bool // every holder has a complete copy, and that makes older roots unnecessary
 }
 
 // copies fetches the replication state of a root. A copy on this peer alone suffices only if no

@@ -136,7 +136,8 @@ func (f *follower) compare(ctx context.Context, cids []cid.Cid) error {
 	return f.drop(ctx, unpinned)
 }
 
-// dropComplete drops the replicated pins in the next batch and reports whether to continue at once.
+// dropComplete checks a batch of imported pins and removes the node's own pin of those that the
+// cluster now keeps. It reports whether to continue at once.
 func (f *follower) dropComplete(ctx context.Context) (more bool, err error) {
 	if len(f.queue) == 0 {
 		f.queue = slices.Collect(maps.Keys(f.imported))

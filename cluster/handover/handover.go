@@ -57,10 +57,10 @@ type Deps struct {
 	Statuses    Statuses
 }
 
-// Brought manages the pre-existing pins of this peer's IPFS node.
+// Brought manages the pins on this peer's IPFS node that the cluster did not create.
 type Brought struct{ deps Deps }
 
-// New returns a Brought.
+// New returns the manager of the IPFS node's pins that the cluster did not create.
 func New(deps Deps) *Brought { return &Brought{deps} }
 
 // NodePins yields the node's pins that the cluster did not create.

@@ -93,7 +93,7 @@ func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 	return out
 }
 
-// maxConditions limits the number of conditions in one report.
+// maxConditions limits the alerts that a peer lists in one report to the leader.
 const maxConditions = 64
 
 // conditions collects this peer's alert conditions and tracks when each began.

@@ -75,7 +75,7 @@ type Deps struct {
 	Collecting func() time.Duration          // duration of the running GC; 0 if none
 	Backup     func() api.BackupReport       // nil if this peer makes no backups
 	Conditions func() []api.Condition        // conditions of other components; may be nil
-	Unpins     func() []api.UnpinAccount     // the leader's unpin guard counters
+	Unpins     func() []api.UnpinAccount     // per-user counts of the guard against mass unpinning; leader only
 	Wall       func() time.Time
 }
 

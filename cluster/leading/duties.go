@@ -77,7 +77,7 @@ type Proofs interface {
 	Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool
 }
 
-// Claims removes claims.
+// Claims removes claims, the namespaces' requests to pin a CID.
 type Claims interface {
 	// RemoveClaim removes a claim unless it has changed, and records action in the audit log.
 	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
@@ -168,7 +168,7 @@ const (
 func (c *Duties) Lead(ctx context.Context) {
 	c.deps.Logger.Info("this peer is now the leader")
 	if err := c.deps.Seats.Found(ctx); err != nil {
-		c.deps.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelError), "cannot record the new cluster in the log", "err", err)
+		c.deps.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelError), "cannot commit the new cluster's ID and first member to the Raft log", "err", err)
 	}
 	elected := time.Now()
 	c.deps.Seats.Begin()
@@ -195,7 +195,8 @@ func (c *Duties) Lead(ctx context.Context) {
 	loops.Wait()
 }
 
-// Mover returns a mover with fresh sources, for one leadership term.
+// Mover returns the scheduler of all replica moves (repair, drain, rebalance, policy) for one
+// leadership term.
 func (c *Duties) Mover() *mover.Mover {
 	replicas, unproven, excess := c.repair.Sources()
 	constraints, defaults := c.policy.Sources()
@@ -206,7 +207,8 @@ func (c *Duties) Mover() *mover.Mover {
 // Expire unpins the pins that have expired. Lead calls it periodically.
 func (c *Duties) Expire(ctx context.Context) { c.expiry.Expire(ctx) }
 
-// LookForLastCopies refreshes the last-copy alert if that is due. Lead does so periodically.
+// LookForLastCopies recounts the pins whose last copy is on a lost peer, unless the count is
+// recent. Lead does so periodically.
 func (c *Duties) LookForLastCopies(ctx context.Context) { c.repair.CountLastCopies(ctx) }
 
 // Drain returns the progress of a peer's drain, after starting or cancelling it if req says so.

@@ -88,7 +88,7 @@ func (c *Duties) maintenanceConditions() []api.Condition {
 	}
 	all, err := c.maintenance()
 	if err != nil {
-		return nil // the state is closing
+		return nil // the database is being closed
 	}
 	var out []api.Condition
 	for _, m := range all {

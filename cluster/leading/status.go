@@ -129,7 +129,8 @@ func (c *Duties) Repair() (api.Repair, error) {
 	return out, nil
 }
 
-// sourceOf describes one kind of movement. left is the number of pins to go, or nil if unknown.
+// sourceOf returns the progress of one kind of replica move. left is the number of pins to go, or
+// nil if unknown; size is the mean replica size in bytes.
 func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size float64, blocked []string) api.RepairSource {
 	now := totals.Picture()
 	out := api.RepairSource{Reason: reason, PinsLeft: left, UnderWay: now.UnderWay,

@@ -147,7 +147,7 @@ func (c *Seats) checkUniqueNode(req api.JoinRequest) error {
 	return nil
 }
 
-// PutMember updates a member's name and addresses.
+// PutMember updates a member's name, addresses and supported command version.
 func (c *Seats) PutMember(ctx context.Context, member api.Member) error {
 	if !c.deps.Log.IsLeader() {
 		return agreement.NotLeader()

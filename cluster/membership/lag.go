@@ -17,7 +17,7 @@ import (
 // apart. A voter further behind would stall every write that needs its vote (Raft thesis, section 4.2.1).
 const maxVoterLag = 5 * time.Second
 
-// maxProgressSamples covers a minute at one sample per Balance call.
+// maxProgressSamples is how many samples of the applied log index are kept: about a minute's worth.
 const maxProgressSamples = 120
 
 // unknownLag is the lag of a member that is behind by an unknown time.
@@ -31,7 +31,7 @@ type progress struct {
 	began   time.Time        // start of this leadership term
 }
 
-// progressSample is the time at which an index was first seen applied.
+// progressSample is the time at which the leader first saw a log index applied.
 type progressSample struct {
 	index uint64
 	at    time.Time
@@ -66,7 +66,7 @@ func (p *progress) retryWhileNew(ctx context.Context, try func() error) error {
 	}
 }
 
-// record adds a sample.
+// record notes when the leader first saw a log index applied, dropping the oldest sample if full.
 func (p *progress) record(index uint64, at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,7 +19,7 @@ const (
 	maxPinsInError = 5
 	// copyCheckBatch is the number of pins per status request.
 	copyCheckBatch = 1024
-	// copyCheckTimeout bounds the last-copy check of a removal.
+	// copyCheckTimeout bounds the check that removing a peer loses no pin's last copy.
 	copyCheckTimeout = 20 * time.Second
 	// copyCheckPoll is the polling interval while the check waits for other peers.
 	copyCheckPoll = 100 * time.Millisecond

@@ -48,7 +48,7 @@ func (c *Members) Join(ctx context.Context, req api.JoinRequest) (api.JoinReply,
 	return agreement.Ask(ctx, c.deps.Agreement, req, c.seats.admit, c.remote.Join)
 }
 
-// PutMember updates a member's name and addresses.
+// PutMember updates a member's name, addresses and supported command version.
 func (c *Members) PutMember(ctx context.Context, member api.Member) error {
 	return agreement.Tell(ctx, c.deps.Agreement, member, c.seats.PutMember, c.remote.PutMember)
 }
@@ -142,7 +142,7 @@ func (c *Members) Leave(ctx context.Context) error {
 	return c.RemovePeer(ctx, api.RemoveRequest{Peer: c.cfg.Self})
 }
 
-// checkReplicasWithoutSelf fails if a pin would be under-replicated without this peer.
+// checkReplicasWithoutSelf fails if a pin would have fewer live holders than its minimum without this peer.
 func (c *Members) checkReplicasWithoutSelf(ctx context.Context) error {
 	c.deps.Agreement.CatchUp(ctx) // a pin may just have been written through this peer
 	var first api.Cid

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// RemovePeer removes a member, after the quorum and last-copy checks unless forced.
+// RemovePeer removes a member. Unless forced, it fails if the cluster would lose its quorum or the
+// last copy of a pin. The only voter is never removed.
 func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removing.Lock()
 	defer c.removing.Unlock()
@@ -77,7 +78,7 @@ func (c *Seats) checkQuorumWithout(members []api.RaftMember, id peer.ID) error {
 	return nil
 }
 
-// safeRemovals records the peers that this leader removed after they passed the last-copy check.
+// safeRemovals records the peers that this leader removed after checking that they had no pin's last copy.
 type safeRemovals struct {
 	mu  sync.Mutex
 	ids map[peer.ID]bool
@@ -98,8 +99,8 @@ func (u *safeRemovals) reset() {
 	clear(u.ids)
 }
 
-// LeftNothing reports whether a removed peer passed the last-copy check, so that no content was
-// lost with it. Only the leader that removed the peer knows.
+// LeftNothing reports whether a removed peer was found to have no pin's last copy, so that no
+// content was lost with it. Only the leader that removed the peer knows.
 func (c *Seats) LeftNothing(id peer.ID) bool {
 	c.removals.mu.Lock()
 	defer c.removals.mu.Unlock()

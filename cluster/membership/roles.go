@@ -37,8 +37,8 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 	c.deps.Logger.Info(done, "peer", change.ID, "name", c.deps.Peers.NameOf(change.ID), "why", change.Why)
 }
 
-// memberStates returns the input to decideVote. Durations are capped at this leader's term, because
-// earlier times come from another peer's clock.
+// memberStates returns each member's role, health and lag, for choosing voters. Durations are
+// capped at this leader's term, because earlier times come from another peer's clock.
 func (c *Seats) memberStates(led time.Time) []memberState {
 	now := time.Now()
 	roles := c.desiredRoles()

@@ -125,7 +125,7 @@ func targetVoters(members []memberState, policy votePolicy, voters int) []peer.I
 	return out
 }
 
-// VotersAmong returns the number of voters for the given number of live peers and maximum.
+// VotersAmong returns how many of the live peers should vote: at most wanted, and odd if more than two.
 func VotersAmong(live, wanted int) int {
 	count := min(live, wanted)
 	if count%2 == 0 && count > 2 {

@@ -13,7 +13,7 @@ import (
 
 const (
 	pollInterval     = time.Second
-	validityInterval = 100 * time.Millisecond // how often Work.Stands is checked
+	validityInterval = 100 * time.Millisecond // how often running work is checked for being obsolete
 	logInterval      = 30 * time.Second       // how often the progress of running work is logged
 )
 

@@ -11,7 +11,7 @@ import (
 
 // Budget is the rate limit of all moves.
 type Budget struct {
-	Pins int // per second
+	Pins int // limit per second
 	// Bytes limits the average bytes per second that new holders are given to fetch, counting the pins
 	// whose size is known. 0 means no limit.
 	Bytes uint64
@@ -32,7 +32,7 @@ const burst = 64
 // by the bytes of other urgent pins.
 type queue struct {
 	pins  *rate.Limiter
-	bytes uint64 // per second
+	bytes uint64 // limit per second
 	busy  func() bool
 
 	mu            sync.Mutex

@@ -15,10 +15,10 @@ type Totals struct {
 
 // Picture is a snapshot of Totals.
 type Picture struct {
-	Moved    uint64 // pins
-	Failed   uint64 // attempts
-	Bytes    uint64 // given to new holders to fetch, where sizes are known
-	UnderWay uint64 // pins
+	Moved    uint64 // number of pins
+	Failed   uint64 // failed attempts to move a pin
+	Bytes    uint64 // bytes given to new holders to fetch, where sizes are known
+	UnderWay uint64 // number of pins
 	// PinsPerSecond and BytesPerSecond are averages over the last minute, or since the first move in it.
 	PinsPerSecond, BytesPerSecond float64
 }

@@ -66,7 +66,7 @@ func FewestFirst(list func(context.Context) iter.Seq2[api.Pin, error],
 					}
 					copies, due := live(pin)
 					switch {
-					case !due || copies < fewest: // fewer: already yielded, or it lost a copy since and waits for the next round
+					case !due || copies < fewest: // below fewest: already yielded, or it lost a copy since and waits for the next round
 					case copies > fewest:
 						if next < 0 || copies < next {
 							next = copies

@@ -43,7 +43,7 @@ type Deps struct {
 // Observer serves the diagnostics.
 type Observer struct{ deps Deps }
 
-// New returns an Observer.
+// New returns the service for the connection graph, bandwidth counters and peer metrics.
 func New(deps Deps) *Observer { return &Observer{deps} }
 
 // Bandwidth returns this peer's traffic in the cluster swarm, by protocol.
@@ -159,7 +159,8 @@ func (o *Observer) ConnectGraph(ctx context.Context) (api.ConnectGraph, error) {
 	return graph, ctx.Err()
 }
 
-// linkNodes queries all peers in parallel. Peers that fail or run an older version are omitted.
+// linkNodes fills links with the connections of each peer's IPFS node, querying the peers in
+// parallel. Peers that fail or run an older version are omitted.
 func (o *Observer) linkNodes(ctx context.Context, links map[string][]peer.ID, peers []api.ID) {
 	ctx, cancel := context.WithTimeout(ctx, nodeLinksTimeout)
 	defer cancel()

@@ -15,8 +15,8 @@ const clockTolerance = 30 * time.Second
 // Clock compares the wall clock, which may jump, with the monotonic clock and with other peers' clocks.
 type Clock struct {
 	deps         Deps
-	wallStart    time.Time              // wall clock
-	start        time.Time              // monotonic
+	wallStart    time.Time              // wall-clock time when this peer started
+	start        time.Time              // the same moment on the monotonic clock
 	expiryPaused atomic.Pointer[string] // why expiry is paused; nil if it is not, or this peer is not the leader
 }
 
@@ -76,7 +76,7 @@ func (c *Clock) TimeToExpire() (now time.Time, wait string) {
 		now.UTC().Format(time.RFC3339), agree, 1+len(others), median(others).Round(time.Second))
 }
 
-// NoteExpiry records why expiry is paused, or "" if it is not.
+// NoteExpiry records why the removal of expired pins is paused, or "" if it is not.
 func (c *Clock) NoteExpiry(wait string) {
 	was := c.expiryPaused.Load()
 	if wait == "" {

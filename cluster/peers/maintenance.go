@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Now returns the time used for operator deadlines such as maintenance; see Clock.Agreed.
+// Now returns the time for deadlines such as maintenance: this peer's clock, or the peers' median
+// if it is far off.
 func (c *Peers) Now() time.Time { return c.deps.agreedTime() }
 
 // Rests returns a member's own maintenance window, or zero if none is active.

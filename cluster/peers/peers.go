@@ -49,7 +49,7 @@ type Peers struct {
 	unfetched unfetchedByPeer
 }
 
-// New returns a Peers. It starts nothing.
+// New returns this peer's view of the cluster's members. It starts nothing.
 func New(deps Deps) *Peers { return &Peers{deps: deps} }
 
 // Self returns this peer's ID.
@@ -139,7 +139,7 @@ func (c *Peers) Addresses() []multiaddr.Multiaddr {
 	return full
 }
 
-// Announced returns as many of this peer's addresses as a member record holds.
+// Announced returns this peer's addresses, cut to the maximum number that the member list stores.
 func (c *Peers) Announced() []multiaddr.Multiaddr {
 	all := c.Addresses()
 	return all[:min(len(all), api.MaxMemberAddresses)]

@@ -10,7 +10,7 @@ import (
 )
 
 // Unfetched is a set of pins of which one peer has no block. The zero value is empty.
-type Unfetched map[string]int64 // maps the CID to the time of the pin's last request
+type Unfetched map[string]int64 // maps the CID to the time of the pin's last request, in Unix nanoseconds
 
 // Add adds a pin to the set.
 func (u Unfetched) Add(pin api.Pin) { u[pin.Cid.KeyString()] = pin.Timestamp.UnixNano() }
@@ -22,7 +22,7 @@ func (u Unfetched) has(pin api.Pin) bool {
 	return ok && requested == pin.Timestamp.UnixNano()
 }
 
-// unfetchedByPeer holds the latest set of each peer, and keeps it while that peer is down.
+// unfetchedByPeer holds, for each peer, the pins of which it has no block, even while it is down.
 type unfetchedByPeer struct {
 	mu   sync.Mutex
 	sets map[peer.ID]Unfetched
@@ -39,7 +39,7 @@ func (c *Peers) SetUnfetched(id peer.ID, pins Unfetched) {
 	u.sets[id] = pins
 }
 
-// ForgetUnfetched drops the sets of the peers that gone selects.
+// ForgetUnfetched forgets which pins a peer has no block of, for each peer that gone selects.
 func (c *Peers) ForgetUnfetched(gone func(peer.ID) bool) {
 	u := &c.unfetched
 	u.mu.Lock()

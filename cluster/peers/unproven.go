@@ -24,8 +24,8 @@ func (c *Peers) Suspected(id api.Cid, holders []peer.ID) bool {
 		func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) })
 }
 
-// Inherited returns the unproven replicas that former leaders still report, at most limit per peer.
-// They are unverified.
+// Inherited returns the replicas that former leaders still report as failing storage proofs, at
+// most limit per reporting peer. They are unverified.
 func (c *Peers) Inherited(limit int) (out []api.Doubt) {
 	for _, view := range c.deps.Monitor.View() {
 		for _, doubt := range view.Report.Doubts[:min(limit, len(view.Report.Doubts))] {
@@ -37,7 +37,7 @@ func (c *Peers) Inherited(limit int) (out []api.Doubt) {
 	return out
 }
 
-// OwnDoubts returns the unproven replicas last passed to Doubt.
+// OwnDoubts returns the replicas that this peer, as leader, last found to be failing storage proofs.
 func (c *Peers) OwnDoubts() []api.Doubt {
 	if found := c.doubts.Load(); found != nil {
 		return *found
@@ -45,7 +45,8 @@ func (c *Peers) OwnDoubts() []api.Doubt {
 	return nil
 }
 
-// Doubts returns the unproven replicas according to the current leader. Other peers' reports are ignored.
+// Doubts returns the replicas that the current leader found to be failing storage proofs. Other
+// peers' reports are ignored.
 func (c *Peers) Doubts() []api.Doubt {
 	leader, known := c.deps.Raft.Leader()
 	switch {
@@ -58,7 +59,7 @@ func (c *Peers) Doubts() []api.Doubt {
 	return view.Report.Doubts
 }
 
-// Doubted returns those holders whose replica of a pin the leader considers unproven.
+// Doubted returns those holders whose replica of a pin the leader found to be failing storage proofs.
 func (c *Peers) Doubted(id api.Cid, holders []peer.ID) (out []peer.ID) {
 	for _, doubt := range c.Doubts() {
 		if doubt.Cid.Equals(id.Cid) && slices.Contains(holders, doubt.Peer) {
@@ -85,7 +86,7 @@ func (c *Peers) Accused() map[peer.ID][]api.Doubt {
 	return out
 }
 
-// Mark sets UnprovenSince on the unproven replicas in a pin's status.
+// Mark sets UnprovenSince in a pin's status for the replicas in doubts, which failed storage proofs.
 func Mark(info api.GlobalPinInfo, doubts []api.Doubt) {
 	for _, doubt := range doubts {
 		short, ok := info.PeerMap[doubt.Peer.String()]

@@ -77,8 +77,8 @@ func (p *Prover) staysUnchanged(ctx context.Context, pin api.Pin) bool {
 	return err == nil && exists && now.Revision == pin.Revision
 }
 
-// maxStatement exceeds the size of any valid statement. It bounds the memory of proofs, which are
-// kept and passed on.
+// maxStatement is the size limit in bytes of a peer's signed answer, above that of any valid one.
+// It bounds the memory of proofs, which are kept and passed on.
 const maxStatement = 16 << 10
 
 // outcome is the result of a challenge.
@@ -146,7 +146,7 @@ func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byt
 			}
 			pinned = false
 			if _, err := p.deps.Tracker.Recover(pin.Cid.Cid); err != nil {
-				p.deps.Logger.Warn("cannot read a pinned block or start a repair of its pin", "cid", pin.Cid, "block", c, "err", err)
+				p.deps.Logger.Warn("a block of a pinned CID is unreadable, and the repair of its pin cannot be started", "cid", pin.Cid, "block", c, "err", err)
 			}
 		}
 		return p.deps.Node.Block(ctx, c)
@@ -165,7 +165,7 @@ func (p *Prover) collectAnswer(ctx context.Context, holder peer.ID, in api.Chall
 		evades = err == nil && isEmpty(answer)
 	}
 	if len(answer.Statement) > maxStatement {
-		out.Error = "the peer sent an oversized statement of " + humanize.IBytes(uint64(len(answer.Statement)))
+		out.Error = "the peer sent an oversized storage proof of " + humanize.IBytes(uint64(len(answer.Statement)))
 		return out, failed
 	}
 	out.Statement = answer.Statement
@@ -188,7 +188,7 @@ func (p *Prover) collectAnswer(ctx context.Context, holder peer.ID, in api.Chall
 	return out, passed
 }
 
-// isEmpty reports whether an answer has neither a statement nor a missing block.
+// isEmpty reports whether an answer has neither a signed statement nor the CID of a missing block.
 func isEmpty(answer api.ChallengeAnswer) bool {
 	return len(answer.Statement) == 0 && !answer.Missing.Defined()
 }

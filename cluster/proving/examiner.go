@@ -23,9 +23,9 @@ const (
 	// doubtThreshold is the number of failed minus passed challenges at which a copy is distrusted. It
 	// is trusted again when that number returns to zero.
 	doubtThreshold = 3
-	// maxSuspects limits the copies under examination.
+	// maxSuspects limits the copies that the leader is rechecking after failed storage proofs.
 	maxSuspects = int(recheckDelay / examineInterval)
-	// suspectTTL is how long a suspect is kept without a conclusive challenge.
+	// suspectTTL is how long the leader keeps rechecking a copy whose challenges neither pass nor fail.
 	suspectTTL = time.Hour
 )
 
@@ -50,8 +50,8 @@ type examiner struct {
 func (p *Prover) Examine(ctx context.Context) {
 	e := &examiner{Prover: p}
 	for _, doubt := range p.deps.Peers.Inherited(maxSuspects) {
-		// A replacement copy may already exist and must not be dropped while it is unclear which copy is
-		// real, so one pass does not clear an inherited suspect.
+		// The previous leader distrusted this copy. A replacement may already exist and must not be dropped
+		// while it is unclear which copy is real, so one passed challenge does not clear it.
 		e.suspects = append(e.suspects, &suspect{Doubt: doubt, clearAt: -doubtThreshold, concludedAt: time.Now()})
 	}
 	e.publish()

@@ -60,7 +60,7 @@ type Prover struct {
 	deps        Deps
 	slots       chan struct{} // limits concurrent answers
 	failed      failures
-	drawCursors sync.Map // peer.ID to the api.Cid where its last draw stopped; see maxPrefixes
+	drawCursors sync.Map // peer.ID to the api.Cid at which randomPin resumes; see maxPrefixes
 }
 
 // maxConcurrentAnswers limits the challenges answered at a time. Each reads several megabytes.

@@ -18,8 +18,8 @@ const (
 	// windowSize is the number of pins read per CID prefix. It is large enough to even out the gaps
 	// between their hashes.
 	windowSize = 32
-	// maxPrefixes bounds the work of one draw, because users can create any number of CID prefixes. The
-	// next draw resumes where this one stopped.
+	// maxPrefixes bounds the work of picking one random pin, because users can create any number of CID
+	// prefixes. The next pick resumes where this one stopped.
 	maxPrefixes = 1024
 )
 

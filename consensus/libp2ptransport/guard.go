@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/msgpack"
 )
 
-// messageLimits comfortably fits a full batch of maximum-size log entries.
+// messageLimits bounds the nesting depth and the decoded size of one Raft message. A full batch of
+// maximum-size log entries fits comfortably.
 var messageLimits = msgpack.Limits{Depth: 16, Cost: 128 << 20}
 
 const (

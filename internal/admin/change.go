@@ -14,14 +14,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// maxSingleWrites is the number of concurrent writes that have no bulk form. They share log entries.
+// maxSingleWrites limits the concurrent writes of records that cannot be sent in bulk. Concurrent
+// writes share Raft log entries.
 const maxSingleWrites = 64
 
 // changer applies one batch of an import. After an error, part of the batch may have been applied.
 type changer struct {
 	cluster *cluster.Cluster
 	pinset  *state.Pinset
-	before  uint64 // a result with a higher log index counts as changed
+	before  uint64 // log index at the start; a result with a higher one counts as changed
 
 	mu     sync.Mutex
 	result ImportResult
@@ -30,14 +31,16 @@ type changer struct {
 // change is a method of changer that applies a batch.
 type change func(*changer, context.Context, *Lines) error
 
-// apply runs a change on a pinset that has every write up to the log index before.
+// apply runs the change for lines and returns its counts. pinset must have applied the log up to
+// the index before.
 func (do change) apply(ctx context.Context, via *cluster.Cluster, pinset *state.Pinset, before uint64, lines *Lines) (ImportResult, error) {
 	c := &changer{cluster: via, pinset: pinset, before: before}
 	err := do(c, ctx, lines)
 	return c.result, errors.Join(err, context.Cause(ctx)) // Bulk skips lines after cancellation
 }
 
-// count records the outcome for the pin or claim that subject names.
+// count records one pin or claim as failed, changed or unchanged. subject names it, and index is
+// the log index of its last change.
 func (c *changer) count(subject ImportFailure, index uint64, err *api.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +55,7 @@ func (c *changer) count(subject ImportFailure, index uint64, err *api.Error) {
 	}
 }
 
-// failureOf returns a failure without an error that names the pin or claim of a record.
+// failureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.
 func failureOf(record backup.Record) ImportFailure {
 	if len(record.Claims) == 0 {
 		return ImportFailure{Cid: record.Pin.Cid}
@@ -60,11 +63,14 @@ func failureOf(record backup.Record) ImportFailure {
 	return ImportFailure{Cid: record.Pin.Cid, Namespace: record.Claims[0].Namespace, Key: record.Claims[0].ID.Key}
 }
 
-func errUnreadable(err error) error { return api.Errorf(api.CodeInvalid, "read the pins: %w", err) }
+func errUnreadable(err error) error {
+	return api.Errorf(api.CodeInvalid, "read the records to import or remove: %w", err)
+}
 
 // importPins stores pins and claims in one bulk write.
 func (c *changer) importPins(ctx context.Context, pins *Lines) error {
-	// A second line on a CID ends a chunk of the bulk write, so claims go in rounds with one per CID.
+	// A bulk write starts a new chunk whenever a CID repeats. So claims (a namespace's pin requests)
+	// are sent in rounds, each with at most one claim per CID.
 	var rounds [][]backup.Record
 	var unread error
 	c.bulk(ctx, func(yield func(backup.Record) bool) {
@@ -106,7 +112,7 @@ func importLine(record backup.Record) api.BulkLine {
 func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) bool), toLine func(backup.Record) api.BulkLine) {
 	var claims sync.Map // line number to the ImportFailure that names its claim
 	lines := func(yield func(api.BulkLine) bool) {
-		var line api.BulkLine // reused, because validation makes it escape
+		var line api.BulkLine // declared once, because validation moves it to the heap
 		for record := range records {
 			number := line.Line + 1
 			line = toLine(record)
@@ -131,8 +137,8 @@ func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) boo
 	}
 }
 
-// removePins removes pins and claims, even protected ones: the user has already seen how many of
-// those there are.
+// removePins removes pins and claims, even protected ones: the command has already told the user
+// how many of them are protected.
 func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 	var plain []backup.Record
 	claimed := map[api.Cid][]backup.Record{}
@@ -140,7 +146,7 @@ func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 		if err != nil {
 			return errUnreadable(err)
 		}
-		// A plain pin has become a claim if the import gave its CID to another namespace.
+		// A default-namespace pin has become a claim if the import pinned its CID in another namespace.
 		current, _, err := c.pinset.Get(record.Pin.Cid.Cid)
 		if err != nil {
 			return err
@@ -168,8 +174,9 @@ func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 	return removing.Wait()
 }
 
-// removeClaim removes a claim unless it is gone or was pinned again. The revision of the dump cannot
-// tell that, because every claim on the CID changes it. The index is 0 if nothing was removed.
+// removeClaim removes a claim (one namespace's pin request) unless it is gone or was made again
+// since the dump. It compares creation times, because every claim on the CID changes the pin's
+// revision. The index is 0 if nothing was removed.
 func (c *changer) removeClaim(ctx context.Context, record backup.Record) (index uint64, err error) {
 	dumped := state.PlainClaim(record.Pin)
 	if len(record.Claims) > 0 {

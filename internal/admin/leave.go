@@ -23,7 +23,7 @@ type leaveRequest struct {
 type leaveLine struct {
 	Drain *api.Drain `json:"drain,omitempty"`
 	End   bool       `json:"end,omitempty"`
-	Stays string     `json:"stays,omitempty"` // the reason for staying
+	Stays string     `json:"stays,omitempty"` // why the peer remains a member; empty if it has left
 	Error *api.Error `json:"error,omitempty"`
 }
 
@@ -83,11 +83,12 @@ func awaitHang(ctx context.Context, alive func(context.Context) error) error {
 
 const livenessInterval = 10 * time.Second
 
-// serveLeave streams progress until the peer has left or stays. The drain outlives a disconnect.
+// serveLeave streams the progress of moving this peer's pins away, and finally whether the peer has
+// left its cluster. The move continues if the client disconnects.
 func (s server) serveLeave(w http.ResponseWriter, r *http.Request) {
 	var query leaveRequest
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
-		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
+		httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "decode the admin socket request: %w", err))
 		return
 	}
 	ctx, cancel := context.WithCancelCause(r.Context())

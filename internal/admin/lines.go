@@ -15,23 +15,24 @@ import (
 // invalid JSON, so that a release without namespaces cannot take it for a pin.
 const recordMark = '@'
 
-// Lines holds records as JSON lines, so that plain pins of an export reach the peer without being decoded.
+// Lines is a batch of exported records, held as JSON lines so that ordinary pins reach the peer
+// without being decoded.
 type Lines struct {
 	text    []byte
 	pins    int
 	encoder *restapi.PinLines
 }
 
-// NewLines returns empty Lines with the given capacity.
+// NewLines returns an empty batch with room for the given number of bytes.
 func NewLines(bytes int) *Lines { return &Lines{text: make([]byte, 0, bytes)} }
 
-// Pins returns the number of pins.
+// Pins returns the number of records in the batch, including those that are not pins.
 func (l *Lines) Pins() int { return l.pins }
 
 // Bytes returns the encoded size.
 func (l *Lines) Bytes() int { return len(l.text) }
 
-// Add appends a plain pin.
+// Add appends a pin of the default namespace that has no claim records.
 func (l *Lines) Add(pin api.Pin) error { return l.AddRecord(backup.Record{Pin: pin}) }
 
 // AddRecord appends a record. For Import and Remove it may have at most one claim.
@@ -69,7 +70,7 @@ func (l *Lines) AddText(text []byte) {
 	l.text, l.pins = append(append(l.text, text...), '\n'), l.pins+1
 }
 
-// Only returns the records that failed.
+// Only returns a new batch with just the records that failed names.
 func (l *Lines) Only(failed []ImportFailure) (*Lines, error) {
 	wanted := map[ImportFailure]bool{}
 	for _, failure := range failed {

@@ -19,7 +19,7 @@ type Pinset interface {
 	Dump(ctx context.Context, namespace string, begin func(index uint64) error, each func(backup.Record) error) (notes []string, err error)
 	// Tenants returns the namespaces and tokens.
 	Tenants(ctx context.Context) (TenantsResult, error)
-	// ImportTenants stores exported namespaces and tokens. A token's namespace must exist before the call.
+	// ImportTenants stores exported namespaces and API tokens. A token's namespace must exist before the call.
 	ImportTenants(ctx context.Context, records *Lines) (ImportResult, error)
 	// Import stores exported pins and claims. Identical ones are left unchanged.
 	Import(ctx context.Context, pins *Lines) (ImportResult, error)
@@ -27,27 +27,29 @@ type Pinset interface {
 	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
-	// Check verifies the derived data against the pins.
+	// Check verifies the pinset's indexes and counters against its pins and, on a stopped peer,
+	// inspects the Raft log and snapshots.
 	Check(ctx context.Context) (CheckResult, error)
 	Close() error
 }
 
-// ImportResult is the outcome of Import or Remove.
+// ImportResult counts the records that an import or removal changed or left unchanged, and lists
+// those that failed.
 type ImportResult struct {
 	Changed   uint64          `json:"changed"`
 	Unchanged uint64          `json:"unchanged"`
 	Failed    []ImportFailure `json:"failed,omitempty"`
 }
 
-// ImportFailure is a pin or a claim that was rejected.
+// ImportFailure names a pin, or one namespace's claim on a CID, that could not be imported or removed.
 type ImportFailure struct {
 	Cid       api.Cid    `json:"cid"`
-	Namespace string     `json:"namespace,omitempty"` // empty for a plain pin
+	Namespace string     `json:"namespace,omitempty"` // empty unless the record is a claim
 	Key       string     `json:"key,omitempty"`
 	Error     *api.Error `json:"error"`
 }
 
-// TenantsResult is the outcome of Tenants.
+// TenantsResult holds a cluster's namespaces and API tokens, and what an import of them must know.
 type TenantsResult struct {
 	backup.Tenants
 	Supported bool // the cluster's command version allows namespaces, tokens and claims
@@ -60,12 +62,12 @@ type HashResult struct {
 	Index uint64 `json:"index"`
 }
 
-// CheckResult is the outcome of Check.
+// CheckResult lists the inconsistencies that Pinset.Check found at a log index.
 type CheckResult struct {
 	Checked  uint64   `json:"checked"` // number of pins
 	Index    uint64   `json:"index"`
 	Problems []string `json:"problems"`
-	More     uint64   `json:"more,omitempty"` // problems beyond maxProblems
+	More     uint64   `json:"more,omitempty"` // number of further problems, not listed because of maxProblems
 	Notes    []string `json:"notes,omitempty"`
 }
 
@@ -97,10 +99,12 @@ func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pin
 	return stopped, nil
 }
 
-// Replication holds the defaults for imports into a stopped peer.
+// Replication holds the settings for imports into a stopped peer: the default replication factors,
+// and HoldVersion.
 type Replication struct {
 	Min, Max int
-	// HoldVersion keeps an import from raising the cluster version.
+	// HoldVersion keeps an import from raising the cluster's command version, which older releases
+	// could then not run.
 	HoldVersion bool
 }
 

@@ -21,7 +21,7 @@ import (
 // quorum. It must be closed.
 type Recovery struct {
 	Folder datadir.Peer
-	// Lost are the other members. Recover removes them, and they must join again.
+	// Lost lists the other members. Recover removes them, and they must join again.
 	Lost []api.Member
 	Pins uint64
 
@@ -69,15 +69,15 @@ func OpenRecovery(dir string) (_ *Recovery, err error) {
 	return r, r.load()
 }
 
-// openReserve returns the stopped peer's disk reserve, for use if the disk is full. The peer
-// recreates it at startup. dir must be locked.
+// openReserve returns the stopped peer's disk reserve, a file that is given up to free space if the
+// disk is full. The peer recreates it at startup. dir must be locked.
 func openReserve(dir string) *reserve.Reserve {
 	spare := reserve.Existing(filepath.Join(dir, datadir.ReserveFile), slog.New(slog.DiscardHandler))
 	spare.Check()
 	return spare
 }
 
-// load sets Lost and Pins.
+// load reads the other members into r.Lost and the number of pins into r.Pins.
 func (r *Recovery) load() error {
 	members, err := r.state.Members()
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 )
 
-// Headers and trailers of a dump. trailerPins marks it as complete.
+// HTTP headers and trailers of a pinset dump. trailerPins is the number of records, and is sent
+// only if the dump is complete.
 const (
 	trailerPins  = "X-Pins"
 	trailerError = "X-Error"
@@ -26,7 +27,8 @@ const (
 )
 
 const (
-	// barrierTimeout is how long a dump or hash waits to catch up before it uses the local state.
+	// barrierTimeout is how long a read waits for this peer to catch up with the leader. After that, a
+	// dump or hash uses the local state.
 	barrierTimeout = 5 * time.Second
 	maxImportBytes = 64 << 20
 )
@@ -104,7 +106,7 @@ func readRecords(body io.Reader) iter.Seq2[backup.Record, error] {
 	return func(yield func(backup.Record, error) bool) {
 		in := bufio.NewReaderSize(body, 64<<10)
 		var reader api.PinReader
-		var record backup.Record // reused, because decoding makes it escape
+		var record backup.Record // declared once, because decoding moves it to the heap
 		for {
 			line, err := in.ReadSlice('\n')
 			if errors.Is(err, bufio.ErrBufferFull) {

@@ -61,7 +61,7 @@ func (s server) handler() http.Handler {
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
 		var query tokenRequest
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&query); err != nil {
-			httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "read the request: %w", err))
+			httpserver.DenyREST(w, api.Errorf(api.CodeInvalid, "decode the admin socket request: %w", err))
 			return
 		}
 		out, err := s.CreateToken(r.Context(), query.TTL)
@@ -76,7 +76,8 @@ func (s server) handler() http.Handler {
 	return mux
 }
 
-// mountRoutes exist only on the admin socket: API clients must not change the host's file system.
+// mountRoutes registers the routes that mount and unmount IPFS content. They exist only on the
+// admin socket: API clients must not change the host's file system.
 func (s server) mountRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /mount", s.whenReady(func(w http.ResponseWriter, r *http.Request) {
 		out, err := s.Mount(r.Context(), r.URL.Query().Get("folder"))
@@ -167,7 +168,8 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(trailerPins, strconv.Itoa(pins))
 }
 
-// serveTenants fails without a leader, because a stale answer could hide that a token was revoked.
+// serveTenants sends the namespaces and API tokens. It fails without a leader, because a stale
+// answer could hide that a token was revoked.
 func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
 	var out TenantsResult
 	err := s.barrier(r.Context())

@@ -22,9 +22,10 @@ import (
 )
 
 // The admin socket has mode 0600, so only the peer's user and root can connect. It serves
-// `cluster-service token`, `health`, `config` and `state`.
+// `cluster-service` commands such as `token`, `health`, `config`, `state` and `mount`.
 
-// maxSocketPath is below the limit of every platform (108 bytes on Linux, 104 elsewhere).
+// maxSocketPath is the longest socket path used, in bytes. It is below the limit of every platform
+// (108 on Linux, 104 elsewhere).
 const maxSocketPath = 100
 
 // openSocket returns a short enough path to the admin socket, valid until closePath. For a long
@@ -94,7 +95,7 @@ func Mount(ctx context.Context, dir, at string) (api.Mounts, error) {
 	return out, call(ctx, dir, http.MethodPost, "/mount?"+url.Values{"folder": {at}}.Encode(), "", &out)
 }
 
-// Unmount undoes Mount.
+// Unmount makes the peer running in dir unmount the file systems that Mount created.
 func Unmount(ctx context.Context, dir string) error {
 	return call(ctx, dir, http.MethodPost, "/unmount", "", nil)
 }

@@ -62,8 +62,8 @@ func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(u
 	return unappliedNote(found), dumpPinset(ctx, p.state, namespace, begin, each)
 }
 
-// Tenants is called before an import. A peer that has run may have log entries that are not applied
-// yet, so it applies them first.
+// Tenants returns the namespaces and API tokens, for use before an import. If the peer has run
+// before, it first applies the log entries that the pinset may still lack.
 func (p *stoppedPinset) Tenants(ctx context.Context) (out TenantsResult, err error) {
 	if _, err := vfs.Default.Stat(filepath.Join(p.peer.Dir, "raft")); err == nil {
 		if err := p.lead(ctx); err != nil {
@@ -262,7 +262,7 @@ func (s *soloLog) wait(ctx context.Context, self peer.ID) error {
 			return s.log.WaitApplied(ctx, index)
 		}
 		if !again.Wait(ctx) {
-			return fmt.Errorf("become the leader: %w", err)
+			return fmt.Errorf("start the stopped peer's Raft log as its only member and become leader: %w", err)
 		}
 	}
 }

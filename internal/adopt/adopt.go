@@ -23,7 +23,7 @@ import (
 type Result struct {
 	Settings map[string]any // for service.json, by dotted key
 	ID       string         // peer ID of the repository's IPFS node
-	Pins     int            // number of pre-existing pins
+	Pins     int            // number of pins that the repository already has
 	Notes    []string       // why the peer is private, and which Kubo settings were not carried over
 }
 
@@ -78,7 +78,7 @@ func (a *Result) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 		a.Settings["ipfs.public"] = false
 		a.Notes = append(a.Notes, "the peer is private because "+strings.Join(found.NotPublic, ", and ")+
 			". To join the public network and announce its pins there, set ipfs.public to true and check ipfs.bootstrap")
-		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // admit them: the swarm key still restricts who can connect
+		if nodes := slices.Concat(bootstrap, peering); hasSwarmKey { // let these nodes connect: the swarm key still keeps others out
 			a.setList("ipfs.admit", nodeIDs(nodes))
 		} else if len(nodes) > 0 {
 			a.Notes = append(a.Notes, "a private peer connects to its bootstrap and peering nodes only if ipfs.admit lists them; "+
@@ -90,7 +90,8 @@ func (a *Result) carryNetwork(found node.ExistingNetwork, hasSwarmKey bool) {
 	}
 }
 
-// valid returns the values that pass validation after set, and adds a note for each other one.
+// valid returns the values that are valid settings when set puts them in a default Config, and adds
+// a note for each other one.
 func (a *Result) valid(values []string, set func(*config.Config, string)) []string {
 	out := []string{}
 	for _, value := range values {

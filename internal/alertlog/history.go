@@ -24,7 +24,7 @@ const (
 	// resolveDelay is how long an alert must be absent to count as ended. Alerts can vanish briefly
 	// during a leader change or a restart.
 	resolveDelay = 30 * time.Second
-	// startupGrace is how long the IPFS node may take to start before alerts are recorded.
+	// startupGrace is the longest that Run waits for the IPFS node to start before it records alerts.
 	startupGrace = 10 * time.Second
 	// maxRecords limits the history; the oldest records are dropped.
 	maxRecords = 1000
@@ -54,7 +54,8 @@ type record struct {
 	absentSince time.Time // when the alert was first absent; zero while it is active
 }
 
-// Open loads the history from path. A missing or corrupt file gives an empty history.
+// Open loads the history from path. A missing or corrupt file gives an empty history, and an empty
+// path one that is never saved.
 func Open(path string, deps Deps) *History {
 	if deps.Wall == nil {
 		deps.Wall = time.Now

@@ -20,7 +20,8 @@ type Config struct {
 	TokenKey []byte            // secret shared by all peers; if empty, access tokens are not accepted
 }
 
-// Authenticator holds the current Policy. It is safe for concurrent use.
+// Authenticator identifies the callers of the HTTP APIs under a Config that can be replaced at run
+// time. It is safe for concurrent use.
 type Authenticator struct {
 	policy   atomic.Pointer[Policy]
 	throttle *throttle
@@ -48,7 +49,8 @@ func (a *Authenticator) Set(config Config) {
 	a.throttle.reset()
 }
 
-// Policy returns the current policy. Use one Policy for all checks of a request.
+// Policy returns the current access rules. Use one Policy for all checks of a request, because Set
+// may replace it.
 func (a *Authenticator) Policy() *Policy { return a.policy.Load() }
 
 // Policy checks requests against one immutable Config.
@@ -75,7 +77,7 @@ func refuse(code api.Code, format string, args ...any) *Refusal {
 
 // Authenticate identifies the sender of r. A request that presents an API token gets the rights of
 // that token or is refused, even if it has a client certificate or no credentials are required.
-// All other callers are administrators.
+// Every other caller that is admitted is an administrator.
 func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 	if id, hash, ok := ParseToken(secretOf(r)); ok {
 		return p.shared.tokens.authenticate(r, id, hash)
@@ -105,7 +107,8 @@ func administrator(r *http.Request, user string) api.Caller {
 	return api.Caller{User: user, From: origin(r), Scopes: api.NewScopes(api.ScopeAdmin)}
 }
 
-// noToken is the token ID of an unauthenticated caller. A caller without a token ID has full rights.
+// noToken is the placeholder token ID of an unauthenticated caller. It cannot be empty, because a
+// caller without a token ID has full rights.
 const noToken = "-"
 
 // Unauthenticated returns the caller of a request whose credentials were not accepted or not

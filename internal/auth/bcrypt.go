@@ -19,7 +19,7 @@ var hashPrefix = regexp.MustCompile(`^\$2[aby]\$\d\d\$`)
 
 func isHash(stored string) bool { return hashPrefix.MatchString(stored) }
 
-// hashQueueTimeout is how long a login waits for the verifier.
+// hashQueueTimeout is how long a login waits for its turn to have a bcrypt hash computed.
 const hashQueueTimeout = 10 * time.Second
 
 // verifier checks passwords against bcrypt hashes. It computes one hash at a time, so that logins

@@ -23,14 +23,15 @@ type Directory interface {
 	Staleness() time.Duration
 }
 
-// SetDirectory enables API tokens. Until it is called, they are refused as unavailable.
+// SetDirectory sets where API tokens and namespaces are looked up. Until it is called, API tokens
+// are refused as unavailable.
 func (a *Authenticator) SetDirectory(d Directory) { a.tokens.directory.Store(&d) }
 
 const (
 	// maxStaleness is how long a peer accepts tokens without contact with a leader. It bounds the time
 	// for which a revoked token works on a peer that is cut off.
 	maxStaleness    = 10 * time.Second
-	catchUpInterval = 100 * time.Millisecond // minimum time between two catch-ups
+	catchUpInterval = 100 * time.Millisecond // minimum time between two calls of Directory.CatchUp
 	catchUpTimeout  = 3 * time.Second
 )
 
@@ -94,7 +95,8 @@ func checkExpiry(token api.StoredToken) *api.Error {
 		token.ExpiresAt.UTC().Format(time.RFC3339))
 }
 
-// lookUp reads a token, unless the replica is too old to be trusted.
+// lookUp reads a token from this peer's Directory. It fails if the peer has had no contact with a
+// leader for maxStaleness, because the token may have been revoked since.
 func (t *apiTokens) lookUp(id string) (api.StoredToken, bool, *api.Error) {
 	d := t.directory.Load()
 	if d == nil {
@@ -135,7 +137,7 @@ func (t *apiTokens) catchUp(ctx context.Context) *api.Error {
 	return nil
 }
 
-// logRefusal logs at most one line per logInterval.
+// logRefusal logs a refused API token, in at most one line per logInterval for all tokens.
 func (t *apiTokens) logRefusal(r *http.Request, id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

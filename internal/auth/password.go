@@ -95,7 +95,8 @@ func (p *Policy) isPasswordOf(ctx context.Context, user, password string) (bool,
 	return equal(password, stored) && known, nil
 }
 
-// equal compares digests in constant time, so timing does not reveal the length of a password either.
+// equal reports whether two passwords are equal. It compares their digests in constant time, so
+// timing reveals neither content nor length.
 func equal(a, b string) bool {
 	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1

@@ -9,7 +9,7 @@ import (
 )
 
 // CountRequest charges a request to the caller's namespace, and refuses it if that exceeds the
-// namespace's rate on this peer. Administrators are not charged.
+// namespace's rate on this peer. The default namespace, and so every administrator, is not limited.
 func (a *Authenticator) CountRequest(caller api.Caller) *Refusal {
 	d := a.tokens.directory.Load()
 	if d == nil || caller.In() == api.DefaultNamespace {
@@ -29,7 +29,8 @@ func (a *Authenticator) CountRequest(caller api.Caller) *Refusal {
 		caller.In(), rate, max(time.Millisecond, wait.Round(time.Millisecond)))}
 }
 
-// minBurst is the smallest bucket, because one client command can send several requests.
+// minBurst is how many requests a namespace may send at once however low its rate is, because one
+// client command can send several.
 const minBurst = 4
 
 // rateLimiter has a token bucket for each namespace. A bucket holds the requests of one second, and
@@ -42,7 +43,8 @@ type rateLimiter struct {
 
 func newRateLimiter() *rateLimiter { return &rateLimiter{fullAt: map[string]time.Time{}} }
 
-// take removes one request from a bucket and returns 0, or returns how long the bucket stays empty.
+// take charges one request to a namespace and returns 0. If its bucket is empty, take charges
+// nothing and returns how long to wait.
 func (l *rateLimiter) take(namespace string, rate uint32, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

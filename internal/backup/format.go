@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// notAPin is the "reference" of a line that is not a pin. IPFS Cluster accepts any "type", but
-// stops at a reference that is not a CID.
+// notAPin is written in the "reference" field of namespace and token lines, so that IPFS Cluster
+// refuses them: it accepts any "type", but stops at a reference that is not a CID.
 const notAPin = "needs namespaces"
 
 // jsonTime is a time that is read in the same formats as those of a pin.
@@ -37,12 +37,12 @@ type lineHead struct {
 	ExportEnds   any `json:"export_ends,omitempty"`
 }
 
-// namespaceLine is the line of a namespace.
+// namespaceLine is the JSON line that describes a namespace in an export.
 type namespaceLine struct {
 	lineHead
 	Quota      api.Quota          `json:"quota"`
 	UnpinGuard bool               `json:"unpin_guard"`
-	Usage      api.NamespaceUsage `json:"usage"` // not imported: it follows from the claims
+	Usage      api.NamespaceUsage `json:"usage"` // ignored on import, which recomputes it from the claims
 	Days       []api.DailyUsage   `json:"days,omitempty"`
 }
 
@@ -73,7 +73,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 
-// tokenLine is the line of an API token.
+// tokenLine is the JSON line that describes an API token in an export.
 type tokenLine struct {
 	lineHead
 	ID        string     `json:"id"`
@@ -81,7 +81,7 @@ type tokenLine struct {
 	Scopes    api.Scopes `json:"scopes"`
 	Creator   string     `json:"creator,omitempty"`
 	ExpiresAt jsonTime   `json:"expires_at,omitzero"`
-	Hash      string     `json:"sha256"` // of the secret, in hexadecimal
+	Hash      string     `json:"sha256"` // SHA-256 of the token's secret, in hexadecimal
 }
 
 const maxTokenID = 64
@@ -127,7 +127,7 @@ type claimFields struct {
 	Limit      uint64          `json:"limit,omitempty"`
 	ReplacedBy string          `json:"replaced_by,omitempty"`
 	Inherited  inheritedFields `json:"inherited,omitzero"`
-	Options    *api.PinOptions `json:"options,omitempty"` // absent if they are those of the line
+	Options    *api.PinOptions `json:"options,omitempty"` // nil if they equal the pin options on the same line
 }
 
 // inheritedFields is api.Inherited with JSON names.
@@ -146,7 +146,8 @@ func newClaimFields(c api.Claim) claimFields {
 	return out
 }
 
-// claimOn returns the claim that the fields describe on the given line.
+// claimOn builds a claim in namespace from f and from the CID and options of the export line that
+// contains f, and validates it.
 func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, err error) {
 	claim = api.Claim{Namespace: namespace, ID: api.ClaimID{Cid: line.Cid, Key: f.Key}, Options: line.PinOptions,
 		Inherited: api.Inherited(f.Inherited), Created: f.Created.Time, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit}

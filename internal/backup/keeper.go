@@ -53,7 +53,7 @@ type Keeper struct {
 	started time.Time // start of the running attempt, or zero
 }
 
-// NewKeeper returns a Keeper. Call Run to start it.
+// NewKeeper returns a Keeper that backs up source to config.Dir. Call Run to start it.
 func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logger) (*Keeper, error) {
 	if config.Dir == "" || config.Interval <= 0 || config.Keep < 1 {
 		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d",
@@ -311,7 +311,7 @@ func parseName(name, cluster string) (backupFile, bool) {
 	return backupFile{name: name, at: at, index: index, pins: pins}, errors.Join(err1, err2, err3) == nil
 }
 
-// Report returns the status of the scheduled backups.
+// Report returns the time of the last good backup and the current failure, if any.
 func (k *Keeper) Report() api.BackupReport {
 	k.mu.Lock()
 	defer k.mu.Unlock()

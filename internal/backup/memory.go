@@ -14,7 +14,7 @@ type Memory struct {
 // NewMemory returns an empty record of entry checksums, with which an import detects a changed file.
 func NewMemory() *Memory { return &Memory{seed: maphash.MakeSeed()} }
 
-// textSum is the checksum of an entry's text. Its lowest bit is set for a plain entry.
+// textSum is the checksum of an entry's text. Its lowest bit is set if the fast path parsed the entry.
 type textSum uint64
 
 func (m *Memory) sum(text []byte, plain bool) textSum {

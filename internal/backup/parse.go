@@ -28,14 +28,14 @@ type entry struct {
 	end    error // set only in a final, otherwise empty entry: io.EOF or the read error
 
 	listed    bool // comes from a non-JSON list
-	known     bool // was plain in the first read, so it is not parsed again
+	known     bool // the first read parsed it by the fast path, so it is not parsed again
 	plain     bool // parsed by the fast path; fields is empty
 	fields    map[string]json.RawMessage
 	objectErr error // set if the text is not a JSON object
 	pin       api.Pin
 	pinErr    error // set if the object is not a valid pin, namespace or token
 	tenant    tenantFields
-	record    Record // only its namespace or token, if the entry is one
+	record    Record // the namespace or token, if the entry is one
 }
 
 func (e *entry) parse(pins *api.PinReader) {

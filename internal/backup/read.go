@@ -25,7 +25,7 @@ type Rules struct {
 	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
 	// rejected.
 	Unshard bool
-	// Part accepts an export whose lines were removed or reordered, even if its end marker is missing.
+	// Part accepts a partial export: lines may be removed or reordered, and the end marker missing.
 	Part bool
 	// Skip, if not nil, receives the text of each JSON object that is not a valid pin, instead of it
 	// being rejected. Text that is not a JSON object is always rejected.
@@ -39,10 +39,10 @@ type Rules struct {
 
 // Summary counts the entries that Read has seen.
 type Summary struct {
-	Pins    uint64 // pins and claims passed to the callback
+	Pins    uint64 // pins and claims passed to the callback of Read
 	Expired uint64 // skipped because they have expired
-	Shards  uint64 // skipped because the pin of their root covers them
-	Skipped uint64 // not valid pins; skipped if Rules.Skip is set
+	Shards  uint64 // parts of sharded content, skipped because the pin of their root covers them
+	Skipped uint64 // entries that are not valid pins: passed to Rules.Skip, or else rejected
 	Export  bool   // the file is an export or backup, not another list of pins
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
@@ -52,7 +52,7 @@ type Summary struct {
 
 // Entry is a pin or a claim read from the input. A line can have several claims.
 type Entry struct {
-	// Pin is unset if Known. Its Namespace is empty for the default namespace.
+	// Pin is the parsed pin, or zero if Known is set. Its Namespace is empty for the default namespace.
 	Pin api.Pin
 	// Claim is set if the entry is a claim record. Pin then has its options.
 	Claim *api.Claim
@@ -117,7 +117,7 @@ type reader struct {
 	problems []string
 	bad      int
 
-	tenantLines map[string]int // where each namespace and token was found
+	tenantLines map[string]int // line number of each namespace and token, to report duplicates
 }
 
 func (r *reader) problem(err error) {
@@ -209,7 +209,8 @@ func (r *reader) deliver(e *entry, pin api.Pin, claim *api.Claim, each func(Entr
 	return each(Entry{Pin: pin, Claim: claim, Line: e.line, Text: e.text, Listed: e.listed})
 }
 
-// checkMemory records an entry in the first read and compares it in the second.
+// checkMemory stores an entry's checksum during the first read of a file, and fails during the
+// second if the entry has changed.
 func (r *reader) checkMemory(e *entry) error {
 	// A sharded pin is converted, so its text no longer describes it.
 	memory, plain := r.rules.Memory, e.plain && e.pin.Type == api.TypeData && r.rules.Change == nil

@@ -76,7 +76,7 @@ func (r *reader) handleTenant(record Record) {
 	r.summary.Tenants.Add(record)
 }
 
-// claimPin returns a claim in the shape of a pin that has the given holders.
+// claimPin returns a pin with the CID, options and creation time of claim and the allocations of placed.
 func claimPin(claim api.Claim, placed api.Pin) api.Pin {
 	pin := api.Pin{PinOptions: claim.Options, Cid: claim.ID.Cid, Type: api.TypeData, Allocations: placed.Allocations,
 		MaxDepth: claim.Options.Mode.MaxDepth(), Timestamp: claim.Created}

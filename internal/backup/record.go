@@ -32,7 +32,8 @@ type Namespace struct {
 	Days []api.DailyUsage `json:",omitempty"`
 }
 
-// newNamespace leaves out the days without usage, so that an empty namespace does not change daily.
+// newNamespace pairs a namespace with its daily usage. It leaves out the days without usage, so
+// that the export of an empty namespace does not change daily.
 func newNamespace(namespace api.Namespace, days []api.DailyUsage) *Namespace {
 	return &Namespace{namespace, slices.DeleteFunc(slices.Clone(days), func(day api.DailyUsage) bool { return day.ByteHours == 0 })}
 }
@@ -115,9 +116,9 @@ type NamespaceSource interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 }
 
-// DumpNamespace is like Dump for one namespace. Its claims are a snapshot taken at or after the index
-// that begin receives. Of the default namespace only the pins are listed, because its tokens may
-// reach the entire cluster.
+// DumpNamespace is like Dump for one namespace. Its claims are a snapshot taken at or after the
+// index that begin receives. For the default namespace only the pins are listed, because its API
+// tokens may grant access to the entire cluster.
 func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now time.Time,
 	begin func(index uint64) error, each func(Record) error) error {
 	if name == api.DefaultNamespace {

@@ -28,14 +28,14 @@ type Writer struct {
 	last  []byte // the latest line without its closing brace, buffered in case it needs the end marker
 	lines uint64
 
-	// Pins counts the plain pins and claims written. Namespaces and Tokens count those.
+	// Pins counts the pins without claims and the claims written; the others count namespaces and tokens.
 	Pins, Namespaces, Tokens uint64
 }
 
 // NewWriter returns a Writer to out. Call End after the last record.
 func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 
-// Write writes one plain pin.
+// Write writes the line of a pin that has no claim records.
 func (w *Writer) Write(pin api.Pin) error { return w.WriteRecord(Record{Pin: pin}) }
 
 // WriteRecord writes the lines of a record.
@@ -75,15 +75,15 @@ func (w *Writer) WriteRecord(record Record) error {
 	return nil
 }
 
-// pinLine is the line of a pin or a claim.
+// pinLine is the JSON line that describes a pin or a claim in an export.
 type pinLine struct {
 	api.Pin
 	Claim  *claimFields    `json:"claim,omitempty"`
 	Claims json.RawMessage `json:"claims,omitempty"`
 }
 
-// defaultLine returns one pin that satisfies the default namespace's claims on a CID and lists them.
-// Readers without claims accept each CID only once.
+// defaultLine merges the default namespace's claims on a CID into one pin line that lists them,
+// because importers that do not know claims accept each CID only once.
 func defaultLine(claims []api.Claim, placed api.Pin) (line pinLine, err error) {
 	merged := claims[len(claims)-1]
 	merged.Options, _ = api.MergeClaims(claims)

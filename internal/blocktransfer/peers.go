@@ -16,15 +16,17 @@ import (
 
 // Peers fetches blocks from the other members.
 type Peers struct {
-	// Up returns the members to query, and whether that is all of them.
+	// Up returns the other members that are not known to be down, and whether that is all of them.
 	Up func() (up []peer.ID, all bool)
 	// Fetch yields those of the requested blocks that a peer has.
 	Fetch func(context.Context, peer.ID, []api.Cid) iter.Seq2[api.Block, error]
-	// ByNode returns the available peer that runs an IPFS node, or "".
+	// ByNode maps the ID of an IPFS node to the cluster peer that runs it, or to "" if that peer is
+	// unknown or unavailable.
 	ByNode func(peer.ID) peer.ID
 }
 
-// FromNode yields the wanted blocks that the peer of an IPFS node has.
+// FromNode fetches blocks from the cluster peer that runs the given IPFS node, and yields those of
+// wanted that it has.
 func (p Peers) FromNode(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	if from := p.ByNode(node); from != "" {
 		return p.fetch(ctx, from, wanted)

@@ -36,7 +36,7 @@ func (s Server) PutBlocks(ctx context.Context, batch []api.Block) error {
 	for _, in := range batch {
 		sum, err := in.Cid.Prefix().Sum(in.Data)
 		if err != nil {
-			return api.Errorf(api.CodeInvalid, "block %s: %w", in.Cid, err)
+			return api.Errorf(api.CodeInvalid, "hash block %s to verify it: %w", in.Cid, err)
 		}
 		if !sum.Equals(in.Cid.Cid) {
 			return api.Errorf(api.CodeInvalid, "block %s is corrupt: its content has CID %s", in.Cid, sum)
@@ -45,7 +45,8 @@ func (s Server) PutBlocks(ctx context.Context, batch []api.Block) error {
 	return s.PutUnverified(ctx, batch)
 }
 
-// PutUnverified stores blocks that this peer has just hashed itself.
+// PutUnverified stores blocks without checking them against their CIDs. Use it only for blocks that
+// this peer has just hashed itself.
 func (s Server) PutUnverified(ctx context.Context, batch []api.Block) error {
 	out := make([]blocks.Block, 0, len(batch))
 	for _, in := range batch {

@@ -18,11 +18,11 @@ import (
 const (
 	// checkInterval is how often the pins that do not fit are checked.
 	checkInterval = time.Minute
-	// resendInterval is how often the abandoned pins are declined again. The leader may have missed the
-	// request, or found no other peer at the time.
+	// resendInterval is how often the leader is asked again to reallocate the pins that this peer gave
+	// up. It may have missed the request, or found no other peer at the time.
 	resendInterval = 5 * time.Minute
-	// maxDeclines limits the declines per check, and maxFailedDeclines those for which no peer has
-	// space: the leader queries other peers for each.
+	// maxDeclines limits the reallocation requests per check, and maxFailedDeclines those for which no
+	// peer has space: the leader queries other peers for each.
 	maxDeclines, maxFailedDeclines = 1024, 64
 )
 
@@ -52,12 +52,13 @@ type Declines struct {
 	space  spaceManager
 	logger *slog.Logger
 
-	// Abandoned pins are declined again in rounds, which may span several checks.
+	// The leader is asked again to reallocate abandoned pins in rounds, which may span several checks.
 	roundStart time.Time // start of the last round
 	cursor     string    // last pin sent in the current round; "" between rounds
 }
 
-// New returns a Declines. It sends nothing before Run.
+// New returns a Declines, which asks the leader to move pins that do not fit on this peer. It sends
+// nothing before Run.
 func New(deps Deps, logger *slog.Logger) *Declines {
 	return &Declines{deps: deps, queue: make(chan api.PinInfo, 64), logger: logger,
 		space: spaceManager{deps: deps, needs: map[cid.Cid]need{}}}
@@ -68,8 +69,8 @@ func cannotHold(info api.PinInfoShort) bool {
 	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeNoSpace || info.ErrorCode == api.CodeTooLarge)
 }
 
-// Note receives a failure from the tracker. It never blocks: if the queue is full, the decline is
-// sent after the pin's next failed attempt or by the periodic check.
+// Note queues a failed pin for reallocation if it does not fit on this peer. It never blocks: if
+// the queue is full, the request follows the pin's next failed attempt or the periodic check.
 func (d *Declines) Note(info api.PinInfo) {
 	if !cannotHold(info.PinInfoShort) {
 		return
@@ -80,7 +81,8 @@ func (d *Declines) Note(info api.PinInfo) {
 	}
 }
 
-// Run sends declines, and abandons and retries pins, until ctx is cancelled.
+// Run asks the leader to reallocate pins that do not fit, drops their partial data, and retries
+// them when there is space, until ctx is cancelled.
 func (d *Declines) Run(ctx context.Context) error {
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
@@ -96,7 +98,8 @@ func (d *Declines) Run(ctx context.Context) error {
 	}
 }
 
-// check goes through all pins that this peer cannot hold.
+// check goes through the pins that do not fit on this peer: it may abandon a partly fetched one,
+// retries abandoned ones that fit now, and asks the leader again to reallocate the rest.
 func (d *Declines) check(ctx context.Context) {
 	free, err := d.deps.Free(ctx)
 	if err != nil {
@@ -129,7 +132,8 @@ func (d *Declines) check(ctx context.Context) {
 	d.resend(ctx, idle)
 }
 
-// resend declines the abandoned pins again, a limited number per check so as not to overload the leader.
+// resend asks the leader again to reallocate the abandoned pins, a limited number per check so as
+// not to overload it.
 func (d *Declines) resend(ctx context.Context, idle []api.PinInfo) {
 	if d.cursor == "" {
 		if time.Since(d.roundStart) < resendInterval {
@@ -156,7 +160,8 @@ func (d *Declines) resend(ctx context.Context, idle []api.PinInfo) {
 	d.cursor = ""
 }
 
-// declineAbandoned declines an abandoned pin and, if no peer has space, records that in its status.
+// declineAbandoned asks the leader to reallocate a pin that this peer gave up and, if no peer has
+// space, records that in the pin's status.
 func (d *Declines) declineAbandoned(ctx context.Context, info api.PinInfo) error {
 	err := d.decline(ctx, info)
 	if noPeerFits(err) && info.ErrorCode == api.CodeNoSpace {

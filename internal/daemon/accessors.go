@@ -25,7 +25,7 @@ import (
 // Cluster returns the peer's in-process API. It is valid once Ready is closed.
 func (d *Daemon) Cluster() *cluster.Cluster { return d.cluster }
 
-// Adder returns the peer's adder. It is valid once Ready is closed.
+// Adder returns the component that turns files into blocks and pins them. It is valid once Ready is closed.
 func (d *Daemon) Adder() *adder.Adder { return d.adder }
 
 // Pinset returns the peer's copy of the pinset. It is valid once Ready is closed.
@@ -50,7 +50,7 @@ func (d *Daemon) Mount(ctx context.Context, dir string) (api.Mounts, error) {
 	return d.node.Mount(ctx, dir)
 }
 
-// Unmount undoes Mount.
+// Unmount unmounts the file systems that Mount created.
 func (d *Daemon) Unmount(ctx context.Context) error { return d.node.Unmount(ctx) }
 
 // Leave drains this peer and removes it from the cluster. With a pod, it does so only if the pod
@@ -63,10 +63,12 @@ func (d *Daemon) Leave(ctx context.Context, pod *kube.Pod, progress func(api.Dra
 	return d.membership.DepartWhenReady(ctx, departure, d.ready, func() join.Drainer { return d.cluster })
 }
 
-// Reload applies the settings that load returns. It may be called at any time.
+// Reload calls load and applies those of its settings that can change without a restart. It may be
+// called at any time.
 func (d *Daemon) Reload(load func() (config.Config, error)) { d.settings.Reload(load) }
 
-// RecordSources records where the settings in use came from.
+// RecordSources records whether each setting in use came from a default, the file, a variable or a
+// flag, for Settings to show.
 func (d *Daemon) RecordSources(loaded config.Effective) { d.settings.RecordSources(loaded) }
 
 // Settings returns the settings in use.

@@ -96,7 +96,7 @@ func (d *Daemon) probeTargets() []peer.ID {
 	return slices.DeleteFunc(d.members(), func(id peer.ID) bool { return id == d.ID() })
 }
 
-// blockSources returns the other peers as sources of blocks.
+// blockSources returns the means to fetch blocks directly from the other members.
 func (d *Daemon) blockSources() blocktransfer.Peers {
 	return blocktransfer.Peers{
 		Fetch:  d.remote.Blocks,
@@ -105,7 +105,8 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 	}
 }
 
-// openDestination returns where an add writes its blocks for a peer.
+// openDestination returns the writer through which an add stores its blocks on the given peer,
+// which may be this one.
 func (d *Daemon) openDestination(ctx context.Context, to peer.ID) (adder.Destination, error) {
 	if to == d.ID() {
 		return localDestination{blocktransfer.Server{Store: d.node}, func() error { return d.node.Sync(ctx) }}, nil
@@ -121,7 +122,8 @@ func (r remoteDestination) Put(_ context.Context, batch []api.Block) error {
 
 func (r remoteDestination) Close() bool { return r.BlockStream.Close() != nil || r.Broke() }
 
-// localDestination writes to this peer's node. The add itself holds the GC lease.
+// localDestination writes an add's blocks to this peer's node. The add itself keeps GC from running
+// meanwhile.
 type localDestination struct {
 	server blocktransfer.Server
 	sync   func() error
@@ -141,7 +143,7 @@ func (d *Daemon) members() []peer.ID {
 	return ids
 }
 
-// completeSize returns the size of a pin as reported by a peer that has pinned it, or 0.
+// completeSize returns the size of a pin in bytes as reported by a peer that has pinned it, or 0.
 func completeSize(ctx context.Context, c *cluster.Cluster, id api.Cid) uint64 {
 	info, err := c.Status(ctx, id, false)
 	if err != nil {

@@ -44,7 +44,8 @@ import (
 type Options struct {
 	datadir.Peer // the data directory, which must exist
 	Config       config.Config
-	// Deployment, if set, is the secret with which the bootstrap peer's cluster admits new peers.
+	// Deployment, if set, is the secret that all peers share to join without tokens. The peer that
+	// bootstrapped the cluster registers it.
 	Deployment *join.Secret
 	Version    api.Version
 	Logger     *slog.Logger   // nil disables logging
@@ -52,11 +53,11 @@ type Options struct {
 	Peers      int            // number of peers that share this process's file descriptors; 0 means 1
 	Seams      Seams
 
-	reserve *reserve.Reserve  // nil in simulation
+	reserve *reserve.Reserve  // disk space set aside for when the disk is full; nil in simulation
 	sources map[string]string // where each setting came from; carried over an in-process restart
 }
 
-// Daemon is one peer.
+// Daemon is one Holdfast peer with all its components: Raft log, pinset, IPFS node and HTTP APIs.
 type Daemon struct {
 	opts       Options
 	logger     *slog.Logger

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// openRescue resumes the replacement of a diverged pinset, if one is pending, and removes the
-// tracker's store, whose records follow that pinset. The new tracker treats node pins that the
-// cluster lacks as the user's own, so their content stays on this peer.
+// openRescue resumes replacing this peer's pinset if it was found to differ from the cluster's. In
+// that case it removes the tracker's store, whose records follow the old pinset. The new tracker
+// treats node pins that the cluster lacks as the user's own, so their content stays on this peer.
 func (d *Daemon) openRescue() (err error) {
 	if d.rescue, err = divergence.OpenRescue(d.seams.FS, d.opts.Dir, d.state, d.seams.Wall, d.loggerFor("replicas")); err != nil {
 		return err
@@ -29,7 +29,8 @@ func (d *Daemon) openRescue() (err error) {
 	return nil
 }
 
-// stateMachine is Raft's view of the pinset. It saves a diverged pinset before a restore.
+// stateMachine is Raft's view of the pinset. Before a snapshot replaces a pinset that differs from
+// the cluster's, it saves that pinset to a file.
 type stateMachine struct {
 	measuredPinset
 	rescue *divergence.Rescue

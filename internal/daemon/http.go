@@ -154,11 +154,12 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 	return nil
 }
 
-// gatewayConcurrency returns how many concurrent gateway requests fit a memory limit, given that
-// each reads ten blocks ahead.
+// gatewayConcurrency returns how many concurrent gateway requests fit in a quarter of a memory
+// limit in bytes, given that each reads ten blocks ahead.
 func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
 
-// openHandlers installs the handlers of the HTTP APIs. They see the cluster only through the tenancy service.
+// openHandlers installs the handlers of the HTTP APIs. They reach pins through the tenancy service,
+// which confines each caller to its namespace.
 func (d *Daemon) openHandlers() {
 	d.metrics.SetSource(d.snapshot)
 	if d.auth != nil {

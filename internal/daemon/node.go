@@ -46,7 +46,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	for _, text := range c.IPFSAdmit {
 		id, err := peer.Decode(text)
 		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "ipfs.admit: %q: %w", text, err)
+			return nil, api.Errorf(api.CodeInvalid, "ipfs.admit: %q is not a peer ID: %w", text, err)
 		}
 		admit = append(admit, id)
 	}
@@ -98,7 +98,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 func externalNodeConfig(c config.Config, owner peer.ID) (remote.Config, error) {
 	at, err := c.NodeURL()
 	if err != nil {
-		return remote.Config{}, api.Errorf(api.CodeInvalid, "ipfs.node: %w", err)
+		return remote.Config{}, api.Errorf(api.CodeInvalid, "invalid setting ipfs.node: %w", err)
 	}
 	return remote.Config{URL: at, Authorization: string(c.IPFSNodeAuth), Owner: owner, Origins: proxyOrigins(c)}, nil
 }
@@ -144,7 +144,7 @@ func openDenylists(paths []string, repository string, logger *slog.Logger) (*den
 	}
 	lists, err := denylist.Open(paths, logger)
 	if err != nil {
-		return nil, fmt.Errorf("ipfs.gateway_denylists: %w", err)
+		return nil, fmt.Errorf("load the lists in ipfs.gateway_denylists: %w", err)
 	}
 	return lists, nil
 }

@@ -66,7 +66,7 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 	open := func() (*state.Pinset, error) { return state.OpenKnowing(d.seams.FS, dir, d.seams.CommandVersion) }
 	pinset, err := open()
 	if !errors.Is(err, state.ErrDamaged) {
-		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // the pinset itself is intact
+		if code := api.CodeOf(err); err != nil && code != api.CodeInvalid && code != api.CodeNoSpace { // with these two codes the pinset itself is intact, so the advice does not apply
 			err = fmt.Errorf("%w; if the disk is readable, move %s away to rebuild it from the snapshots and the Raft log; "+
 				"if that fails, remove this peer and join again with a new data directory (docs/operations/recovery.md)", err, dir)
 		}
@@ -201,7 +201,8 @@ func (d *Daemon) allowPacks(allow bool) error {
 	return node.AllowPacks(d.opts.Config.Repository(d.opts.Dir), allow)
 }
 
-// barrier is Cluster.Barrier for components that are built before the cluster.
+// barrier waits until this peer's pinset has every acknowledged write. Unlike d.cluster.Barrier, it
+// can be passed to components that are built before the cluster.
 func (d *Daemon) barrier(ctx context.Context) error { return d.cluster.Barrier(ctx) }
 
 func (d *Daemon) openBackups() (err error) {
@@ -326,7 +327,8 @@ func (d *Daemon) openCluster() (err error) {
 	return err
 }
 
-// openAdder builds the adder and the store of resumable uploads, whose reservations it respects.
+// openAdder builds the adder and the service for resumable uploads. The adder counts the quota that
+// unfinished uploads have reserved as used.
 func (d *Daemon) openAdder() (err error) {
 	d.adder = adder.New(adder.Deps{
 		Self:      d.ID(),

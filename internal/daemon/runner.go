@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
-// Runner runs a peer and restarts it in-process when its pinset has diverged.
+// Runner runs a peer, and restarts it in-process when its pinset is found to differ from the
+// cluster's and must be replaced.
 type Runner struct {
 	opts    Options
 	current atomic.Pointer[Daemon]
@@ -24,7 +25,7 @@ type Runner struct {
 	ready   chan struct{}
 }
 
-// NewRunner returns a Runner; Run starts it.
+// NewRunner validates opts and returns a Runner for that peer; Run starts it.
 func NewRunner(opts Options) (*Runner, error) {
 	d, err := New(opts)
 	if err != nil {
@@ -35,7 +36,8 @@ func NewRunner(opts Options) (*Runner, error) {
 	return r, nil
 }
 
-// Run is Daemon.Run, repeated after each divergence.ErrDiverged.
+// Run runs the peer until ctx is done or it fails. After divergence.ErrDiverged it starts the peer
+// again, which replaces its pinset.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		d := r.current.Load()
@@ -76,24 +78,24 @@ func (r *Runner) runOnce(ctx context.Context, d *Daemon) error {
 // Ready is closed when the peer first serves requests.
 func (r *Runner) Ready() <-chan struct{} { return r.ready }
 
-// Readiness is Daemon.Readiness.
+// Readiness reports whether the peer can accept writes. It may be called at any time.
 func (r *Runner) Readiness(ctx context.Context) api.Readiness { return r.current.Load().Readiness(ctx) }
 
-// Reload is Daemon.Reload.
+// Reload calls load and applies those of its settings that can change without a restart.
 func (r *Runner) Reload(load func() (config.Config, error)) { r.current.Load().Reload(load) }
 
-// RecordSources is Daemon.RecordSources.
+// RecordSources records whether each setting in use came from a default, the file, a variable or a flag.
 func (r *Runner) RecordSources(loaded config.Effective) { r.current.Load().RecordSources(loaded) }
 
-// CreateToken is Daemon.CreateToken.
+// CreateToken creates a token, valid for ttl, with which one new peer can join the cluster.
 func (r *Runner) CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error) {
 	return r.current.Load().CreateToken(ctx, ttl)
 }
 
-// Listening is Daemon.Listening. It is valid once Ready is closed.
+// Listening returns the peer's listen addresses by setting name. It is valid once Ready is closed.
 func (r *Runner) Listening() map[string][]string { return r.served.Load().Listening() }
 
-// REST is Daemon.REST. It answers 503 while the peer restarts.
+// REST returns the REST API without authentication. It answers 503 while the peer starts or restarts.
 func (r *Runner) REST() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if d := r.current.Load(); d == r.served.Load() && !d.rescue.Pending() {

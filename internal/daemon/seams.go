@@ -50,7 +50,7 @@ type Seams struct {
 	CommandVersion uint32
 	// Refuses returns for how long a peer has been refusing connections.
 	Refuses func(peer.ID) time.Duration
-	// Addresses returns the cluster host's addresses, without /p2p.
+	// Addresses returns the addresses at which other peers reach this one, without the /p2p suffix.
 	Addresses func() []multiaddr.Multiaddr
 }
 

@@ -67,7 +67,8 @@ func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 	return errors.Join(err, ctx.Err())
 }
 
-// startCore starts the components that also run while a diverged pinset is being replaced.
+// startCore starts the components that must run even while the pinset is being replaced because it
+// differs from the cluster's.
 func (d *Daemon) startCore(g *group) error {
 	g.start("node", d.node.Run)
 	g.start("log", d.log.Run)

@@ -30,7 +30,7 @@ func (t tokenDirectory) Staleness() time.Duration {
 	return math.MaxInt64 // Raft is not running, or has never heard from a leader
 }
 
-// measuredAdder counts the adds that a quota refuses.
+// measuredAdder is an Adder that counts in a metric the adds that a namespace's quota refuses.
 type measuredAdder struct {
 	*adder.Adder
 	metrics *telemetry.Metrics

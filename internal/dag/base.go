@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// baseLimit caps each of the two tables of a Base. Beyond it, the walk skips nothing further.
+	// baseLimit caps the entries in each of Base.counterparts and Base.shared. Beyond it, the walk
+	// skips nothing further.
 	baseLimit = 1 << 20
 	// Reads of the base DAG are limited to baseReadAllowance bytes plus baseReadFactor times the bytes
 	// read of the new DAG; a factor of two is typical. Without a limit, crafted DAGs could have the
@@ -20,7 +21,7 @@ const (
 
 // ErrBase reports that the base DAG cannot be used for comparison. The caller should walk the new
 // DAG in full.
-var ErrBase = errors.New("cannot compare with the base DAG")
+var ErrBase = errors.New("cannot compare with the DAG of the pin being updated")
 
 // Base is a complete local DAG from which a new DAG was derived. A walk of the new DAG skips the
 // inner blocks that both share, with their subtrees, so its cost is proportional to the change.
@@ -38,7 +39,7 @@ type Base struct {
 	limit        int
 }
 
-// NewBase returns a Base for one walk. read must read a local block.
+// NewBase returns a Base for the complete DAG at root, for use by one walk. read must read a local block.
 func NewBase(root cid.Cid, read func(cid.Cid) (blocks.Block, error)) *Base {
 	return &Base{root: root, read: read, readBudget: baseReadAllowance, limit: baseLimit}
 }
@@ -51,9 +52,9 @@ func (w *Walk) SetBase(f *Base) {
 }
 
 // Removed returns a walk of the blocks that only the base has, or nil if the DAGs share nothing.
-// Call it after the walk of the new DAG has ended. The size of the new DAG is that of the base,
-// minus this walk, plus that walk. The result is exact unless a shared subtree also appears under a
-// changed block.
+// Call it after the walk of the new DAG has ended. The new DAG's size is the base's size, minus the
+// bytes of the returned walk, plus those of the new DAG's walk. That is exact unless a shared
+// subtree also appears under a changed block.
 func (f *Base) Removed() (*Walk, error) {
 	if f.shared.Len() == 0 {
 		return nil, nil

@@ -27,7 +27,7 @@ type Descent struct {
 	Read func(context.Context, cid.Cid) (blocks.Block, error)
 	Size func(context.Context, cid.Cid) (int, error)
 
-	limit int // defaults to rememberedBranches
+	limit int // minimum number of blocks that seen remembers; defaults to rememberedBranches
 	seen  Recent
 	guard revisitGuard
 }

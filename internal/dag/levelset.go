@@ -14,15 +14,15 @@ const AllLevels = 0
 // includes the root.
 func LevelsOf(depth int) uint8 { return uint8(min(max(depth+1, AllLevels), math.MaxUint8)) }
 
-// LevelSet records for each CID the most levels requested below it. A block reached by several
-// paths is revisited only if a path needs more levels, so at most once per level. An entry takes
-// two bytes more than in a Set. AllLevels is not a valid count here.
+// LevelSet records for each CID the most levels (see AllLevels) that a depth-limited traversal
+// needs from it. A block reached by several paths is revisited only if a path needs more levels, so
+// at most once per level. An entry takes two bytes more than in a Set. AllLevels is not a valid count here.
 type LevelSet struct {
 	kinds map[kind]map[digest]levelState
 	count int
 }
 
-// levelState holds level counts; 0 means none.
+// levelState holds how many levels from a block are needed and how many were traversed; 0 means none.
 type levelState struct{ requested, followed uint8 }
 
 // Request records that levels are needed from c. It reports false if at least as many were
@@ -55,8 +55,8 @@ func (r *LevelSet) Requested(c cid.Cid) uint8 {
 	return r.kinds[k][d].requested
 }
 
-// Follow marks the requested levels of c as followed. It returns that count and the previously
-// followed one, which is 0 the first time.
+// Follow records that the levels requested from c are being traversed. It returns that count and
+// the count traversed before, which is 0 the first time.
 func (r *LevelSet) Follow(c cid.Cid) (now, before uint8) {
 	k, d := entry(c)
 	at := r.kinds[k][d]

@@ -82,7 +82,7 @@ func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 	links = make([]cid.Cid, 0, len(found))
 	for _, l := range found {
 		if links, err = appendLink(links, l); err != nil {
-			return nil, 0, fmt.Errorf("block %s: %w", c, err)
+			return nil, 0, fmt.Errorf("read links of block %s: %w", c, err)
 		}
 	}
 	return links, size, nil
@@ -99,7 +99,7 @@ func protobufLinks(c cid.Cid, data []byte) (links []cid.Cid, below uint64, err e
 	for it := node.Links.Iterator(); !it.Done(); {
 		_, l := it.Next()
 		if links, err = appendLink(links, l.Hash.Link()); err != nil {
-			return nil, 0, fmt.Errorf("block %s: %w", c, err)
+			return nil, 0, fmt.Errorf("read links of block %s: %w", c, err)
 		}
 		if l.Tsize.Exists() {
 			below += uint64(l.Tsize.Must().Int())
@@ -129,7 +129,7 @@ func IsLeaf(b blocks.Block) bool {
 	return false
 }
 
-// HeadBytes is the length of the prefix that IsDataOnly needs.
+// HeadBytes is how many leading bytes of a block IsDataOnly needs.
 const HeadBytes = 1 + binary.MaxVarintLen64
 
 // IsDataOnly reports whether a dag-pb block with the given prefix and size has only a data field,

@@ -29,11 +29,11 @@ const (
 // continues deeper from there. It counts the block once.
 type Walk struct {
 	root     cid.Cid
-	levels   uint8    // see LevelsOf
+	levels   uint8    // levels to visit, counting the root; AllLevels if unlimited
 	stack    []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
-	seen     Set      // unlimited walks only
-	base     *Base    // unlimited walks only; may be nil
-	levelSet LevelSet // depth-limited walks only
+	seen     Set      // non-raw blocks already returned; unlimited walks only
+	base     *Base    // DAG whose shared subtrees are skipped; unlimited walks only; may be nil
+	levelSet LevelSet // levels needed from each non-raw block; depth-limited walks only
 	blocks   uint64
 	bytes    uint64
 
@@ -115,7 +115,7 @@ func (w *Walk) NeedsContent(c cid.Cid) bool {
 	return c.Prefix().Codec != cid.Raw && (w.levels == AllLevels || w.levelSet.Requested(c) > 1)
 }
 
-// Leaf counts a stored block whose content is not needed.
+// Leaf adds a block of size bytes to the progress without reading it. Use it if NeedsContent is false.
 func (w *Walk) Leaf(c cid.Cid, size int) { w.count(c, size) }
 
 // count counts a block unless it was counted before. It returns the levels needed from the block
@@ -150,13 +150,13 @@ func (w *Walk) Visit(b blocks.Block) error {
 	var previous cid.Cid
 	for i := len(links) - 1; i >= 0; i-- { // in reverse, so that the first link is popped first
 		c := links[i]
-		if c == previous { // a run of identical blocks, such as zeroes
+		if c == previous { // skip consecutive links to the same block, as in a file of zeroes
 			continue
 		}
 		previous = c
 		if levels != 2 { // at the last level, the links of c are not needed
 			if err := CheckCodec(c); err != nil {
-				return fmt.Errorf("link of %s: %w", b.Cid(), err)
+				return fmt.Errorf("follow a link of block %s: %w", b.Cid(), err)
 			}
 		}
 		if followed < 2 || c.Prefix().Codec != cid.Raw { // on a revisit, skip raw leaves: the previous visit scheduled them

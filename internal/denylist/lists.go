@@ -25,7 +25,7 @@ import (
 
 const (
 	reloadInterval = time.Minute // how often the files are checked for changes
-	extension      = ".deny"     // of the denylists in a directory
+	extension      = ".deny"     // file name extension of the denylists read from a directory
 	maxLoggedLines = 3           // invalid lines logged per file
 )
 

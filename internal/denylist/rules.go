@@ -19,9 +19,9 @@ import (
 
 // rules holds the rules of all files. The last matching rule wins.
 type rules struct {
-	plain  map[string][]rule             // by subject
-	hashed map[uint64]map[string]verdict // by hash function and digest
-	lines  int                           // read so far
+	plain  map[string][]rule             // unhashed rules, by subject.key
+	hashed map[uint64]map[string]verdict // double-hashed rules, by hash function and digest
+	lines  int                           // lines read so far, over all files
 	files  []fileStart
 	empty  map[string]bool // multihashes of empty blocks, which many DAGs share
 }
@@ -33,14 +33,15 @@ type verdict struct {
 	allow  bool
 }
 
-// rule matches a path below a subject. The path has no leading or trailing slash.
+// rule matches a path below a CID or IPNS name (see subject). The path has no leading or trailing slash.
 type rule struct {
 	verdict
 	path   string
 	prefix bool // also matches paths with this prefix
 }
 
-// fileStart is the number of lines that precede a file.
+// fileStart records how many lines of earlier files precede a file, to map a rule back to its file and
+// line.
 type fileStart struct {
 	file string
 	line int
@@ -124,7 +125,7 @@ func cutHeader(text string) (before, after string, found bool) {
 	return "", text, false
 }
 
-// statusOf parses a status hint. It accepts only 4xx codes.
+// statusOf parses the HTTP status in a gateway_status hint, or returns otherwise if it is not a 4xx code.
 func statusOf(hint string, otherwise int16) int16 {
 	if n, err := strconv.Atoi(hint); err == nil && n >= http.StatusBadRequest && n < http.StatusInternalServerError {
 		return int16(n)
@@ -193,7 +194,7 @@ func (r *rules) addHashed(text string, v verdict) error {
 	return nil
 }
 
-// where returns the file and line of a verdict.
+// where returns the position of the rule behind a verdict, as file:line.
 func (r *rules) where(v verdict) string {
 	next := sort.Search(len(r.files), func(i int) bool { return r.files[i].line >= int(v.line) })
 	if next == 0 {
@@ -259,7 +260,7 @@ type subject struct {
 	name  string // domain name, if hash is nil
 }
 
-// anySubject is the key of the rules that apply to the paths below every subject.
+// anySubject is the key in rules.plain of the rules that apply to paths below every CID and name.
 const anySubject = ""
 
 // key returns the subject's key in rules.plain.

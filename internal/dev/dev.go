@@ -27,7 +27,7 @@ const (
 	PortStep  = 10            // distance between the ports of consecutive peers
 	MaxPeers  = 9             // the largest cluster whose ports do not overlap
 	maxShift  = 56_000        // keeps all ports below 65536
-	nextShift = 10 * PortStep // moves past the ports of all peers
+	nextShift = 10 * PortStep // the increase of --shift to suggest when ports are taken; clears those of all peers
 	tokenTTL  = 10 * time.Minute
 )
 
@@ -39,7 +39,7 @@ type Options struct {
 	Shift       int    // added to every port
 	Version     api.Version
 	Logger      *slog.Logger
-	Environment func(string) (string, bool) // looks up settings that all peers share
+	Environment func(string) (string, bool) // looks up the environment variables with settings for all peers
 }
 
 // Peer describes a running peer. Addresses are multiaddrs.

@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// ErrDiverged says that the pinset has diverged and that the peer must restart to replace it.
+// ErrDiverged means that this peer's pinset differs from the cluster's, and that the peer must
+// restart to replace it.
 var ErrDiverged = errors.New("this peer's pinset has diverged from the cluster's; the peer saves and replaces it when it starts again")
 
 const (
@@ -25,16 +26,16 @@ const (
 	// keptReports is how many of its own reports a peer remembers. The reports of the others
 	// arrive through the leader and are up to two intervals old.
 	keptReports = 4
-	// aheadAfter is how long the pinset may be ahead of all reports before the leader is queried for
-	// the end of the log.
+	// aheadAfter is how long this peer's pinset may be at a higher log index than any voter reports
+	// before the leader is asked where the log ends.
 	aheadAfter = 5 * time.Second
-	// readIndexTimeout limits that query.
+	// readIndexTimeout limits asking the leader where the log ends.
 	readIndexTimeout = 2 * time.Second
 	// retryInterval is the pause after a failure to compute the digest or to take a snapshot.
 	retryInterval = 5 * time.Second
 )
 
-// Replica is this peer's pinset.
+// Replica is this peer's pinset, which keeps digests (checksums) of its content at recent log indexes.
 type Replica interface {
 	Digests() []api.PinsetDigest
 	ComputeDigest(context.Context) error
@@ -50,7 +51,7 @@ type Log interface {
 // Deps are the dependencies of a Checker.
 type Deps struct {
 	Self    peer.ID
-	Format  uint32 // of the replica's digests
+	Format  uint32 // version of the digest algorithm; only digests of the same format are compared
 	Replica Replica
 	Log     Log
 	Rescue  *Rescue
@@ -80,7 +81,8 @@ type Checker struct {
 	logEnd    uint64 // the last index of the cluster's log at that check
 }
 
-// NewChecker returns a Checker. The replica must be open.
+// NewChecker returns a Checker that compares this peer's pinset with the voters' once Run is
+// called. deps.Replica must be open.
 func NewChecker(deps Deps) *Checker {
 	c := &Checker{deps: deps, comparing: make(chan struct{}, 1)}
 	if digests := deps.Replica.Digests(); len(digests) > 0 {
@@ -101,7 +103,8 @@ func (c *Checker) digests() history {
 	return digests
 }
 
-// Report returns the replica's part of this peer's next report.
+// Report returns the pinset digests for this peer's next report to the leader, and remembers them
+// for comparison. It has no digests while the pinset is being replaced.
 func (c *Checker) Report() *api.ReplicaReport {
 	report := &api.ReplicaReport{Format: c.deps.Format}
 	if c.deps.Rescue.Pending() {
@@ -115,7 +118,8 @@ func (c *Checker) Report() *api.ReplicaReport {
 	return report
 }
 
-// Run compares until ctx ends. It returns ErrDiverged when the peer must restart.
+// Run periodically compares this peer's pinset with the voters' until ctx ends. It returns
+// ErrDiverged when the peer must restart to replace it.
 func (c *Checker) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var background sync.WaitGroup
@@ -148,8 +152,9 @@ func (c *Checker) repeat(ctx context.Context, consequence string, step func(cont
 	})
 }
 
-// offerSnapshot takes a snapshot on the leader, once for each process that resyncs. offered holds
-// the processes that were served in this term.
+// offerSnapshot makes the leader take a Raft snapshot for each peer that is waiting for one to
+// replace its pinset. offered maps the peers served in this term to their process, so that each
+// start is served once.
 func (c *Checker) offerSnapshot(offered map[peer.ID]uint64) error {
 	if !c.deps.Log.IsLeader() {
 		clear(offered)
@@ -282,7 +287,8 @@ func (c *Checker) MayDelete(ctx context.Context) error {
 	return nil
 }
 
-// Conditions returns the alert about a dispute, if there is one.
+// Conditions returns an alert if this peer's pinset differs from another's and no majority of the
+// voters agrees on either.
 func (c *Checker) Conditions() []api.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// history is what is known of one replica's digests.
+// history holds the known digests of one peer's pinset, each valid for a range of log indexes.
 type history []api.PinsetDigest
 
 // at returns the digest at a log index, if it is known.
@@ -66,7 +66,7 @@ const (
 	diverged                // a majority without this peer agrees on another digest
 )
 
-// verdict is an outcome with its evidence.
+// verdict is the outcome of a comparison, with the voters whose pinsets differ from this peer's.
 type verdict struct {
 	outcome   outcome
 	differing []voter

@@ -13,7 +13,8 @@ import (
 
 func missingName(saved string) string { return missingPrefix + strings.TrimPrefix(saved, savedPrefix) }
 
-// errNoneMissing keeps saveMissing from writing an empty file.
+// errNoneMissing aborts the export in saveMissing when the current pinset lacks nothing, so that no
+// empty file is written.
 var errNoneMissing = errors.New("no pin is missing")
 
 // saveMissing writes the pins, claims, namespaces and tokens of a saved pinset that the current
@@ -52,7 +53,8 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 	return err
 }
 
-// has reports whether the current pinset has a record of the saved one, which has at most one claim.
+// has reports whether the current pinset contains a pin, namespace or token from the saved pinset.
+// The record must have at most one claim.
 func (r *Rescue) has(record backup.Record) (bool, error) {
 	if record.Namespace != nil {
 		// A name may have been reused. The saved record then makes the import refuse the file.

@@ -51,7 +51,8 @@ type marker struct {
 	Saved string `json:"saved,omitempty"`
 }
 
-// Rescue saves a diverged pinset to a file and tracks its replacement, so that no pin is lost.
+// Rescue saves a pinset that differs from the cluster's to a file and tracks its replacement across
+// restarts, so that no pin is lost.
 type Rescue struct {
 	fs     vfs.FS
 	dir    string
@@ -116,7 +117,8 @@ func (r *Rescue) current() (m marker, pending bool) {
 	return *r.marker, true
 }
 
-// Pending reports whether a diverged pinset is being replaced.
+// Pending reports whether this peer's pinset was found to differ from the cluster's and has not
+// been completely replaced yet.
 func (r *Rescue) Pending() bool {
 	_, pending := r.current()
 	return pending
@@ -155,7 +157,8 @@ func (r *Rescue) begin(m marker) error {
 	return nil
 }
 
-// requestResync makes the next start resync, and returns ErrDiverged if that was recorded.
+// requestResync records on disk that the next start must replace the pinset from the leader's
+// snapshot. It returns ErrDiverged if that succeeded.
 func (r *Rescue) requestResync() error {
 	if err := r.begin(marker{Resync: true}); err != nil {
 		return err

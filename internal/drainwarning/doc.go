@@ -1,2 +1,3 @@
-// Package drainwarning finds what a drain leaves behind on an IPFS node: its own pins and IPNS keys.
+// Package drainwarning warns of what stays behind on a peer's IPFS node when a drain moves its
+// cluster pins to other peers: the node's own pins and its IPNS keys.
 package drainwarning

@@ -26,7 +26,7 @@ type embeddedNode interface {
 	NameKeys(context.Context) ([]string, error)
 }
 
-// Checker collects drain warnings.
+// Checker lists the IPFS node pins and IPNS keys that would be lost if a peer were drained and removed.
 type Checker struct {
 	Self   peer.ID
 	Node   Node
@@ -34,7 +34,7 @@ type Checker struct {
 	Remote func(context.Context, peer.ID) ([]string, error) // calls DrainWarnings on another peer
 }
 
-// Of returns the warnings for any peer.
+// Of returns the warnings for draining the given peer. If it cannot be asked, a warning says so.
 func (c Checker) Of(ctx context.Context, id peer.ID) []string {
 	if id == c.Self {
 		return c.DrainWarnings(ctx)
@@ -53,7 +53,8 @@ func uncheckedWarning(err error) string {
 		"run 'cluster-ctl ipfs pins' and 'ipfs key list' on that peer to list them", err)
 }
 
-// DrainWarnings returns this peer's warnings. An external node outlives its peer, so it has none.
+// DrainWarnings describes this peer's IPNS keys and the pins of its IPFS node that the cluster
+// lacks. It returns none for an external node, which outlives its peer.
 func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
 	node, embedded := c.Node.(embeddedNode)
 	if !embedded {

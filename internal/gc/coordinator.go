@@ -21,7 +21,8 @@ const (
 	externalUnpinWait = 12 * time.Second
 )
 
-// UnpinTracker is a Tracker that also reports its progress through the pinset.
+// UnpinTracker is a Tracker that also reports the log index up to which it has seen the pinset's
+// changes (Looked), and its number of pins in each status (Counts).
 type UnpinTracker interface {
 	Tracker
 	Looked() uint64
@@ -35,19 +36,19 @@ type CoordinatorDeps struct {
 	Progress  UnpinTracker
 	External  bool                        // the node's GC keeps only the node's own pins
 	MayDelete func(context.Context) error // fails if the pinset may have diverged
-	OnKept    func()                      // see Deps.OnKept
+	OnKept    func()                      // called when content is kept that can become garbage without a local unpin
 	Wall      func() time.Time
 }
 
-// Coordinator answers the GC questions of a peer's node, tracker and cluster API. These are
-// built first and depend on it, so its methods may be bound, but not called, before Init.
+// Coordinator tells a peer's node, tracker and cluster API when GC may run and what it must keep.
+// These are built first and depend on it, so its methods may be bound, but not called, before Init.
 type Coordinator struct {
 	deps   CoordinatorDeps
 	guard  *Guard
 	unpins *Guard // postpones unpins on an external node; else nil
 }
 
-// Init sets the dependencies.
+// Init prepares the Coordinator for use. It must be called before any other method.
 func (c *Coordinator) Init(deps CoordinatorDeps) {
 	c.deps = deps
 	if deps.External {
@@ -57,7 +58,7 @@ func (c *Coordinator) Init(deps CoordinatorDeps) {
 	c.guard = NewGuard(deps.GuardDeps)
 }
 
-// Run runs the guards until ctx is done.
+// Run keeps track of which unpinned content incomplete pins may still need, until ctx is done.
 func (c *Coordinator) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return c.guard.Run(ctx) })
@@ -67,10 +68,11 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	return running.Wait()
 }
 
-// Conditions is Guard.Conditions.
+// Conditions returns an alert if GC has been deferred for more than an hour.
 func (c *Coordinator) Conditions() []api.Condition { return c.guard.Conditions() }
 
-// Await is Guard.Await, plus a brief wait for queued unpins, so that the GC frees their space.
+// Await must precede a GC, and reports whether it may run; see Guard.Await. It then waits briefly
+// for queued unpins, so that the GC frees their space.
 func (c *Coordinator) Await(ctx context.Context) (proceed bool, err error) {
 	if proceed, err = c.guard.Await(ctx); !proceed {
 		return false, err
@@ -91,7 +93,8 @@ func (c *Coordinator) Await(ctx context.Context) (proceed bool, err error) {
 	return true, err
 }
 
-// Needed reports which unpinned CIDs must stay pinned on the node for now; on error, all of them.
+// Needed reports which unpinned CIDs must stay pinned on an external IPFS node because an
+// incomplete pin may link to them; on error, all of them. For the embedded node, none must.
 func (c *Coordinator) Needed(ctx context.Context, cids []cid.Cid) []bool {
 	if c.unpins == nil {
 		return make([]bool, len(cids))
@@ -104,8 +107,9 @@ func (c *Coordinator) Needed(ctx context.Context, cids []cid.Cid) []bool {
 	return needed
 }
 
-// Roots returns Roots.Each for one GC run. The function fails, which cancels the run before it
-// deletes anything, if the pinset may have diverged.
+// Roots returns the function that lists what one GC run must keep (see Roots.Each). The function
+// fails, which cancels the run before it deletes anything, if this peer's pinset may differ from
+// the cluster's.
 func (c *Coordinator) Roots() contract.Wanted {
 	d := c.deps
 	roots := NewRoots(Deps{
@@ -126,7 +130,8 @@ func (c *Coordinator) Roots() contract.Wanted {
 	}
 }
 
-// CheckExternal returns nil if an external node may run its GC now.
+// CheckExternal returns nil if an external IPFS node may run its GC now: this peer's pinset is
+// current and undisputed, and no pin has been waiting long for its first fetch.
 func (c *Coordinator) CheckExternal(ctx context.Context) error {
 	if err := c.deps.MayDelete(ctx); err != nil {
 		return err

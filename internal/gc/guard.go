@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// awaitTimeout is how long a GC waits for pending pins before it is deferred.
+	// awaitTimeout is how long a GC waits for pins that are still being fetched before it is deferred.
 	awaitTimeout = 20 * time.Second
 	// sampleInterval is how often Run records which members are down.
 	sampleInterval = 5 * time.Second
-	// refreshInterval is how often Run reads the change feed and polls pending pins, during a GC and
-	// for activeFor after the horizon was last needed. The feed holds only the latest 100,000 log entries.
+	// refreshInterval is how often Run reads the pinset's changes and polls incomplete pins, during a
+	// GC and for activeFor after the Guard was last consulted. Only the changes of the latest 100,000
+	// log entries are available.
 	refreshInterval = 30 * time.Second
 	activeFor       = time.Hour
-	// lag is how far Run keeps the horizon behind the log, and how often it polls while idle. It
-	// protects content that is unpinned just before a pin that links to it is accepted.
+	// lag is how long Run keeps protecting unpinned content in any case, and how often it polls while
+	// idle. It protects content that is unpinned just before a pin that links to it is accepted.
 	lag = 10 * time.Minute
 	// alertAfter is how long periodic GC may be deferred before an alert is raised.
 	alertAfter = time.Hour
@@ -71,12 +72,14 @@ type deferral struct {
 	why         error
 }
 
-// NewGuard returns a Guard; Run starts it.
+// NewGuard returns a Guard, which keeps GC from deleting unpinned content that an incomplete pin
+// may link to; Run starts it.
 func NewGuard(deps GuardDeps) *Guard {
 	return &Guard{deps: deps, absence: newAbsence(), polling: make(chan struct{}, 1), incomplete: incomplete{pinset: deps.Pinset}}
 }
 
-// Run tracks the members and, while the horizon is in use, keeps it current until ctx is done.
+// Run records which members are down, and periodically works out which unpinned content incomplete
+// pins may still need (the horizon; see Guard), until ctx is done.
 func (g *Guard) Run(ctx context.Context) error {
 	var sampling sync.WaitGroup
 	defer sampling.Wait()
@@ -165,7 +168,8 @@ func (g *Guard) urgent(ctx context.Context) bool {
 	return full && err == nil
 }
 
-// Prepare calls Await for a GC that did not start with it or has since lost the horizon.
+// Prepare calls Await unless the running GC began with Await and the Guard still knows which
+// unpinned content to keep. It returns nil if the GC may go on.
 func (g *Guard) Prepare(ctx context.Context) error {
 	if _, _, err := g.Unpinned(latest); err == nil && g.deps.Collecting() {
 		return nil
@@ -208,8 +212,9 @@ func (g *Guard) Needed(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return needed, nil
 }
 
-// Unpinned returns the roots unpinned after both the horizon and the given index, and the index
-// through which the result is complete. It reads only the local pinset.
+// Unpinned returns the unpinned roots that incomplete pins may still need, limited to those
+// unpinned after the given log index, and the index through which the list is complete. It reads
+// only the local pinset.
 func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -229,7 +234,7 @@ func (g *Guard) Unpinned(after uint64) (roots []cid.Cid, through uint64, err err
 	return roots, g.incomplete.seen, nil
 }
 
-// latest stands for the pinset's current index.
+// latest is a placeholder log index that means the pinset's current one.
 const latest = math.MaxUint64
 
 // refresh polls the holders of pending pins and advances the horizon towards an index, which it

@@ -11,11 +11,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Memory limits, at about 150 bytes per pin and 100 per root.
+// Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin and 100 per root.
 const (
 	maxPending  = 250_000   // above this, GC is deferred
 	maxStalled  = 65_536    // further stalled pins are forgotten until they change
-	maxUnpinned = 1_000_000 // above this, the horizon is dropped and recomputed
+	maxUnpinned = 1_000_000 // above this, the tracked state is discarded and rebuilt by a scan
 )
 
 // incomplete tracks the pins without a known complete copy, and the horizon (see Guard). An index
@@ -32,7 +32,8 @@ type incomplete struct {
 	unpinned map[cid.Cid]uint64 // roots unpinned after the horizon, with their log index
 }
 
-// entry is an incomplete pin. It is pending unless it has stalled.
+// entry is a pin of which no peer has a complete copy. It is pending, and so delays GC, unless its
+// fetch has stalled.
 type entry struct {
 	floors
 	revision uint64
@@ -50,7 +51,7 @@ func (in *incomplete) reset() { *in = incomplete{pinset: in.pinset} }
 func (in *incomplete) follow() error {
 	inherited := floorsAt(math.MaxUint64)
 	// A missing pin may have been unpinned after the changes that were read. Read again, so that the
-	// pins accepted in between inherit its floor too.
+	// pins accepted in between also protect what it may have depended on.
 	for again := in.seen > 0; again; {
 		applied := in.pinset.Applied()
 		changes, known := in.pinset.Changes(in.seen)
@@ -150,7 +151,8 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 	return nil
 }
 
-// advance moves the horizon to the lowest floor of a pending pin.
+// advance raises the horizon, the log index up to which unpinned content may be deleted, as far as
+// the pending pins allow.
 func (in *incomplete) advance() {
 	lowest := in.target
 	for _, e := range in.pins {
@@ -164,7 +166,8 @@ func (in *incomplete) advance() {
 	}
 }
 
-// explain returns the reason for a GC outcome, naming the oldest pending pin.
+// explain returns an error that says why a GC had the given outcome, naming the oldest pin that is
+// still being fetched.
 func (in *incomplete) explain(outcome string) error {
 	var example cid.Cid
 	var oldest *entry
@@ -191,16 +194,16 @@ func (in *incomplete) explain(outcome string) error {
 		"run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
 }
 
-// floors bounds the unpinned content that an incomplete pin may depend on.
+// floors holds the log indexes after which an incomplete pin may depend on unpinned content.
 type floors struct {
 	floor uint64    // the pin may depend on anything unpinned after this index
-	firm  uint64    // floor, ignoring what was inherited through empty pins; at least floor
-	since time.Time // when an empty pin first passed on floor, if it is below firm
+	firm  uint64    // floor, ignoring what was inherited from pins that had no block yet; at least floor
+	since time.Time // when a pin without any block first passed floor on; used if floor is below firm
 }
 
 func floorsAt(index uint64) floors { return floors{floor: index, firm: index} }
 
-// inherit lowers f to the floors of an unpinned pin.
+// inherit makes a pin also protect the unpinned content that a removed incomplete pin may have needed.
 func (f *floors) inherit(from floors) {
 	if from.floor < f.floor || from.floor == f.floor && from.since.Before(f.since) {
 		f.floor, f.since = from.floor, from.since
@@ -208,9 +211,9 @@ func (f *floors) inherit(from floors) {
 	f.firm = min(f.firm, from.firm)
 }
 
-// passedOn returns the floors that other pins inherit when a pending pin is unpinned. Empty pins
-// pass a floor on for at most absentLimit; otherwise a client that keeps pinning and unpinning
-// unobtainable CIDs would block GC forever.
+// passedOn returns the floors that other pins inherit when a pending pin is unpinned. empty means
+// that no peer had a block of it. Such pins pass a floor on for at most absentLimit; otherwise a
+// client that keeps pinning and unpinning unobtainable CIDs would block GC forever.
 func (f floors) passedOn(empty bool) floors {
 	if !empty {
 		return f

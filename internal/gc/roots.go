@@ -100,7 +100,7 @@ func CheckCaughtUp(ctx context.Context, cluster Cluster, tracker Tracker, now ti
 	return nil
 }
 
-// Roots lists the roots of one GC run. It is not safe for concurrent use.
+// Roots lists the DAGs that one GC run must keep. It is not safe for concurrent use.
 type Roots struct {
 	deps Deps
 
@@ -110,13 +110,13 @@ type Roots struct {
 	unpins uint64    // the index up to which the first call listed unpinned roots
 }
 
-// NewRoots returns the Roots for one GC run.
+// NewRoots returns a Roots, which lists the DAGs that one GC run must keep.
 func NewRoots(deps Deps) *Roots { return &Roots{deps: deps} }
 
 // Each calls keep, until it returns false, with this peer's pins, other peers' pins that may need
-// local blocks, and DAGs unpinned after the Guard's horizon. The first call scans the entire pinset
-// and may be slow. Later calls block writers, so they contact only the leader and list only what
-// changed since, as long as the change feed reaches back that far.
+// local blocks, and unpinned DAGs that an incomplete pin may link to. The first call scans the
+// entire pinset and may be slow. Later calls block writers, so they contact only the leader and
+// list only what changed since, as long as the change feed reaches back that far.
 func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	if err := checkCurrent(ctx, r.deps.Cluster); err != nil {
 		return err
@@ -156,7 +156,8 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 	return r.unpinned(ctx, first, keep) // list these last, to include pins that were unpinned during the listing
 }
 
-// unpinned keeps the DAGs unpinned after the horizon whose roots are local (INV-LINKED).
+// unpinned calls keep for the unpinned DAGs that an incomplete pin may link to, if their roots are
+// stored here (INV-LINKED).
 func (r *Roots) unpinned(ctx context.Context, first bool, keep func(api.Pin) bool) error {
 	roots, through, err := r.deps.Unpins.Unpinned(r.unpins)
 	if err != nil {
@@ -182,9 +183,9 @@ func (r *Roots) unpinned(ctx context.Context, first bool, keep func(api.Pin) boo
 	return nil
 }
 
-// own keeps a pin of this peer. For an incomplete pin update it also keeps the base, which may be
-// unpinned already and not yet reachable through the new blocks. If the pin is out of space, the
-// base is not kept: it may have been unpinned to free space.
+// own keeps a pin of this peer. For an incomplete pin update it also keeps the old version, which
+// may be unpinned already and not yet reachable through the new blocks. If the pin is out of space,
+// the old version is not kept: it may have been unpinned to free space.
 func (r *Roots) own(pin api.Pin, keep func(api.Pin) bool) (more bool, err error) {
 	if more = keep(pin); !more || !pin.PinUpdate.Defined() {
 		return more, nil

@@ -14,8 +14,8 @@ import (
 // batchSize is the number of pins per query to the node or to other peers.
 const batchSize = 256
 
-// minFree is the free space below which a disk always counts as full. It is more than a fetch that
-// ran out of space leaves free.
+// minFree is the free space in bytes below which a disk always counts as full. It is more than a
+// fetch that ran out of space leaves free.
 const minFree = 64 << 20
 
 // sources finds other peers' pins for which this peer may be the only source (INV-SOURCE): the
@@ -87,7 +87,8 @@ func (s *sources) filterLocal(ctx context.Context) error {
 	return nil
 }
 
-// decide keeps what is needed of the pins with local roots.
+// decide calls keep for the queued pins whose roots are stored here. If thorough is set, it skips
+// those that other peers no longer need from this one.
 func (s *sources) decide(ctx context.Context) (more bool, err error) {
 	rooted := s.rooted
 	s.rooted = nil
@@ -126,7 +127,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	}
 	full, err := nearlyFull(ctx, s.deps.Node)
 	if err != nil {
-		return nil, fmt.Errorf("read free space: %w", err)
+		return nil, fmt.Errorf("read the IPFS repository's size and free space: %w", err)
 	}
 	corrupt := len(s.deps.Node.Damaged()) > 0 // GC fails at a corrupt block, and nothing repairs other peers' pins here, so check them first
 	for _, one := range batch {
@@ -137,7 +138,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
 			if err != nil && api.CodeOf(err) != api.CodeInvalid { // CodeInvalid means an undecodable block
-				return nil, fmt.Errorf("check %s, which its holders do not have yet: %w", one.pin.Cid, err)
+				return nil, fmt.Errorf("check the local blocks of pin %s, which its allocated peers do not have yet: %w", one.pin.Cid, err)
 			}
 			if err != nil || missing.Defined() {
 				one.blocks.Mode = api.ModeDirect

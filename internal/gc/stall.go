@@ -35,7 +35,8 @@ type absence struct {
 
 func newAbsence() *absence { return &absence{since: map[peer.ID]time.Time{}, last: time.Now()} }
 
-// sample records a view. It returns the lost members, and how long all others have been up.
+// sample records which members are down. It returns those that have been down for absentLimit or
+// longer, and for how long all the others have been up.
 func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

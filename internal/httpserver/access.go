@@ -64,8 +64,8 @@ func isSafeHost(policy *auth.Policy, r *http.Request) bool {
 	return unreachableByBrowsers(r) || policy.AllowsHost(r.Host)
 }
 
-// serveOpen serves a route that needs no credentials. Only a caller who may read the alerts gets
-// details. Wrong credentials count as a failed login.
+// serveOpen serves a route that needs no credentials. A caller without the metrics scope gets the
+// API's Public handler, if it has one. Wrong credentials count as a failed login.
 func (g *guard) serveOpen(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {
 	caller, refusal := policy.Authenticate(r)
 	if refusal != nil || !policy.Required() && !isSafeHost(policy, r) {
@@ -114,7 +114,8 @@ func (g *guard) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.
 	WriteJSON(w, http.StatusOK, token)
 }
 
-// refuse sends a refusal. limit is the reason to report if it is for a rate limit.
+// refuse sends the error response for a refusal, after the delay for a failed login. limit is the
+// reason to report to Events if the refusal is for a rate limit.
 func (g *guard) refuse(w http.ResponseWriter, r *http.Request, refusal *auth.Refusal, limit string) {
 	switch refusal.Err.Code {
 	case api.CodeRateLimited:
@@ -134,7 +135,8 @@ func (g *guard) refuse(w http.ResponseWriter, r *http.Request, refusal *auth.Ref
 	g.api.Deny(w, refusal.Err)
 }
 
-// as returns r with its caller, and with the gate that route.Admit consults.
+// as returns r with the caller in its context, and with the route.Gate through which route.Admit
+// checks namespaces.
 func (g *guard) as(r *http.Request, caller api.Caller) *http.Request {
 	entry := entryOf(r)
 	entry.identify(caller)

@@ -27,7 +27,7 @@ func entryOf(r *http.Request) *logEntry {
 
 func (e *logEntry) identify(caller api.Caller) {
 	if e != nil && !auth.IsUnauthenticated(caller) {
-		known := caller // escapes only if there is an access log
+		known := caller // a copy, so that caller moves to the heap only if there is an access log
 		e.caller.Store(&known)
 	}
 }

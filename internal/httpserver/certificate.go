@@ -71,7 +71,8 @@ func (c *Certificate) refresh(now time.Time) {
 	c.reload()
 }
 
-// Reload loads the certificate from the given files, which replace the previous paths.
+// Reload loads the certificate from the given files. They replace the previous paths even if
+// loading fails; the previous certificate then stays in use.
 func (c *Certificate) Reload(certFile, keyFile string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,15 +102,15 @@ func (c *Certificate) read() error {
 	chain, err := readPEM(c.certFile)
 	key, keyErr := readPEM(c.keyFile)
 	if err := errors.Join(err, keyErr); err != nil {
-		return fmt.Errorf("http.tls_cert and http.tls_key: %w", err)
+		return fmt.Errorf("read the files of http.tls_cert and http.tls_key: %w", err)
 	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return fmt.Errorf("http.tls_cert %s and http.tls_key %s: %w", c.certFile, c.keyFile, err)
+		return fmt.Errorf("load the key pair of http.tls_cert %s and http.tls_key %s: %w", c.certFile, c.keyFile, err)
 	}
 	if pair.Leaf == nil {
 		if pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]); err != nil {
-			return fmt.Errorf("http.tls_cert %s: %w", c.certFile, err)
+			return fmt.Errorf("parse the certificate in http.tls_cert %s: %w", c.certFile, err)
 		}
 	}
 	c.current = &pair
@@ -164,7 +165,8 @@ func (c *Certificate) validityWarning(now time.Time) string {
 	return ""
 }
 
-// Conditions reports an expiring certificate and unusable certificate files.
+// Conditions returns an alert if the certificate is not valid or expires soon, and one if its files
+// cannot be reloaded.
 func (c *Certificate) Conditions() []api.Condition {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// writeChunk is the size of the writes to which the idle timeout applies.
+	// writeChunk is the most bytes written at a time; the idle timeout applies to each such write.
 	writeChunk = 64 << 10
 	// minProgress is how many bytes the client must receive for a blocked write to get more time. The
 	// kernel may buffer megabytes and unblocks the write only after much of that has drained.
@@ -187,7 +187,8 @@ func (c *conn) markStarted() {
 	c.started = true
 }
 
-// Read manages the deadlines of the first request and records a drain timeout.
+// Read reads from the connection. It also sets the deadlines of the first request, and records a
+// timeout while an unread body is being discarded.
 func (c *conn) Read(p []byte) (int, error) {
 	first := c.awaitFirstRequest()
 	n, err := c.read(p)

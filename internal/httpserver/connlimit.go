@@ -31,7 +31,7 @@ func (l Limits) orDefaults() Limits {
 	return l
 }
 
-// split returns the limits for each of several listeners.
+// split divides the limits evenly among several listeners, and returns the share of one.
 func (l Limits) split(listeners int) Limits {
 	if listeners > 1 {
 		l.Connections = max(1, l.Connections/listeners)

@@ -24,8 +24,8 @@ const (
 	RefusedThrottle    = "throttle"    // too many failed logins from the address
 	RefusedHost        = "host"        // Host or Origin not allowed
 	RefusedConnections = "connections" // connection limit reached
-	RefusedClientLimit = "share"       // the client's limit of concurrent requests reached
-	RefusedRate        = "rate"        // the request rate of the namespace exceeded
+	RefusedClientLimit = "share"       // the client has reached its limit of concurrent requests
+	RefusedRate        = "rate"        // the namespace has exceeded its request rate
 )
 
 func (e Events) reportRefused(api, reason string) {

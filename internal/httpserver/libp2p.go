@@ -29,10 +29,11 @@ type Libp2p struct {
 	Secret []byte         // optional 32-byte pre-shared key that clients must have
 }
 
-// streamMemory bounds the unread data buffered for all streams.
+// streamMemory is the most bytes of unread data buffered for all libp2p streams.
 const streamMemory = 128 << 20
 
-// minConnsPerAddress can be small because each connection carries many streams.
+// minConnsPerAddress is the floor of the limit on libp2p connections from one address. It can be
+// small because each connection carries many streams.
 const minConnsPerAddress = 8
 
 // libp2pListener accepts each libp2p stream as a connection.
@@ -63,7 +64,7 @@ func (l Libp2p) open(limits Limits) (*libp2pListener, error) {
 		return nil, err
 	}
 	if len(h.Network().ListenAddresses()) < len(l.Listen) { // libp2p fails only if all addresses do
-		return nil, errors.Join(errors.New("one of the addresses is in use"), h.Close())
+		return nil, errors.Join(errors.New("one of the addresses cannot be bound; it may be in use"), h.Close())
 	}
 	listener, err := gostream.Listen(h, api.HTTPProtocol)
 	if err != nil {

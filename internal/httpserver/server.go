@@ -42,7 +42,8 @@ type API struct {
 	Signed func(*http.Request) bool
 	// Scope, if set, is required for every request. It is for an API without a route table.
 	Scope api.Scope
-	// Public, if set, serves the requests that Open selects when the caller is not authenticated.
+	// Public, if set, serves the requests that Open selects when the caller is not authenticated or
+	// lacks the metrics scope.
 	Public http.Handler
 	// Health, if set, serves the requests that Open selects while the peer is starting or
 	// Shared.Unavailable returns an error.
@@ -57,7 +58,7 @@ type API struct {
 	// leaves the rejection of other origins to the handler.
 	AllowedOrigins  []string
 	SkipOriginCheck bool
-	// Tokens enables POST /token.
+	// Tokens enables POST /token, which exchanges a password for a temporary access token.
 	Tokens bool
 	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
 	Anonymous bool
@@ -252,7 +253,7 @@ func (s *Server) rejectConn(c net.Conn, encrypted bool) {
 	_ = p.send(c) // best effort
 }
 
-// Conditions reports connections that were recently rejected for exceeding the limits.
+// Conditions returns an alert if connections were recently rejected for exceeding the limits.
 func (s *Server) Conditions() []api.Condition {
 	var refused, capacity int
 	for _, ll := range s.listeners {

@@ -28,7 +28,7 @@ type Timeouts struct {
 	Drain time.Duration
 }
 
-// trickleBytes is how much a client must send within Timeouts.Trickle.
+// trickleBytes is how many bytes of a request body a client must send within Timeouts.Trickle.
 const trickleBytes = 64 << 10
 
 func (t Timeouts) orDefaults() Timeouts {
@@ -98,8 +98,8 @@ type timeoutBody struct {
 	ended     atomic.Bool // the body has been read to its end
 	reading   atomic.Bool
 	deadline  atomic.Pointer[time.Time] // read deadline set by the handler; nil or zero if none
-	waited    time.Duration             // time blocked for the current trickleBytes
-	received  int                       // bytes received of the current trickleBytes
+	waited    time.Duration             // time that reads have blocked since the count in received was reset
+	received  int                       // bytes read; reset on reaching trickleBytes
 }
 
 func (b *timeoutBody) Read(p []byte) (int, error) {

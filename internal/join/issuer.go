@@ -17,7 +17,7 @@ import (
 type Issuer struct {
 	Cluster Credentials
 	Pinset  Pinset
-	Info    datadir.ClusterInfo // of this peer
+	Info    datadir.ClusterInfo // this peer's record of its cluster, including the swarm secret
 	Logger  *slog.Logger
 }
 
@@ -82,8 +82,8 @@ const bootstrapTimeout = 10 * time.Second
 
 const maxTokenTTL = 30 * 24 * time.Hour
 
-// KeepCredential registers the deployment's join credential and then waits for ctx. Only the
-// bootstrap peer runs it.
+// KeepCredential registers the reusable join credential that is derived from the peers' shared
+// secret, retrying until that succeeds, and then waits for ctx. Only the bootstrap peer runs it.
 func (i Issuer) KeepCredential(ctx context.Context, secret Secret) error {
 	hash := sha256.Sum256([]byte(secret.credential()))
 	for retry := backoff.New(minBackoff, maxBackoff); i.waitBootstrapped(ctx) != nil; {

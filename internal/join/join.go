@@ -23,8 +23,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// ByToken requests admission from the members in a token, and saves the cluster's secret and
-// members in dir. It is idempotent for the same token and identity.
+// ByToken asks the members listed in a join token to admit this peer, and saves the cluster's
+// secret and members in dir. It is idempotent for the same token and identity.
 func ByToken(ctx context.Context, dir string, token Token, identity datadir.Identity, c config.Config, version api.Version) error {
 	info := datadir.ClusterInfo{ID: token.ClusterID}
 	var err error
@@ -59,10 +59,11 @@ func nodeID(c config.Config, dir string) string {
 	return kubo.Identity.PeerID.String()
 }
 
-// maxConnections is enough for a peer that only requests admission.
+// maxConnections is the connection limit of the temporary libp2p host with which a peer requests admission.
 const maxConnections = 64
 
-// openSwarm opens the cluster swarm as a client.
+// openSwarm opens a temporary libp2p host in the members' private network, to request admission or
+// membership status.
 func openSwarm(identity datadir.Identity, secret []byte, c config.Config, version api.Version) (host.Host, error) {
 	return swarm.Open(swarm.Config{Key: identity.Key, Secret: secret, Listen: c.ClusterListen, Announce: c.ClusterAnnounce,
 		Connections: maxConnections, Version: version.Version})

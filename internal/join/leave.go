@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// A departing peer polls its drain at leavePoll. At leaveRetry it retries refused requests and
-	// checks that its pod is still scaled down.
+	// A departing peer checks every leavePoll whether its pins have moved. Every leaveRetry it retries
+	// refused requests and checks that its pod is still scaled down.
 	leavePoll  = time.Second
 	leaveRetry = 15 * time.Second
-	// leaveGiveUp is how long an unresponsive cluster is tolerated.
+	// leaveGiveUp is how long a departing peer keeps trying while the cluster does not respond.
 	leaveGiveUp = time.Minute
 )
 
@@ -188,8 +188,9 @@ func (m *Membership) DepartWhenReady(ctx context.Context, d Departure, ready <-c
 	}
 }
 
-// warningReporter reports drain warnings immediately, because an empty peer leaves before it
-// reports any progress. It also logs them, because the output of a preStop hook is discarded.
+// warningReporter is a Drainer that reports a drain's warnings immediately, because a peer without
+// pins leaves before it reports any progress. It also logs them, because the output of a Kubernetes
+// preStop hook is discarded.
 type warningReporter struct {
 	Drainer
 	logger *slog.Logger

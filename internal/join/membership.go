@@ -60,7 +60,7 @@ func (m *Membership) markRemoved() {
 // Outside returns why this peer is not a member, or nil if it is one as far as it knows.
 func (m *Membership) Outside() *api.Error { return m.outside.Load() }
 
-// Conditions returns Outside as an alert.
+// Conditions returns an alert if this peer is no longer a member of its cluster.
 func (m *Membership) Conditions() []api.Condition {
 	if why := m.outside.Load(); why != nil {
 		return []api.Condition{{Name: api.AlertNotMember, Message: why.Message}}

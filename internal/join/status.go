@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Others lets a peer query the members about its own membership.
+// Others holds the functions with which a peer asks the members whether it is still one of them.
 type Others struct {
 	Known     func() ([]api.Member, error)
 	HasLeader func() bool
@@ -53,7 +53,8 @@ func (m *Membership) WatchStatus(ctx context.Context, pinset Pinset, others Othe
 	return nil
 }
 
-// setOutside stores why this peer is not a member, unless it was removed permanently.
+// setOutside records why this peer is not a member, or with nil that it is one. It does nothing
+// after a permanent removal.
 func (m *Membership) setOutside(why *api.Error) {
 	m.statusMu.Lock()
 	defer m.statusMu.Unlock()
@@ -62,7 +63,7 @@ func (m *Membership) setOutside(why *api.Error) {
 	}
 }
 
-// storeOutside stores why and logs a change.
+// storeOutside records why this peer is not a member, or nil if it is one, and logs when that changes.
 func (m *Membership) storeOutside(why *api.Error) {
 	was := m.outside.Swap(why)
 	switch {

@@ -19,7 +19,7 @@ import (
 // TokenPrefix identifies a join token and its version.
 const TokenPrefix = "holdfast1."
 
-// Token admits one new peer.
+// Token is a join token: what one new peer needs to reach a cluster and be admitted to it.
 type Token struct {
 	ClusterID  string         `json:"cluster"`
 	Secret     string         `json:"secret"`     // hex of the swarm's pre-shared key
@@ -61,7 +61,7 @@ func (t Token) Local() bool {
 	return true
 }
 
-// ParseToken parses a token and checks its expiry.
+// ParseToken parses a join token. It fails if the token has expired by this machine's clock.
 func ParseToken(text string) (Token, error) {
 	body, ok := strings.CutPrefix(strings.TrimSpace(text), TokenPrefix)
 	if !ok {

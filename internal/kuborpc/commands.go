@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// By identifies the handler of a command.
+// By says who handles a Kubo command: the cluster, the IPFS node, or nobody.
 type By int
 
 // The handlers. The zero value is Refused, so a command is refused unless the table allows it.
@@ -301,7 +301,8 @@ var commands = map[string]command{
 
 const noDropping = "it would remove pinned blocks without the cluster knowing; 'cluster-ctl recover' checks pins and refetches corrupt blocks"
 
-// classifyPut assigns a put to the node only if it certainly pins nothing.
+// classifyPut gives block/put or dag/put to the node only if it certainly pins nothing, and
+// otherwise to the cluster.
 func classifyPut(c Call) (By, string) {
 	if c.Options.Has("pin") && !c.is("pin", false) {
 		return Cluster, ""
@@ -309,8 +310,8 @@ func classifyPut(c Call) (By, string) {
 	return Node, ""
 }
 
-// classifyImport assigns an import to the node only if it certainly pins nothing. Unlike puts,
-// imports pin by default.
+// classifyImport gives dag/import to the node only if it certainly pins nothing, and otherwise to
+// the cluster. Unlike puts, imports pin by default.
 func classifyImport(c Call) (By, string) {
 	if c.is("pin-roots", false) || c.is("local-only", true) && !c.Options.Has("pin-roots") {
 		return Node, ""

@@ -76,7 +76,7 @@ func (m command) scopesFor(c Call) []api.Scope {
 		return nil
 	case len(m.scopes) == 0:
 		return []api.Scope{""} // admits nobody
-	case c.Options.Has("to-files"): // add then writes to MFS
+	case c.Options.Has("to-files"): // with this option, add also writes to the node's MFS
 		return slices.Concat(m.scopes, nodeScope)
 	}
 	return m.scopes

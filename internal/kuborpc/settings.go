@@ -35,7 +35,8 @@ var settings = []struct{ key, setting string }{
 	{"Swarm.RelayClient", "ipfs.public"},
 }
 
-// fileSections have no peer setting; the node reads them from its repository's config file.
+// fileSections are the parts of Kubo's config that have no peer setting; the node reads them from
+// its repository's config file.
 var fileSections = []string{"Import", "Swarm.AddrFilters", "Swarm.ConnMgr"}
 
 // within reports whether key is section or a key below it.

@@ -24,8 +24,8 @@ import (
 const (
 	firstPoll     = 10 * time.Millisecond // initial backoff while a request waits
 	pollInterval  = 5 * time.Second
-	cancelTimeout = 10 * time.Second // limits removing the mark after the client has gone
-	maxPending    = 10_000           // keeps the file small
+	cancelTimeout = 10 * time.Second // time limit for Cancel, which runs even after the client has gone
+	maxPending    = 10_000           // most unfinished updates in a List; keeps its file small
 )
 
 // Cluster reads and changes pins.
@@ -39,8 +39,8 @@ type Cluster interface {
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 }
 
-// namespaced is a Cluster with namespaces. A pin may get claims of other namespaces while it is being
-// replaced, and its placement record then has their options too.
+// namespaced is a Cluster that can show a pin as one namespace sees it. Other namespaces may pin
+// the same CID while it is being replaced, and the shared pin then has their options too.
 type namespaced interface {
 	AllocationIn(ctx context.Context, namespace string, c api.Cid) (api.Pin, error)
 }
@@ -53,13 +53,14 @@ func (l *List) ownPin(ctx context.Context, c api.Cid) (api.Pin, error) {
 	return l.cluster.Allocation(ctx, c)
 }
 
-// replacedBy selects the pins that next replaces.
+// replacedBy returns a filter for the pins whose metadata marks them as being replaced by next.
 func replacedBy(next api.Cid) api.PinFilter {
 	return api.PinFilter{Namespace: api.DefaultNamespace, Meta: map[string]string{api.MetaReplacedBy: next.String()}}
 }
 
-// List holds the replacements in the default namespace that this peer could not finish at once. It is
-// stored in a file and survives restarts. If the peer never returns, both pins stay.
+// List holds this peer's unfinished pin updates in the default namespace: old pins to remove once
+// their replacements are stored. It is kept in a file and survives restarts. If the peer never
+// returns, both pins stay.
 type List struct {
 	path    string // "" keeps the list in memory
 	cluster Cluster
@@ -128,7 +129,7 @@ func (l *List) Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin {
 	return marked
 }
 
-// Cancel removes the mark, so that old stays.
+// Cancel abandons an update: it removes the replaced-by metadata that Begin set, and old stays pinned.
 func (l *List) Cancel(ctx context.Context, old api.Pin) {
 	if old.Metadata[api.MetaReplacedBy] == "" {
 		return
@@ -201,7 +202,7 @@ func (l *List) Discard(ctx context.Context, next api.Cid) error {
 	return nil
 }
 
-// enqueue leaves a replacement to Run. It overrides an earlier one of the same pin.
+// enqueue saves an unfinished update for Run to finish. It overrides an earlier one of the same pin.
 func (l *List) enqueue(old api.Cid, r replacement) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -329,8 +330,8 @@ func (l *List) tryFinish(ctx context.Context, old api.Cid, r replacement) (done 
 	}
 }
 
-// takeOver redirects to next the pins that old was to replace, even if another peer started those
-// updates. A new version may be superseded before it is complete.
+// takeOver is called before old is unpinned. Older pins that were waiting to be replaced by old now
+// wait for next, even if another peer started those updates.
 func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 	for pin, err := range l.cluster.Allocations(ctx, replacedBy(old)) {
 		if err == nil && pin.Cid.Equals(next.Cid) {

@@ -87,7 +87,7 @@ func digest(nonce string, by peer.ID, blocks []api.ProofBlock) []byte {
 	return sum.Sum(nil)
 }
 
-// maxDescent limits the depth that RandomStart descends to.
+// maxDescent is the most links that RandomStart follows down from the root.
 const maxDescent = 4096
 
 // RandomStart follows a random path down from root and returns a random block on it, possibly root.

@@ -19,7 +19,7 @@ type Statement struct {
 	Nonce  string      `json:"nonce"`
 	Digest []byte      `json:"digest"`
 	At     time.Time   `json:"at"`               // the signer's clock
-	Blocks uint64      `json:"blocks,omitempty"` // of the entire pin, counted when it was fetched
+	Blocks uint64      `json:"blocks,omitempty"` // number of blocks in the entire pin, counted when it was fetched
 	Bytes  uint64      `json:"bytes,omitempty"`
 }
 
@@ -53,10 +53,10 @@ func Sign(key crypto.PrivKey, s Statement, blocks []api.ProofBlock) ([]byte, err
 func openStatement(signed []byte) (by peer.ID, s Statement, err error) {
 	envelope, err := record.ConsumeTypedEnvelope(signed, &s)
 	if err != nil {
-		return "", s, api.Errorf(api.CodeInvalid, "invalid signature: %w", err)
+		return "", s, api.Errorf(api.CodeInvalid, "the storage proof has an invalid signature: %w", err)
 	}
 	if by, err = peer.IDFromPublicKey(envelope.PublicKey); err != nil {
-		return "", s, api.Errorf(api.CodeInvalid, "invalid public key: %w", err)
+		return "", s, api.Errorf(api.CodeInvalid, "the storage proof has an invalid public key: %w", err)
 	}
 	return by, s, nil
 }

@@ -18,7 +18,7 @@ const (
 	// maxLinkedBlockSize limits blocks that are decoded for links, because crafted JSON or CBOR is slow
 	// to decode. Peers do not exchange larger blocks, so no honest proof has one.
 	maxLinkedBlockSize = 2 << 20
-	// maxHashedBytes limits the total hashing. The blocks are hashed once per peer.
+	// maxHashedBytes limits the bytes hashed to verify one proof. Its blocks are hashed once per peer.
 	maxHashedBytes = 4 << 30
 )
 
@@ -112,7 +112,7 @@ func verifyPeer(p api.Proof, one api.PeerProof, blocks []api.ProofBlock) api.Pro
 	case err != nil:
 		out.Error = err.Error()
 	case by != one.Peer:
-		out.Error = "the statement was signed by " + by.String()
+		out.Error = "the statement was signed by a different peer, " + by.String()
 	case !s.Cid.Equals(p.Cid.Cid) || s.Mode != p.Mode || s.Nonce != p.Nonce:
 		out.Error = "the statement is for a different CID, mode or nonce"
 	case !bytes.Equal(s.Digest, digest(p.Nonce, by, blocks)):

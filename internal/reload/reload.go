@@ -30,7 +30,8 @@ type Settings struct {
 	err         error                   // error of the last reload
 }
 
-// New returns the settings of a peer that starts with c. level and sources may be nil.
+// New returns the settings of a peer that starts with c. sources says where each value came from,
+// and secret is the cluster secret. level and sources may be nil.
 func New(c config.Config, sources map[string]string, secret []byte, level *slog.LevelVar, logger *slog.Logger) *Settings {
 	return &Settings{level: level, logger: logger, secret: secret, current: c, sources: sources}
 }
@@ -101,14 +102,14 @@ func (s *Settings) Conditions() []api.Condition {
 		"cannot reload the settings; the previous ones stay in use: %v. Correct them and reload again (SIGHUP)", s.err)}}
 }
 
-// Access returns the access rules of the HTTP APIs. Tokens are signed with the cluster secret, so
-// every peer accepts them.
+// Access builds the authentication rules of the HTTP APIs from the settings. Access tokens are
+// signed with the cluster secret, so every peer accepts them.
 func Access(c config.Config, secret []byte) (auth.Config, error) {
 	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
 	if c.ClientCA != "" {
 		var err error
 		if a.Clients, err = auth.LoadClientCAs(c.ClientCA); err != nil {
-			return a, fmt.Errorf("http.client_ca: %w", err)
+			return a, fmt.Errorf("load the certificates in http.client_ca: %w", err)
 		}
 	}
 	return a, nil

@@ -13,7 +13,7 @@ type FS struct {
 	release func()
 }
 
-// On wraps fs so that its writes can use the reserve.
+// On wraps fs so that a write that finds the disk full frees the reserved space and is retried.
 func (r *Reserve) On(fs vfs.FS) vfs.FS {
 	if r == nil {
 		return fs

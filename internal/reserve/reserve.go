@@ -63,7 +63,7 @@ type Reserve struct {
 	unsupported bool          // the file system cannot preallocate
 	createdSize uint64        // size that this process allocated, or 0
 	retryAt     time.Time     // earliest time to create the file
-	delay       time.Duration // the delay that led to retryAt
+	delay       time.Duration // current backoff delay, doubled after each failure
 }
 
 // New returns a reserve of up to size bytes at path, or nil if size is 0. It does not access the
@@ -99,7 +99,8 @@ func DiskSpace(path string) (free, total uint64, err error) {
 	return free, total, nil
 }
 
-// sizes converts block counts to bytes. On FreeBSD Bavail is negative while root uses its reserve.
+// sizes returns the free and total bytes. On FreeBSD Bavail is negative while root uses the space
+// set aside for it.
 func sizes(st *syscall.Statfs_t) (free, total uint64) {
 	return uint64(max(st.Bavail, 0)) * blockSize(st), st.Blocks * blockSize(st)
 }
@@ -233,7 +234,7 @@ func allocated(path string) uint64 {
 	return uint64(st.Blocks) * 512
 }
 
-// Held returns the current size of the reserve in bytes.
+// Held returns the bytes of disk space that the reserve file currently occupies.
 func (r *Reserve) Held() uint64 {
 	if r == nil {
 		return 0
@@ -262,8 +263,8 @@ func (r *Reserve) Release() {
 	}
 }
 
-// Missing returns how many bytes the reserve still needs, or 0 if dir is on another disk. The
-// caller must not count them as free space.
+// Missing returns how many more bytes the reserve file will take to reach its full size, or 0 if
+// dir is on another disk. The caller must not count them as free space.
 func (r *Reserve) Missing(dir string) uint64 {
 	if r == nil {
 		return 0
@@ -280,7 +281,7 @@ func (r *Reserve) Missing(dir string) uint64 {
 	return size - min(size, allocated(r.path))
 }
 
-// Conditions returns an alert while the reserve is released.
+// Conditions returns a disk-full alert from when the reserve file is deleted until it is recreated.
 func (r *Reserve) Conditions() []api.Condition {
 	if r == nil {
 		return nil

@@ -78,7 +78,7 @@ func InMemory() *Store { return New(nil, Limits{Small: 64 << 20}) }
 
 // createIn creates a temporary file and unlinks it immediately, if the system allows that.
 func createIn(dir string) (File, error) {
-	file, err := os.CreateTemp(dir, "answer-*") // 0600
+	file, err := os.CreateTemp(dir, "answer-*") // created with mode 0600
 	if err != nil {
 		return nil, err
 	}

@@ -19,10 +19,10 @@ type metricDef struct {
 
 type emit func(value float64, labels ...string)
 
-// part selects an optional part of a Snapshot.
+// part returns one optional section of a Snapshot, or nil if the section is absent.
 type part[T any] func(Snapshot) *T
 
-// each returns a reader that calls read if the part is present.
+// each returns a metricDef.read function that calls read with the section, if it is present.
 func (get part[T]) each(read func(*T, emit)) func(Snapshot, emit) {
 	return func(s Snapshot, emit emit) {
 		if t := get(s); t != nil {
@@ -31,7 +31,7 @@ func (get part[T]) each(read func(*T, emit)) func(Snapshot, emit) {
 	}
 }
 
-// value is each for a metric without labels.
+// value is like each, for a metric with one value and no labels.
 func (get part[T]) value(read func(*T) float64) func(Snapshot, emit) {
 	return get.each(func(t *T, emit emit) { emit(read(t)) })
 }

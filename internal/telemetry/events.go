@@ -18,7 +18,7 @@ func (m *Metrics) Applied(took time.Duration, commands int) {
 	m.commands.Add(float64(commands))
 }
 
-// PeerState counts peers that are declared down.
+// PeerState is called when a peer's state changes. It counts those that are declared down, by reason.
 func (m *Metrics) PeerState(view api.PeerView, _ api.PeerState) {
 	if view.State == api.PeerDown {
 		m.absences.WithLabelValues(string(view.Absence())).Inc()
@@ -50,7 +50,7 @@ func (s *series[K, V]) get(key K) *V {
 	return s.of[key]
 }
 
-// durations are histogram buckets for both local and forwarded requests.
+// durations are the histogram buckets, in seconds, for HTTP requests and calls between peers.
 var durations = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 120}
 
 type requestKey struct {
@@ -201,5 +201,5 @@ func (m *Metrics) RPCServed(method string, failed bool, took time.Duration) {
 // RPCRefused counts a refused call from a non-member.
 func (m *Metrics) RPCRefused() { m.rpc.strangers.Inc() }
 
-// OverQuota counts a write that a quota refused.
+// OverQuota counts a pin or add that was refused because it exceeds a namespace's quota.
 func (m *Metrics) OverQuota() { m.overQuota.Inc() }

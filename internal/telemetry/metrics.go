@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Family describes a metric for the reference page.
+// Family describes one metric for the generated metrics documentation.
 type Family struct {
 	Name, Type, Help string
 	Labels           []string
@@ -39,7 +39,8 @@ type Metrics struct {
 	rpc       rpcMetrics
 }
 
-// New returns empty Metrics.
+// New returns the metrics of one peer, in a registry of their own. Call SetSource to add those that
+// are read at each scrape.
 func New() *Metrics {
 	m := &Metrics{registry: prometheus.NewRegistry()}
 	m.registry.MustRegister(newCollector(m))

@@ -30,8 +30,8 @@ type Raft struct {
 	LastIndex          uint64
 	CommitIndex        uint64
 	AppliedIndex       uint64
-	Waiting            int           // proposals
-	LastContact        time.Duration // negative if never
+	Waiting            int           // writes waiting to be batched into a log entry
+	LastContact        time.Duration // time since the last contact with the leader; negative if there was none
 	SnapshotIndex      uint64
 	SnapshotBytes      int64
 	SnapshotTime       time.Time // zero if there is no snapshot
@@ -86,19 +86,20 @@ type Node struct {
 // Announcing is the progress of announcing content to the public network.
 type Announcing struct {
 	Online                      bool
-	Scheduled, Waiting          uint64 // CIDs
+	Scheduled, Waiting          uint64 // CIDs that are re-announced periodically, and CIDs not announced yet
 	Late                        time.Duration
 	Announced, FailedToAnnounce uint64
 }
 
-// Repair is this peer's repair activity as leader.
+// Repair holds the leader's counts of lost peers and replicas, and of its attempts to replace them.
 type Repair struct {
 	LostPeers     int
 	LostReplicas  uint64
 	Moved, Failed uint64
 }
 
-// Drain is the progress of all drains, and this peer's part in them as leader.
+// Drain counts the peers that are being emptied before removal, their remaining pins, and this
+// peer's attempts as leader to move those.
 type Drain struct {
 	Peers         int
 	PinsLeft      uint64
@@ -109,12 +110,12 @@ type Drain struct {
 type Moves struct {
 	InMaintenance  int    // members in maintenance
 	Rebalancing    bool   // a rebalance is running
-	ToBalance      uint64 // bytes that it still has to move; 0 except on the leader
+	ToBalance      uint64 // bytes that the rebalance still has to move; 0 except on the leader
 	ApplyingPolicy bool   // new defaults are being applied to existing pins
 	Reasons        []Reason
 }
 
-// Reason counts what this peer, as leader, moved for one reason.
+// Reason counts the pins and bytes that this peer, as leader, reallocated for the reason Name.
 type Reason struct {
 	Name                 string
 	Moved, Failed, Bytes uint64

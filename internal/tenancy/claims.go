@@ -6,10 +6,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// ClaimsEnabled reports whether the cluster's command version has claims.
+// ClaimsEnabled reports whether the cluster has been upgraded far enough to store claims, the pin
+// requests of individual namespaces.
 func (s *Service) ClaimsEnabled() bool { return s.pinset.Version() >= api.NamespacesSince }
 
-// claimScope is readScope for reads of claims, which exist only within a namespace.
+// claimScope returns the namespace whose claims (pin requests) the caller reads. Unlike readScope,
+// it refuses api.AllNamespaces.
 func (s *Service) claimScope(ctx context.Context) (string, error) {
 	namespace, err := s.readScope(ctx)
 	if namespace == api.AllNamespaces {
@@ -18,7 +20,7 @@ func (s *Service) claimScope(ctx context.Context) (string, error) {
 	return namespace, err
 }
 
-// ClaimsOn returns the caller's claims on a CID, oldest first.
+// ClaimsOn returns the requests of the caller's namespace to keep a CID, oldest first.
 func (s *Service) ClaimsOn(ctx context.Context, c api.Cid) ([]api.Claim, error) {
 	namespace, err := s.claimScope(ctx)
 	if err == nil {
@@ -30,7 +32,7 @@ func (s *Service) ClaimsOn(ctx context.Context, c api.Cid) ([]api.Claim, error) 
 	return s.pinset.ClaimsOf(namespace, c.Cid)
 }
 
-// ClaimStatus returns one of the caller's claims in the form of a pin, with its status.
+// ClaimStatus returns a pin request of the caller's namespace in the form of a pin, with its status.
 func (s *Service) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundPin, error) {
 	if claim.Namespace != api.CallerOf(ctx).In() {
 		return api.FoundPin{}, errOtherNamespace(ctx)
@@ -38,7 +40,7 @@ func (s *Service) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundPi
 	return s.cluster.ClaimStatus(ctx, claim)
 }
 
-// Search returns the caller's newest claims that match.
+// Search returns the newest pin requests of the caller's namespace that match q.
 func (s *Service) Search(ctx context.Context, q api.PinSearch) (api.FoundPins, error) {
 	namespace, err := s.claimScope(ctx)
 	if err != nil {

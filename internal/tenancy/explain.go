@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Explain describes the placement of one of the caller's pins.
+// Explain reports which peers hold one of the caller's pins and, where the caller may know it, why
+// they were chosen.
 func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, error) {
 	namespace, err := s.inspectScope(ctx, c)
 	if err != nil {
@@ -33,8 +34,8 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 	return s.explainView(namespace, view, full)
 }
 
-// explainView reduces the explanation of a placement record to the holders and their progress. The
-// reasons for the placement would reveal the options of other namespaces.
+// explainView reduces the explanation of a pin that namespaces may share to its peers and their
+// progress. The reasons for the placement would reveal the options of other namespaces.
 func (s *Service) explainView(namespace string, view api.Pin, full api.Explanation) (api.Explanation, error) {
 	holders := slices.DeleteFunc(full.Peers, func(p api.PeerReason) bool { return !p.Allocated })
 	info := view.GlobalInfo()

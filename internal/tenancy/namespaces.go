@@ -16,7 +16,8 @@ func requireAdmin(ctx context.Context) error {
 	return api.Errorf(api.CodeForbidden, "managing namespaces and tokens needs the scope admin")
 }
 
-// errOtherNamespace is the same whether or not the other namespace exists.
+// errOtherNamespace refuses access outside the caller's namespace. It does not reveal whether the
+// other namespace exists.
 func errOtherNamespace(ctx context.Context) error {
 	return api.Errorf(api.CodeForbidden, "this token is valid only in the namespace %q", api.CallerOf(ctx).In())
 }
@@ -45,7 +46,7 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 	return s.cluster.RemoveNamespace(ctx, name, force)
 }
 
-// Namespace returns the caller's namespace or, for an administrator, any.
+// Namespace returns the named namespace. Only an administrator may name another than their own.
 func (s *Service) Namespace(ctx context.Context, name string) (api.Namespace, error) {
 	if !isAdmin(ctx) && name != api.CallerOf(ctx).In() {
 		return api.Namespace{}, errOtherNamespace(ctx)
@@ -71,7 +72,8 @@ func (s *Service) Namespaces(ctx context.Context) ([]api.Namespace, error) {
 	return s.pinset.Namespaces(), nil
 }
 
-// UsageReport returns the counters of a namespace and its daily usage from the day of since on.
+// UsageReport returns a namespace's current usage and quota, and its usage for each day since the given
+// time.
 func (s *Service) UsageReport(ctx context.Context, name string, since time.Time) (api.UsageReport, error) {
 	namespace, err := s.Namespace(ctx, name)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Pin writes a claim of the caller's namespace. Like every write, it is scoped by the cluster.
+// Pin pins a CID in the caller's namespace. As for every write, the cluster takes that from ctx.
 func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
 	result, err := s.cluster.Pin(ctx, req)
 	if api.CodeOf(err) == api.CodeOverQuota {
@@ -16,12 +16,12 @@ func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 	return result, err
 }
 
-// Unpin removes claims of the caller's namespace.
+// Unpin unpins a CID in the caller's namespace. The content stays if another namespace pins it.
 func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
 	return s.cluster.Unpin(ctx, req)
 }
 
-// Bulk executes lines in the caller's namespace.
+// Bulk executes a stream of pin and unpin requests in the caller's namespace, and yields their results.
 func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 	return func(yield func(api.BulkResult) bool) {
 		for result := range s.cluster.Bulk(ctx, lines) {
@@ -35,7 +35,7 @@ func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.S
 	}
 }
 
-// ConfirmUnpins confirms the unpins that the unpin guard refused with token.
+// ConfirmUnpins allows a mass unpin that was refused as a possible accident. token comes from that refusal.
 func (s *Service) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
 	return s.cluster.ConfirmUnpins(ctx, token)
 }
@@ -55,7 +55,7 @@ func (s *Service) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine
 	}
 }
 
-// Allocation returns the caller's view of a pin.
+// Allocation returns the pin of a CID with the options that the caller's namespace gave it.
 func (s *Service) Allocation(ctx context.Context, c api.Cid) (api.Pin, error) {
 	namespace, err := s.readScope(ctx)
 	if err != nil {
@@ -81,7 +81,8 @@ func (s *Service) Count(ctx context.Context, filter api.PinFilter) (_ uint64, er
 	return s.cluster.Count(ctx, filter)
 }
 
-// Changes yields the change feed of the caller's namespace.
+// Changes yields the changes to the caller's pins after the log index since. With follow, it then
+// waits for new ones.
 func (s *Service) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
 	namespace, err := s.readScope(ctx)
 	if err != nil {
@@ -91,7 +92,7 @@ func (s *Service) Changes(ctx context.Context, since uint64, follow bool) iter.S
 	if !follow || api.CallerOf(ctx).Token == "" {
 		return changes
 	}
-	// A follower can stay for days, and must not outlast its token.
+	// A client can follow the changes for days; end the stream once its token is no longer valid.
 	return func(yield func(api.PinChange, error) bool) {
 		for change, err := range changes {
 			if err == nil {
@@ -142,7 +143,7 @@ func (s *Service) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
 	return s.cluster.BelowIn(ctx, namespace)
 }
 
-// Prove collects storage proofs for one of the caller's pins.
+// Prove asks the peers that hold one of the caller's pins for signed proofs that they store it.
 func (s *Service) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	namespace, err := s.inspectScope(ctx, in.Cid)
 	if err == nil && (namespace != api.DefaultNamespace || s.pinset.HasClaims()) {

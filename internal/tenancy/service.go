@@ -14,7 +14,7 @@ import (
 type Deps struct {
 	Cluster *cluster.Cluster
 	Pinset  *state.Pinset
-	// Updates finishes the updates of plain pins.
+	// Updates removes replaced pins that exist only in the default namespace.
 	Updates Updates
 	// OverQuota is called for each write that a quota refuses.
 	OverQuota func()
@@ -33,7 +33,7 @@ type Service struct {
 	wall      func() time.Time
 }
 
-// New returns a Service.
+// New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
 	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, updates: deps.Updates, overQuota: deps.OverQuota, wall: deps.Wall}
 }
@@ -75,7 +75,7 @@ func (s *Service) existing(ctx context.Context, name string) (api.Namespace, err
 	return namespace, nil
 }
 
-// supported fails while the cluster's command version has no namespaces.
+// supported returns an error until the cluster has been upgraded to a version with namespaces.
 func (s *Service) supported() error {
 	if s.ClaimsEnabled() {
 		return nil

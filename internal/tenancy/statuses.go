@@ -16,8 +16,9 @@ func isOperator(ctx context.Context) bool {
 	return isAdmin(ctx) && (in == api.DefaultNamespace || in == api.AllNamespaces)
 }
 
-// inspectScope is readScope for a request about the state of one CID. Alerts name the CIDs of all
-// namespaces, so an operator gets the placement record of a CID that the default namespace lacks.
+// inspectScope returns the namespace in which to look up the state of one CID. For an operator,
+// that is api.AllNamespaces if the default namespace lacks the CID, because alerts name the CIDs of
+// all namespaces.
 func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
 	namespace, err := s.readScope(ctx)
 	if err != nil || !isOperator(ctx) || !s.pinset.HasClaims() {
@@ -29,8 +30,9 @@ func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
 	return namespace, err
 }
 
-// statusScope is inspectScope for a CID that an alert names, and readScope for any other. Clients wait
-// for the status unpinned after an unpin, which must not depend on other namespaces.
+// statusScope is like inspectScope, but widens the lookup to all namespaces only for a CID that an
+// alert names. Clients wait for the status unpinned after an unpin, which must not depend on other
+// namespaces.
 func (s *Service) statusScope(ctx context.Context, c api.Cid) (string, error) {
 	namespace, err := s.inspectScope(ctx, c)
 	if err != nil || namespace != api.AllNamespaces {

@@ -25,7 +25,7 @@ func (s *Service) CreateToken(ctx context.Context, wanted api.Token) (api.Token,
 	caller := api.CallerOf(ctx)
 	token := api.Token{Name: wanted.Name, Namespace: cmp.Or(wanted.Namespace, caller.In()), Scopes: wanted.Scopes,
 		Created: s.wall().UTC().Truncate(time.Second), Creator: caller.Principal(),
-		ExpiresAt: wanted.ExpiresAt.UTC().Truncate(time.Second)} // as it is stored
+		ExpiresAt: wanted.ExpiresAt.UTC().Truncate(time.Second)} // tokens are stored with a precision of seconds
 	if err := validateToken(token, s.wall()); err != nil {
 		return api.Token{}, err
 	}
@@ -83,7 +83,8 @@ func (s *Service) callerToken(ctx context.Context) (api.Token, error) {
 	return stored.Token, err
 }
 
-// Tokens yields the API tokens of a namespace, or of all. It omits those of upload URLs.
+// Tokens yields the API tokens of a namespace, or of all if it is "" or api.AllNamespaces. It omits
+// the single-use tokens behind upload URLs.
 func (s *Service) Tokens(ctx context.Context, namespace string) iter.Seq2[api.Token, error] {
 	err := cmp.Or(requireAdmin(ctx), s.catchUp(ctx), s.supported())
 	if namespace == api.AllNamespaces {

@@ -19,8 +19,9 @@ type Updates interface {
 	Discard(ctx context.Context, next api.Cid) error
 }
 
-// Updates returns the Updates for the caller's views. Plain pins go to Deps.Updates. Claims are marked
-// in the log, and the leader removes them.
+// Updates returns the Updates for pins as the caller's namespace sees them. Pins that exist only in
+// the default namespace go to Deps.Updates. For others, the replacement is recorded in the Raft
+// log, and the leader removes the old pin.
 func (s *Service) Updates() Updates { return viewUpdates{s} }
 
 type viewUpdates struct{ service *Service }

@@ -18,11 +18,11 @@ func (s *store) write(e *entry, src io.Reader) (written int64, err error) {
 	if err != nil {
 		return 0, diskError(err)
 	}
-	defer file.Close() // what counts is synced
+	defer file.Close() // the error is irrelevant: only synced bytes count as written
 	r, start, buf := e.record, e.record.Offset, make([]byte, readSize)
 	for start+written < r.Size {
 		want := min(checkpointBytes, r.Size-start-written)
-		// Blocks may have taken the space since the upload was admitted.
+		// Check again: stored blocks may have used up the disk space since the upload was created.
 		if err := s.checkSpace(uint64(want), 0); err != nil {
 			return written, err
 		}

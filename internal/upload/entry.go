@@ -14,18 +14,19 @@ type entry struct {
 
 	held      chan struct{} // has an element while the entry is locked
 	mu        sync.Mutex
-	interrupt func() // makes the holder stop reading its request body; may be nil
+	interrupt func() // makes the request that holds the lock stop reading its body; may be nil
 }
 
 func newEntry(id string, r record) *entry {
 	return &entry{id: id, record: r, held: make(chan struct{}, 1)}
 }
 
-// interruptInterval is how often a waiting request interrupts the holder, which may have changed.
+// interruptInterval is how often a request that waits for an upload's lock interrupts the request
+// that holds it, which may be a different one each time.
 const interruptInterval = 100 * time.Millisecond
 
-// lock waits for the entry. It interrupts a holder that is receiving data, because a client that
-// lost its connection returns long before this peer notices the loss.
+// lock waits for the upload's lock. It interrupts a request that holds the lock and is receiving
+// data, because a client that lost its connection retries long before this peer notices the loss.
 func (e *entry) lock(ctx context.Context) error {
 	for !e.tryLock() {
 		e.mu.Lock()
@@ -55,7 +56,8 @@ func (e *entry) tryLock() bool {
 
 func (e *entry) unlock() { <-e.held }
 
-// setInterrupt replaces the holder's interrupt function. The old one is not called after it returns.
+// setInterrupt sets the function with which others interrupt the request that holds the lock. The
+// previous one is not called after setInterrupt returns.
 func (e *entry) setInterrupt(interrupt func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// readSize is the size of the reads from a file. The multipart parser reads only 4 KiB at a time.
+// readSize is the size in bytes of the reads from a file. The multipart parser reads only 4 KiB at a time.
 const readSize = 128 << 10
 
 // nextFile returns the next file of an upload, or io.EOF.

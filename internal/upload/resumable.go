@@ -48,7 +48,7 @@ func (s *Service) ServeResumable(w http.ResponseWriter, r *http.Request, id stri
 	case err == nil && response.ok():
 		describe(response.header, r, x.entry)
 	case id == "":
-		s.store.remove(x.entry) // the client does not learn its path
+		s.store.remove(x.entry) // a failed POST: the client never learns the new upload's URL
 	}
 	if err == nil {
 		response.send(w)
@@ -56,7 +56,8 @@ func (s *Service) ServeResumable(w http.ResponseWriter, r *http.Request, id stri
 	return err
 }
 
-// describe sets the response headers that tusd does not know.
+// describe sets the response headers that tusd cannot: the upload's location and expiry and, once
+// it is added, its CID, size and copies.
 func describe(h http.Header, r *http.Request, e *entry) {
 	if r.Method == http.MethodDelete {
 		return
@@ -104,7 +105,8 @@ func (s *Service) acquire(ctx context.Context, id string) (*entry, error) {
 	return e, nil
 }
 
-// create returns a new upload, locked. Parameters in query override the keys of metadata.
+// create stores a new upload of size bytes and returns it locked. The options of its add come from
+// query, and from metadata for keys that query lacks.
 func (s *Service) create(ctx context.Context, size int64, query url.Values, metadata map[string]string) (*entry, error) {
 	for key, value := range metadata {
 		if !query.Has(key) {
@@ -128,7 +130,8 @@ func (s *Service) create(ctx context.Context, size int64, query url.Values, meta
 	return e, nil
 }
 
-// checkReservation repeats the adder's check of the quota, against uploads created since then.
+// checkReservation fails if the upload and the namespace's other unfinished uploads exceed its
+// remaining quota. The adder checked that before, but others may have been created since.
 func (s *Service) checkReservation(r record) error {
 	namespace, _ := s.deps.Pinset.Namespace(r.Namespace)
 	left, limited := namespace.BytesLeft()

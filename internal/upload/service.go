@@ -14,10 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
-// Cluster writes tokens through the log, as the caller in the context.
+// Cluster stores and removes API tokens through the Raft log, as the caller in the context.
 type Cluster interface {
 	PutAPIToken(ctx context.Context, token api.StoredToken) error
-	// RemoveAPIToken succeeds for one caller only, and fails with api.CodeNotFound for the others.
+	// RemoveAPIToken succeeds for only one of several concurrent callers, and fails with
+	// api.CodeNotFound for the others. That makes an upload URL single-use.
 	RemoveAPIToken(ctx context.Context, id string) error
 	ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error)
 }
@@ -61,7 +62,7 @@ type Service struct {
 	adding   sync.RWMutex  // read-locked by each add of a resumable upload
 }
 
-// Open loads the resumable uploads of an earlier run.
+// Open returns a Service, loading the resumable uploads that an earlier run left in deps.Dir.
 func Open(deps Deps) (*Service, error) {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
@@ -107,7 +108,7 @@ func (s *Service) add(ctx context.Context, next nextFile, params api.AddParams) 
 		return nil
 	})
 	if failed := form.failure(); err != nil && failed != nil {
-		err = failed // the adder's parsers may have hidden its code
+		err = failed // prefer it: the adder's parsers may have dropped its API error code
 	}
 	return root, err
 }

@@ -26,7 +26,8 @@ const (
 	maxFinished               = 4096 // beyond this, the oldest results are removed early
 )
 
-// An upload has the files ID.json, its record, and until it is added ID.data.
+// An upload has two files: ID.json with its record, and ID.data with the bytes received. The data
+// file is removed once its content is added.
 const (
 	recordSuffix = ".json"
 	dataSuffix   = ".data"
@@ -46,7 +47,7 @@ type record struct {
 	// together with Root, so a client that sees a complete upload can rely on its pin.
 	Offset   int64             `json:"offset"`
 	Query    string            `json:"query,omitempty"`    // parameters of the add
-	Metadata map[string]string `json:"metadata,omitempty"` // Upload-Metadata
+	Metadata map[string]string `json:"metadata,omitempty"` // the client's Upload-Metadata header, decoded
 	Expires  time.Time         `json:"expires"`
 	Root     *api.AddedOutput  `json:"root,omitempty"` // set once the file is added
 }
@@ -99,7 +100,7 @@ func (s *store) load(id string) (r record, err error) {
 	}
 	info, err := s.deps.FS.Stat(s.path(id + dataSuffix))
 	if err == nil && (r.Offset < 0 || r.Offset > min(r.Size, info.Size())) {
-		err = fmt.Errorf("offset is %d, but the file has %d of %d bytes", r.Offset, info.Size(), r.Size)
+		err = fmt.Errorf("the upload's record says that %d bytes are stored, but its data file has %d of %d bytes", r.Offset, info.Size(), r.Size)
 	}
 	return r, err
 }
@@ -151,8 +152,8 @@ func (s *store) admit(r record) error {
 	return s.checkSpace(uint64(r.Size), awaited)
 }
 
-// checkSpace fails unless size bytes fit on the disk, besides others that are awaited and the
-// headroom that the peer needs for itself.
+// checkSpace fails unless size bytes fit on the disk, in addition to the awaited bytes of other
+// unfinished uploads and the free space that the peer needs for itself.
 func (s *store) checkSpace(size, awaited uint64) error {
 	free, total, err := s.deps.DiskSpace()
 	if err != nil {
@@ -223,7 +224,8 @@ func (s *store) unreserveLocked(r record) {
 	}
 }
 
-// removeFile only logs an error: the next start removes a file that is left over, or finds it expired.
+// removeFile deletes a file of an upload. A failure is only logged: the next start removes a file
+// that is left over, or finds it expired.
 func (s *store) removeFile(name string) {
 	if err := s.deps.FS.Remove(s.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.deps.Logger.Warn("cannot remove a file of a resumable upload", "error", err)

@@ -32,10 +32,11 @@ type exchange struct {
 
 	entry    *entry // locked; nil until a POST has created it
 	complete bool   // the request brought the last byte
-	err      error  // of the store, which tusd would report without its code
+	err      error  // error from the store, kept because tusd would drop its API code
 }
 
-// serve runs tusd. An error that is not one of the protocol is returned instead of the response.
+// serve passes the request to tusd and returns its response. Protocol errors are in that response;
+// the returned error, such as a full disk, is to be sent instead of it.
 func (x *exchange) serve(id string) (*response, error) {
 	composer := tusd.NewStoreComposer()
 	composer.UseCore(x)
@@ -45,7 +46,7 @@ func (x *exchange) serve(id string) (*response, error) {
 		BasePath:      basePath,
 		Cors:          &tusd.CorsConfig{Disable: true},
 		Logger:        xslog.New(xslog.NewTextHandler(io.Discard, &xslog.HandlerOptions{Level: xslog.LevelError + 1})),
-		// A goroutine outlives each request by this long.
+		// Minimal, because tusd keeps a goroutine alive for this long after each request.
 		GracefulRequestCompletionTimeout: time.Nanosecond,
 	})
 	if err != nil {
@@ -94,7 +95,7 @@ func (x *exchange) WriteChunk(_ context.Context, offset int64, src io.Reader) (w
 	defer x.entry.setInterrupt(nil)
 	written, x.err = x.service.store.write(x.entry, src)
 	if x.err == nil && offset+written == x.entry.record.Size {
-		_, _ = io.Copy(io.Discard, src) // tusd reports a body that goes on
+		_, _ = io.Copy(io.Discard, src) // read to the end, so that tusd reports a body that exceeds the upload's length
 	}
 	return written, x.err
 }
@@ -153,7 +154,7 @@ func (p *response) send(w http.ResponseWriter) {
 	case tusd.ErrNotImplemented.ErrorCode:
 		message = "the length of an upload cannot be deferred or changed; send Upload-Length when you create it, and only then"
 	case tusd.ErrReadTimeout.ErrorCode, tusd.ErrConnectionReset.ErrorCode, tusd.ErrUnexpectedEOF.ErrorCode, "ERR_INTERNAL_SERVER_ERROR":
-		// The errors of the store do not get here, so the body could not be read.
+		// Errors of the store are returned by serve instead, so these mean that the body could not be read.
 		code, p.status = api.CodeUnavailable, api.CodeUnavailable.HTTPStatus()
 		message += "; get the offset with HEAD and continue from there"
 	}

@@ -14,10 +14,12 @@ import (
 // maxQueryBytes limits the stored options of an upload.
 const maxQueryBytes = 16 << 10
 
-// errNoURL does not say which case applies: a used URL leaves nothing by which to recognize it.
+// errNoURL is the error for any invalid upload URL. It cannot say which case applies, because a
+// used URL leaves no record.
 var errNoURL = api.Errorf(api.CodeForbidden, "this upload URL was already used, has expired, was revoked or never existed; request a new one")
 
-// CreateURL issues an upload URL for the caller's namespace. It ends no later than the caller's token.
+// CreateURL issues a single-use URL through which its bearer can add content to the caller's
+// namespace. It expires after expiry, or with the caller's token if that is sooner.
 func (s *Service) CreateURL(ctx context.Context, grant api.UploadGrant, expiry time.Duration) (api.UploadURL, error) {
 	caller, now := api.CallerOf(ctx), time.Now().UTC()
 	grant.Parent = caller.Token
@@ -33,7 +35,7 @@ func (s *Service) CreateURL(ctx context.Context, grant api.UploadGrant, expiry t
 			token.ExpiresAt = parent.ExpiresAt
 		}
 	}
-	// Options that the holder could not use are refused now, while they can be corrected.
+	// Refuse now, while they can be corrected, options that the URL's user would not be allowed.
 	if err := s.checkOptions(api.WithCaller(ctx, holderOf(token, caller)), grant.Query, 0); err != nil {
 		return api.UploadURL{}, err
 	}
@@ -56,7 +58,8 @@ func (s *Service) checkOptions(ctx context.Context, query string, size uint64) e
 	return s.deps.Adder.Check(ctx, params, size)
 }
 
-// holderOf returns the caller that client becomes by using an upload URL.
+// holderOf returns the identity under which client adds content through an upload URL: its own
+// address, with the namespace and scopes of the URL's token.
 func holderOf(token api.StoredToken, client api.Caller) api.Caller {
 	return api.Caller{From: client.From, Via: client.Via, Namespace: token.Namespace, Token: token.ID, Scopes: token.Scopes}
 }
@@ -96,7 +99,7 @@ func (s *Service) findURL(ctx context.Context, secret string) (api.StoredToken, 
 	if !ok {
 		return api.StoredToken{}, errNoURL
 	}
-	// The URL may have been created, or its parent revoked, through another peer a moment ago.
+	// The URL may have been created, or its creator's token revoked, through another peer a moment ago.
 	if _, err := s.deps.Cluster.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 		return api.StoredToken{}, err
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// A form may exceed the size limit of its URL by this much, for boundaries, headers and fields.
+// A multipart form may exceed the size limit of its upload URL by this many bytes, for boundaries,
+// headers and fields.
 const (
 	fileFormOverhead      = 2 << 10
 	directoryFormOverhead = 1 << 20
@@ -98,7 +99,8 @@ func (f *formFiles) next() (string, io.Reader, error) {
 	}
 }
 
-// baseName removes the directories from a file name, which would become the root of the add.
+// baseName removes the directories from a file name; otherwise the top directory would become the
+// root of the add.
 func baseName(name string) string {
 	_, base := path.Split(path.Clean("/" + name))
 	return base

@@ -21,20 +21,22 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// StallTimeout ends a wait without a deadline in which no holder has received a block for so long.
+// StallTimeout is how long Await waits while no peer receives a block of the pin. It applies only
+// if the context has no deadline.
 const StallTimeout = time.Minute
 
 // ErrUnpinned is wrapped in the error when the pin was removed during the wait.
 var ErrUnpinned = errors.New("unpinned by another request")
 
-// Cluster reads and changes pins. Holders are replaced only if it is also an Allocator.
+// Cluster reads and changes pins. If it also implements Allocator, Await replaces the peers that
+// fail to store a pin.
 type Cluster interface {
 	Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error)
 	Allocation(ctx context.Context, c api.Cid) (api.Pin, error)
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 }
 
-// Write is a committed pin whose request is not answered yet.
+// Write describes a pin that is committed to the Raft log and whose request is not answered yet.
 type Write struct {
 	Pin api.Pin
 	// Stored are the peers known to have every block on disk, which may not have pinned them yet.
@@ -43,13 +45,13 @@ type Write struct {
 	Failed []peer.ID
 	// Bytes is the free space that a replacement holder needs, or 0 if unknown.
 	Bytes uint64
-	// NoRoom means that a disk filled up during the write. The leader has then chosen all the holders
-	// with free space, and no others are added.
+	// NoRoom means that a disk filled up during the write. The leader has then already chosen every
+	// peer with free space, so Await adds another only if one of those fails.
 	NoRoom bool
 	// NoStallTimeout disables StallTimeout, for content that may appear on the network at any time.
 	NoStallTimeout bool
-	// Progress, unless nil, is called with the counts of the holder that is furthest. Its error
-	// ends the wait.
+	// Progress, unless nil, is called periodically with the most blocks and bytes that any peer has
+	// fetched of the pin. An error from it ends the wait.
 	Progress func(blocks, bytes uint64) error
 }
 
@@ -62,7 +64,7 @@ type Result struct {
 }
 
 // Wanted returns how many complete copies a write waits for if enough peers can take it: two, or
-// the pin's minimum if that is more, and never more than its maximum.
+// the pin's minimum replication factor if that is more, and never more than its maximum.
 func Wanted(options api.PinOptions) int {
 	if options.ReplicationFactorMin == api.Everywhere {
 		return 2
@@ -70,8 +72,8 @@ func Wanted(options api.PinOptions) int {
 	return max(required(options), min(2, options.ReplicationFactorMax))
 }
 
-// required returns the number of complete copies without which a write fails: the pin's minimum,
-// and at least one.
+// required returns the number of complete copies without which a write fails: the pin's minimum
+// replication factor, and at least one.
 func required(options api.PinOptions) int { return max(1, options.ReplicationFactorMin) }
 
 // Await returns when the pin has Wanted complete copies, or has its minimum and no other peer
@@ -115,7 +117,7 @@ type wait struct {
 	blocks     map[string]uint64 // the highest count that each holder has reported
 	progressed time.Time         // when one of those counts last grew
 	reported   time.Time         // when Progress was last called
-	holders    holders           // of the last poll
+	holders    holders           // summary of the last poll
 
 	failedAt     map[peer.ID]time.Time // when each peer was last seen to be unreachable or failing
 	unable       map[peer.ID]bool      // the peers that have reported pin_error; this wait does not choose them again
@@ -162,7 +164,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return true, nil
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
-	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // twice: one error may predate this write
+	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // must be seen in two polls, because the first error may predate this write
 		return false, now.permanent
 	case w.stoppedByQuota():
 		return false, api.Errorf(api.CodeOverQuota, "%s was stopped after %s: it is larger than the quota of namespace %s or the peers' "+
@@ -200,7 +202,7 @@ func (w *wait) stoppedByQuota() bool {
 	return time.Since(w.stoppedSince) >= declineWait
 }
 
-// shortfall describes what is missing, for an error.
+// shortfall describes, for an error message, how many copies are complete and why others are not.
 func (w *wait) shortfall() string {
 	text := fmt.Sprintf("%d of %d copies are complete", w.result.Copies, Wanted(w.Pin.PinOptions))
 	switch {

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// holders summarizes the statuses of a pin.
+// holders counts the peers that a pin is allocated to by their state in one poll.
 type holders struct {
 	complete int       // have every block
-	fetching int       // are working on it
+	fetching int       // are queued or fetching blocks
 	failing  int       // report an error other than a refusal, and may try again
 	refusing int       // lack the space, or reject the pin
 	tooLarge int       // of the refusing, those that stopped at a size limit

@@ -15,8 +15,8 @@ const (
 	// failureMemory is how long a peer that failed is not chosen again. The leader marks a dead
 	// peer down sooner than that.
 	failureMemory = 10 * time.Second
-	// declineWait is how long a holder may report pin_error before it is replaced. The error may be
-	// older than the write, and the leader moves a replica off a full holder automatically.
+	// declineWait is how long a peer may report pin_error before the pin is given to another. The error
+	// may be older than the write, and the leader moves a replica off a full peer automatically.
 	declineWait = 2 * time.Second
 	// disagreementWait is how long to wait for an unreachable or failing holder that the leader
 	// considers up, when no peer can replace it. Unexpected errors of the leader are retried as long.
@@ -102,7 +102,7 @@ func (w *wait) expectsMore(ctx context.Context) (bool, error) {
 	if time.Since(w.stalledSince) < disagreementWait {
 		return true, nil
 	}
-	return false, fmt.Errorf("cannot add a holder (%s): %w", w.shortfall(), err)
+	return false, fmt.Errorf("cannot allocate the pin to another peer (%s): %w", w.shortfall(), err)
 }
 
 // failedRecently reports whether a peer was unreachable or failing within failureMemory.

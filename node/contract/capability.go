@@ -4,14 +4,14 @@ package contract
 // listed here.
 type Capability string
 
-// The capabilities.
+// Capabilities that a node may lack. remote.Lacks lists those missing from an external node.
 const (
 	CollectBesideFetch Capability = "collect beside fetches" // GC and fetches do not block each other
-	KeepWanted         Capability = "keep what is wanted"    // GC keeps the blocks of pins that are not pinned yet
-	BoundSpace         Capability = "bound space"            // writes beyond the capacity are rejected
+	KeepWanted         Capability = "keep what is wanted"    // GC keeps the blocks of pins that are allocated to the peer but not pinned yet
+	BoundSpace         Capability = "bound space"            // writes beyond the storage limit are rejected
 	FindDamage         Capability = "find damage"            // blocks are verified on every read, and corrupt ones repaired
 	KeepLevels         Capability = "keep some levels"       // pins can be limited to a depth
-	LeavePins          Capability = "leave pins"             // orphan pins can be listed and converted to user pins
+	LeavePins          Capability = "leave pins"             // leftover cluster pins can be listed and converted to user pins
 	Mounts             Capability = "mount"                  // content can be mounted with FUSE
 	ServeGateway       Capability = "serve a gateway"        // the peer's gateway serves the node's content
 )

@@ -67,8 +67,8 @@ type UserPinner interface {
 	DropUserPins(ctx context.Context, cids []cid.Cid) (dropped int, err error)
 }
 
-// ClusterPinner lists the pins made for the cluster, including by another peer. Only nodes with the
-// capability LeavePins implement it.
+// ClusterPinner lists the node's cluster pins, including those made by a peer that used the node
+// earlier, and hands them over to the user. Only nodes with the capability LeavePins implement it.
 type ClusterPinner interface {
 	ClusterPins(ctx context.Context) iter.Seq2[cid.Cid, error]
 	// LeaveToUser converts cluster pins into user pins. It ignores other CIDs.
@@ -79,14 +79,15 @@ type ClusterPinner interface {
 type Repository interface {
 	// RepoID identifies the repository. The ID changes when the repository is emptied or replaced.
 	RepoID(ctx context.Context) (string, error)
-	// Check returns the first missing block of a pin, or cid.Undef. It avoids reading the first from
-	// blocks where possible. pace receives the blocks and bytes read since its last call, and may block.
+	// Check returns the first missing block of a pin, or cid.Undef. To resume a check, from gives the
+	// number of leading blocks to skip where possible. pace receives the blocks and bytes read since
+	// its last call, and may block.
 	Check(ctx context.Context, pin api.Pin, from uint64,
 		pace func(ctx context.Context, blocks int, bytes uint64) error) (missing cid.Cid, err error)
 	// Damaged returns the corrupt blocks, which count as missing. DamageFound signals when more are found.
 	Damaged() []cid.Cid
 	DamageFound() <-chan struct{}
-	// GC removes the blocks that nothing keeps, and calls report for each.
+	// GC removes the blocks that no pin, running fetch, add or MFS entry needs, and calls report for each.
 	GC(ctx context.Context, report func(api.RepoGCKey)) error
 }
 
@@ -94,12 +95,12 @@ type Repository interface {
 type Lineage interface {
 	// Has reports for each CID whether its block is stored, without reading it.
 	Has(ctx context.Context, cids []cid.Cid) ([]bool, error)
-	// Below calls visit for each link within the pins roots, until visit returns false. A block that is
-	// linked more than once may be visited more than once.
+	// Below calls visit for each link in the locally stored blocks of the given pins, until visit
+	// returns false. A block that is linked more than once may be visited more than once.
 	Below(ctx context.Context, roots iter.Seq2[api.Pin, error], visit func(root, below cid.Cid) bool) error
 }
 
-// Tree exposes the node's MFS.
+// Tree exposes the node's mutable file system (MFS), the one behind 'ipfs files'.
 type Tree interface {
 	// Files returns a root that links to all of MFS and is unique to this node, or cid.Undef if MFS is empty.
 	Files(ctx context.Context) (cid.Cid, error)
@@ -154,11 +155,12 @@ type Meter interface {
 	Free(ctx context.Context) (uint64, error)           // free space for blocks in bytes
 	Conditions() []api.Condition                        // current alert conditions
 	Stats() Stats
-	// Announcing returns nil if the node does not announce or its state is unknown.
+	// Announcing returns the progress of announcing CIDs to the public network, or nil if it is off or unknown.
 	Announcing(ctx context.Context) *Announcing
 }
 
-// Handlers provides the node's HTTP handlers: its share of Kubo's RPC API, the web UI and the gateway.
+// Handlers provides the node's HTTP handlers: the Kubo RPC commands that it serves, the web UI and
+// the gateway.
 type Handlers interface {
 	RPC() http.Handler
 	WebUI() http.Handler
@@ -175,8 +177,9 @@ type Mounter interface {
 	Unmount(ctx context.Context) error
 }
 
-// Reading yields verified blocks in any order. An error ends the sequence: api.CodeNotFound means
-// that no peer has one of the blocks, any other code that this is unknown.
+// Reading reads blocks from other cluster peers and yields them verified, in any order. An error
+// ends the sequence: api.CodeNotFound means that no peer has one of the blocks, any other code that
+// a peer might.
 type Reading = func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
 
 // Wanted supplies GC roots: it calls keep for each pin allocated to the peer, pinned yet or not,

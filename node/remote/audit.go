@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// auditPauseFactor limits the load on the node: each audit is followed by a pause at least this
-	// many times its duration.
+	// auditPauseFactor limits the load on the node: each check of its pins (see pinAudit) is followed
+	// by a pause at least this many times its duration.
 	auditPauseFactor = 20
-	// auditReports is the number of audits that report a missing pin, in case the node is unavailable
-	// when the tracker first checks it.
+	// auditReports is how many consecutive checks report the same missing pin, in case the node is
+	// unavailable when the pin tracker acts on the first report.
 	auditReports = 3
 )
 
@@ -35,11 +35,11 @@ type pinAudit struct {
 	mu         sync.Mutex
 	round      uint32
 	seen       map[cid.Cid]uint32 // last round in which each pinned CID was listed
-	missing    map[cid.Cid]bool   // not yet returned by Damaged
+	missing    map[cid.Cid]bool   // missing pins that Damaged has not returned yet
 	broken     map[cid.Cid]bool   // if the node is a cluster: for each pin, whether too few of its peers have all blocks
 	justPinned map[cid.Cid]bool   // roots pinned during the running pin/verify; nil if none is running
 
-	verifySem   chan struct{} // semaphore for pin/verify
+	verifySem   chan struct{} // allows one pin/verify request at a time
 	cachedUntil time.Time     // broken is cached until this time
 }
 
@@ -85,7 +85,7 @@ func (a *pinAudit) run(ctx context.Context) {
 	}
 }
 
-// audit lists the node's pins once and records the missing ones.
+// audit lists the node's cluster pins once, and records those that have disappeared or are broken.
 func (a *pinAudit) audit(ctx context.Context) error {
 	a.mu.Lock()
 	a.round++
@@ -132,7 +132,7 @@ func (a *pinAudit) audit(ctx context.Context) error {
 	return nil
 }
 
-// unwrap returns the CID that root wraps, or root if it is not a wrapper.
+// unwrap returns the CID that root links to if root is a wrapper (see wrapperOf), and root otherwise.
 func unwrap(root cid.Cid) cid.Cid {
 	if root.Type() != cid.DagProtobuf || root.Prefix().MhType != 0 {
 		return root
@@ -160,8 +160,8 @@ func (a *pinAudit) isBroken(ctx context.Context, root cid.Cid) (bool, error) {
 	return broken, nil
 }
 
-// verify fetches from a cluster which of its pins are broken. It covers all pins, which is
-// expensive, so the result is cached.
+// verify asks an external node that is itself a cluster which of its pins lack blocks. The request
+// covers all pins, which is expensive, so the result is cached in broken.
 func (a *pinAudit) verify(ctx context.Context) error {
 	select {
 	case a.verifySem <- struct{}{}:

@@ -67,7 +67,7 @@ func (n *Node) PutBlocks(ctx context.Context, batch []blocks.Block) error {
 	}
 }
 
-// addTempPin pins a bundle of added blocks and records the temporary pin.
+// addTempPin temporarily pins top, a block that links to one batch of added blocks, and tracks that pin.
 func (n *Node) addTempPin(ctx context.Context, top cid.Cid, made time.Time) error {
 	n.temp.pinMu.RLock()
 	defer n.temp.pinMu.RUnlock()
@@ -83,11 +83,11 @@ func (n *Node) addTempPin(ctx context.Context, top cid.Cid, made time.Time) erro
 func bundle(batch []blocks.Block) (blocks.Block, error) {
 	top := merkledag.NodeWithData(nil)
 	if err := top.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {
-		return nil, fmt.Errorf("bundle blocks: %w", err)
+		return nil, fmt.Errorf("build the root block of a temporary pin: %w", err)
 	}
 	for _, b := range batch {
 		if err := top.AddRawLink("", &ipld.Link{Cid: asRaw(b.Cid())}); err != nil {
-			return nil, fmt.Errorf("bundle blocks: %w", err)
+			return nil, fmt.Errorf("build the root block of a temporary pin: %w", err)
 		}
 	}
 	return top, nil
@@ -132,8 +132,8 @@ func (n *Node) Sync(ctx context.Context) error {
 	return nil
 }
 
-// Lease starts an add. GC runs started by this peer wait until it is released. The node's own GC
-// does not, so PutBlocks pins the blocks temporarily.
+// Lease protects the blocks of an add from GC. Runs started by this peer wait until it is released.
+// The node's own GC does not, so PutBlocks pins the blocks temporarily.
 func (n *Node) Lease(ctx context.Context) (release func(), err error) {
 	ctx, done, err := n.begin(ctx, "start an add")
 	if err != nil {

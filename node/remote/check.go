@@ -68,7 +68,7 @@ func (n *Node) completeInCluster(ctx context.Context, c cid.Cid) (bool, error) {
 	return err == nil && !broken, err
 }
 
-// Complete is like Check without rate limiting.
+// Complete reports whether the node has all blocks of a pin. It is Check without rate limiting.
 func (n *Node) Complete(ctx context.Context, pin api.Pin) (complete bool, missing cid.Cid, err error) {
 	missing, err = n.Check(ctx, pin, 0, nil)
 	return err == nil && !missing.Defined(), missing, err
@@ -132,7 +132,8 @@ func (n *Node) checkDAG(ctx context.Context, root cid.Cid, progress *pacer) (mis
 	return cid.Undef, progress.flush(ctx)
 }
 
-// walkBlocks is checkDAG with one request per block. Errors of such requests need no trailer.
+// walkBlocks is checkDAG with one request per block. It is slower, but its errors do not depend on
+// HTTP trailers, which a reverse proxy may drop.
 func (n *Node) walkBlocks(ctx context.Context, root cid.Cid, progress *pacer) (missing cid.Cid, err error) {
 	walk, err := dag.NewWalk(root, api.ModeRecursive.MaxDepth())
 	if err != nil {
@@ -154,7 +155,8 @@ func (n *Node) walkBlocks(ctx context.Context, root cid.Cid, progress *pacer) (m
 	return cid.Undef, nil
 }
 
-// visit passes a block of the node to a walk. It reads only blocks that can have links.
+// visit visits c in walk and reports whether the node has that block. It downloads only blocks that
+// can have links.
 func (n *Node) visit(ctx context.Context, walk *dag.Walk, c cid.Cid) (found bool, err error) {
 	if !walk.NeedsContent(c) {
 		size, err := n.size(ctx, c)

@@ -24,11 +24,11 @@ const dialTimeout = 10 * time.Second
 
 // client calls the node's RPC API. It sets no overall request timeout, because a pin may take days.
 type client struct {
-	name         string   // names the node in messages
+	name         string   // describes the node by its URL, for error messages
 	base         *url.URL // base URL of requests
 	transport    *authTransport
 	rpc          *rpc.HttpApi
-	quickTimeout time.Duration // for commands that should return at once
+	quickTimeout time.Duration // timeout of commands that should return at once
 }
 
 // healthTimeout limits each request of a health check, so that a hung node is detected about as
@@ -232,7 +232,7 @@ var errorCodes = []struct {
 	{"protobuf", api.CodeInvalid},
 }
 
-// classify wraps the error of a command with the matching code.
+// classify gives the error of a Kubo command an api.Code, chosen by its type or its text.
 func (c *client) classify(ctx context.Context, command string, err error) error {
 	if err == nil {
 		return nil

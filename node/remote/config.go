@@ -28,14 +28,14 @@ type Config struct {
 	// Elsewhere returns a reader of other peers' blocks, used when the node cannot reach their nodes.
 	// It is called once per fetch, and may be nil.
 	Elsewhere func() contract.Reading
-	// Current returns nil if the peer has caught up with the pins of earlier adds. Until then their
-	// temporary pins stay (INV-KEPT). It may be nil.
+	// Current returns nil if the peer's pinset is up to date. Otherwise the peer may not have seen the
+	// pins of finished adds, so their temporary pins stay (INV-KEPT). It may be nil.
 	Current func(ctx context.Context) error
 	// A fetch that receives no block for StallTimeout is restarted, and fails after StallLimit
 	// consecutive stalls. The defaults are 20s and 3.
 	StallTimeout time.Duration
 	StallLimit   int
-	// LeaseLinger is how long a released lease still delays this peer's GC. The default is 10s.
+	// LeaseLinger is how long Lease and HoldOff still delay this peer's GC after release. The default is 10s.
 	LeaseLinger time.Duration
 	// HoldFor is how long the temporary pins of a finished add stay, to give the add's own pin time to
 	// arrive. The default is one hour.
@@ -74,5 +74,5 @@ func parseURL(text string) (*url.URL, error) {
 	return at, nil
 }
 
-// String names the node in messages.
+// String returns "the IPFS node at URL", for use in error messages.
 func (c Config) String() string { return fmt.Sprintf("the IPFS node at %s", c.URL) }

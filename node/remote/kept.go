@@ -34,7 +34,8 @@ func (n *Node) Kept(ctx context.Context, cids []cid.Cid) ([]bool, error) {
 	return kept, group.Wait()
 }
 
-// pinnedWrapper returns the pinned wrapper of c, or cid.Undef.
+// pinnedWrapper returns the wrapper (see wrapperOf) through which the node pins c, or cid.Undef if
+// there is none.
 func (n *Node) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error) {
 	for _, to := range []cid.Cid{c, asRaw(c)} {
 		root, err := wrapperOf(to)
@@ -52,7 +53,7 @@ func (n *Node) pinnedWrapper(ctx context.Context, c cid.Cid) (cid.Cid, error) {
 	return cid.Undef, nil
 }
 
-// Pinned is Kept for one CID.
+// Pinned reports whether the node has pinned c for the cluster.
 func (n *Node) Pinned(ctx context.Context, c cid.Cid) (bool, error) {
 	if !c.Defined() {
 		return false, errUndefined

@@ -33,7 +33,7 @@ type Node struct {
 	temp       *tempPins
 	ready      chan struct{}
 	mfsChanged chan struct{} // capacity 1
-	lastMiss   atomic.Int64  // when a node that is itself a cluster last lacked a block, in Unix nanoseconds
+	lastMiss   atomic.Int64  // when a block was last not found, in Unix nanoseconds; used only if the node is a cluster
 
 	fetchedMu sync.Mutex
 	fetched   map[string]bool // pins made by Fetch that Pin has not confirmed yet, by pinKey
@@ -153,7 +153,8 @@ func (n *Node) Run(ctx context.Context) error {
 	return nil
 }
 
-// ping is identify with healthTimeout. The requests are trivial, so a node that misses the timeout is hung.
+// ping queries the node's identity within healthTimeout. That is trivial, so a node that takes
+// longer is hung.
 func (c *conn) ping(ctx context.Context) (identity, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, healthTimeout,
 		api.Errorf(api.CodeUnavailable, "%s %w: no response within %s", c.name, api.ErrNodeAway, healthTimeout))
@@ -183,12 +184,13 @@ func (c *conn) checkHealth(ctx context.Context) error {
 	return err
 }
 
-// errBusy marks a node that serves blocks but has not yet reported which peer owns it.
+// errBusy marks a node that looks up blocks but is too slow to report its owner and size for the first
+// time.
 var errBusy = errors.New("is busy")
 
-// inspect updates the repository's ID and size. Kubo answers both late while a user's slow command,
-// such as 'ipfs pin ls CID', holds a lock. If it still looks up blocks, it is busy rather than
-// down, and its last answers stay valid.
+// inspect claims the node for this peer and updates the repository's ID and size. Kubo answers late
+// while a user's slow command, such as 'ipfs pin ls CID', holds a lock. If it still looks up
+// blocks, it is busy rather than down, and its last answers stay valid.
 func (c *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
 	known, wait := id == state.id && state.repository != "", healthTimeout
 	if !known {
@@ -219,8 +221,8 @@ func (c *conn) inspect(ctx context.Context, id peer.ID, state *health) error {
 	return err
 }
 
-// unlessBusy runs request for at most wait. A timeout is no error if the node still looks up
-// blocks, which takes no lock.
+// unlessBusy runs request for at most wait. After a timeout it sets late, and returns no error if
+// the node still looks up blocks, which takes no lock: the node is then busy rather than down.
 func (c *conn) unlessBusy(ctx context.Context, wait time.Duration, request func(context.Context) error) (late bool, err error) {
 	deadline := time.Now().Add(wait)
 	short, cancel := context.WithDeadline(ctx, deadline)
@@ -256,8 +258,8 @@ func (c *conn) healthy() (health, error) {
 // Stats returns the statistics that are known without calling the node.
 func (n *Node) Stats() contract.Stats { return contract.Stats{Connected: n.peering.Connected()} }
 
-// Announcing returns nil; the node's own metrics cover announcing.
+// Announcing returns nil: an external node reports its progress in announcing CIDs in its own metrics.
 func (n *Node) Announcing(context.Context) *contract.Announcing { return nil }
 
-// Conditions returns nil; the peer's health reports cover an unreachable node.
+// Conditions returns no alerts; the peer's health reports cover an unreachable node.
 func (n *Node) Conditions() []api.Condition { return nil }

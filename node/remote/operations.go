@@ -52,7 +52,7 @@ func (o *operations) admit() {
 	o.open, o.notOpen = true, nil
 }
 
-// reject sets the error with which begin fails until admit is called.
+// reject sets the reason that begin reports for failing while the node is not open yet.
 func (o *operations) reject(why error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

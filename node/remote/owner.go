@@ -17,8 +17,8 @@ import (
 // minKuboMinor is the first Kubo 0.x that returns the name of a pin looked up by CID.
 const minKuboMinor = 38
 
-// clusterPinName is the name of the cluster's pins in the node. Pins for which api.IsNote is true
-// belong to the cluster too; all others are user pins.
+// clusterPinName is the name of the cluster's pins in the node. Its bookkeeping pins, for which
+// api.IsNote is true, belong to the cluster too; all others are user pins.
 const clusterPinName = "holdfast"
 
 func isClusterPin(name string) bool {

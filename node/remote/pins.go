@@ -28,7 +28,7 @@ const (
 // links to the CID. Direct pins always use a wrapper, which links to the block under the raw codec
 // so that its links are not followed.
 
-// wrapperOf returns an identity CID whose only link is c.
+// wrapperOf returns the wrapper of c: an identity CID whose only link is c. Pinning it keeps c too.
 func wrapperOf(c cid.Cid) (cid.Cid, error) {
 	root, err := inlinecid.Root(c)
 	if err != nil {
@@ -40,10 +40,12 @@ func wrapperOf(c cid.Cid) (cid.Cid, error) {
 // asRaw returns the CID of the same block under the raw codec, which has no links.
 func asRaw(c cid.Cid) cid.Cid { return cid.NewCidV1(cid.Raw, c.Hash()) }
 
-// isDirect reports whether a pin keeps less than a recursive pin of its CID would.
+// isDirect reports whether pin is direct and its block can have links. A direct pin of a raw block
+// counts as recursive.
 func isDirect(pin api.Pin) bool { return pin.Mode == api.ModeDirect && pin.Cid.Type() != cid.Raw }
 
-// rootFor returns the root that the node must pin for a cluster pin, and whether it is pinned.
+// rootFor returns the CID that the node must pin for a cluster pin, its own or a wrapper, and
+// whether it is pinned.
 func (n *Node) rootFor(ctx context.Context, pin api.Pin) (root cid.Cid, pinned bool, err error) {
 	c := pin.Cid.Cid
 	if isDirect(pin) {
@@ -272,7 +274,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 			}
 			n.pinAudit.track(pin.Cid.Cid)
 			if !isDirect(pin) {
-				return nil // an earlier direct pin can stay: it keeps nothing extra
+				return nil // an earlier direct pin of the CID can stay: the recursive pin covers its block
 			}
 			return withCause(ctx, n.unpinRecursive(ctx, pin.Cid.Cid))
 		})

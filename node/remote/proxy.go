@@ -20,8 +20,8 @@ type proxy struct {
 	mfsChanged chan<- struct{}
 }
 
-// RPC serves the node's share of Kubo's /api/v0, using the same command table as the embedded node.
-// It forwards only the canonical form of a request.
+// RPC serves the Kubo /api/v0 commands that the embedded node serves, by forwarding them to the
+// external node. It forwards only the canonical form of a request.
 func (p proxy) RPC() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r, admitted := p.checkOrigin(w, r)
@@ -68,14 +68,14 @@ func isWebUIPath(at string) bool {
 	return at == "/webui" || strings.HasPrefix(at, "/webui/") || strings.HasPrefix(at, "/ipfs/") || strings.HasPrefix(at, "/ipns/")
 }
 
-// Gateway returns a handler that responds with 501; see Lacks.
+// Gateway returns a handler that responds with 501: clients must use the external node's own gateway.
 func (p proxy) Gateway(func() contract.Reading) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, Lacks[contract.ServeGateway], http.StatusNotImplemented)
 	})
 }
 
-// Mount and Unmount are not supported; see Lacks.
+// Mount and Unmount fail with api.CodeUnsupported: content must be mounted on the external node itself.
 func (p proxy) Mount(context.Context, string) (api.Mounts, error) {
 	return api.Mounts{}, unsupported(contract.Mounts)
 }

@@ -28,10 +28,11 @@ const (
 	checkStep = 64
 )
 
-// errBlockTimeout means that it is unknown whether the node has a block.
+// errBlockTimeout means that reading a block timed out, so it is unknown whether the node has it.
 var errBlockTimeout = errors.New("did not find a block in time")
 
-// LentBlocks yields the wanted blocks that the node has, using LocalBlock.
+// LentBlocks yields, in order, those of the wanted blocks that the node has, for transfer to
+// another peer.
 func (n *Node) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
 	return contract.EachBlock(ctx, wanted, n.LocalBlock)
 }
@@ -89,7 +90,7 @@ func (n *Node) readBlock(parent context.Context, c cid.Cid, opts options, within
 	if err != nil {
 		return nil, fmt.Errorf("verify block %s: %w", c, err)
 	}
-	if !sum.Equals(c) { // INV-BYTES
+	if !sum.Equals(c) { // never return bytes that do not match their CID (INV-BYTES)
 		if size, err := n.size(ctx, c); err != nil {
 			return nil, withCause(ctx, err)
 		} else if size > len(data) {

@@ -51,13 +51,13 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	if err == nil && failure != "" {
 		err = api.Errorf(api.CodeUnavailable, "%s: 'repo/gc': %s", n.name, failure).Because(api.ReasonInternal)
 	}
-	if err == nil { // the stream has no final record: it also ends when the node stops
+	if err == nil { // check that the node is still up: the stream has no final record and also ends if the node stops
 		err = n.quickCall(ctx, "version", nil, nil, nil)
 	}
 	return withCause(ctx, err)
 }
 
-// RepoStat returns the size of the repository. The node counts every block for it.
+// RepoStat returns the repository's size, limit and block count. It is slow: the node counts every block.
 func (n *Node) RepoStat(ctx context.Context) (api.RepoStat, error) {
 	ctx, done, err := n.begin(ctx, "read repository statistics")
 	if err != nil {

@@ -69,9 +69,9 @@ func (h *tempPins) track(root cid.Cid, made time.Time) {
 	}
 }
 
-// removeExpired removes the expired pins one at a time. pinMu keeps a concurrent add of the same
-// blocks from losing its pin. If the peer is not current, it may not have seen the add's own pin,
-// so the expiry starts over.
+// removeExpired removes the expired temporary pins one at a time. pinMu keeps a concurrent add of
+// the same blocks from losing its pin. If current reports that the peer's pinset is out of date,
+// the peer may not have seen the add's own pin, so the expiry starts over.
 func (h *tempPins) removeExpired(now time.Time, current func() bool, remove func(root cid.Cid) error) {
 	due := h.takeExpired(now)
 	if len(due) > 0 && !current() {

@@ -56,7 +56,7 @@ type userPins struct {
 
 var errStopped = errors.New("enough")
 
-// UserPins yields the user pins. An error ends the sequence.
+// UserPins yields the node's pins that the cluster did not make. An error ends the sequence.
 func (u userPins) UserPins(ctx context.Context) iter.Seq2[api.NodePin, error] {
 	return func(yield func(api.NodePin, error) bool) {
 		ctx, done, err := u.begin(ctx, "list user pins")

@@ -14,13 +14,15 @@ import (
 	"github.com/gorilla/mux"
 )
 
-// The handlers in this file make each pin request a claim of its own, whose ID is the requestid.
+// The handlers in this file store each pin request as its own api.Claim, whose ID is the requestid.
 
-// byVersion returns a handler that uses claims if the cluster has them, and one pin per CID otherwise.
+// byVersion returns a handler that calls withClaims if the cluster's version can store several
+// requests (claims) per CID, and perCid otherwise.
 func (s *server) byVersion(withClaims, perCid http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if s.claims != nil && !s.claims.ClaimsEnabled() && strings.Contains(mux.Vars(r)["requestid"], ".") {
-			// The ID has a key, so this peer may be the last to learn of the version. An error recurs in the handler.
+			// Only a cluster with claims issues a request ID with a dot, so this peer may be lagging: catch up.
+			// If that fails, the handler gets the same error.
 			_ = s.catchUp(r.Context())
 		}
 		if s.claims != nil && s.claims.ClaimsEnabled() {
@@ -48,7 +50,7 @@ func (s *server) createClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	if result.Claim == nil { // the retry of a request from before the cluster had claims
+	if result.Claim == nil { // this retries a request first made before the cluster was upgraded to support claims
 		s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 		return
 	}
@@ -98,8 +100,8 @@ func (s *server) removeClaim(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusAccepted)
 }
 
-// replaceClaim writes the new claim and marks the old one as replaced. That hides it at once, and the
-// leader removes it when the new one is complete or gone.
+// replaceClaim serves a replace request: it writes the new claim and marks the old one as replaced.
+// That hides the old one at once, and the leader removes it when the new one is pinned or removed.
 func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	body, options, id, err := readPin(w, r)
@@ -138,12 +140,13 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	// A protected claim gets here only if the new one, on the same CID, has inherited the protection.
+	// Force is safe: the old request is protected here only if the new one has the same CID and has
+	// inherited the protection.
 	_, err = s.service.Unpin(ctx, api.UnpinRequest{Cid: old.ID.Cid, Claim: &old.ID.Key, After: &nextID, Force: old.Options.Protect,
 		RequestID: id + "/unpin"})
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
 		e := api.AsError(err)
-		s.fail(w, r, api.Errorf(e.Code, "request %s was created, but %s was not removed: %s", nextID, old.ID, e.Message))
+		s.fail(w, r, api.Errorf(e.Code, "pin request %s was created, but the request that it replaces, %s, was not removed: %s", nextID, old.ID, e.Message))
 		return
 	}
 	s.respond(w, r, http.StatusAccepted, s.acceptedStatus(ctx, *result.Claim))
@@ -153,8 +156,9 @@ func isReplaced(claim api.Claim) bool {
 	return claim.ReplacedBy.Defined() || claim.Options.Metadata[api.MetaReplacedBy] != ""
 }
 
-// findClaim returns the claim that the path names. A bare CID names the primary claim or, without one,
-// the newest. Replaced claims are not found, and neither is next, the claim that the request creates.
+// findClaim returns the claim (stored pin request) that the path names. A bare CID names the claim
+// without a key or, if there is none, the newest. It skips replaced claims, and next, which is the
+// claim that the current request creates.
 func (s *server) findClaim(r *http.Request, next api.ClaimID) (api.Claim, error) {
 	id, err := api.ParseClaimID(mux.Vars(r)["requestid"])
 	if err != nil {
@@ -168,7 +172,7 @@ func (s *server) findClaim(r *http.Request, next api.ClaimID) (api.Claim, error)
 		return api.Claim{}, err
 	}
 	if next.Defined() && slices.ContainsFunc(claims, func(c api.Claim) bool { return c.ReplacedBy == next }) {
-		return api.Claim{}, errNoRequest(r) // a retry must not replace a second claim
+		return api.Claim{}, errNoRequest(r) // an earlier attempt already replaced a claim with next; a retry must not replace another
 	}
 	claims = slices.DeleteFunc(claims, func(c api.Claim) bool { return isReplaced(c) || c.ID == next })
 	if i := slices.IndexFunc(claims, func(c api.Claim) bool { return c.ID.Key == id.Key }); i >= 0 {

@@ -1,5 +1,6 @@
 // Package pinsvc implements the IPFS Pinning Service API (version 1) on a cluster's pinset.
 //
-// The request ID of a pin is its CID. The pinset has one pin per CID, so a second request for a CID
-// updates the first. Listing scans the pinset and keeps only the newest results in memory.
+// Each pin request is stored as a claim (api.Claim) with its own request ID, so a CID can have
+// several. In a cluster that does not support claims yet, the request ID is the CID, and a second
+// request for a CID updates the first. Listing keeps only the newest results in memory.
 package pinsvc

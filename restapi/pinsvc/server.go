@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// maxBody limits a request body. It is far above the limits on metadata and origins.
+	// maxBody limits a request body, in bytes. It is far above the limits on metadata and origins.
 	maxBody     = 256 << 10
 	maxKeyBytes = 256
 
@@ -35,7 +35,7 @@ const (
 type Config struct {
 	// Logger receives internal errors with their request ID. If it is nil, nothing is logged.
 	Logger *slog.Logger
-	// Replacements is required to serve replace requests.
+	// Replacements removes the old pin of a replace request. It is required to serve those.
 	Replacements Replacements
 	// Claims, if set, gives each pin request an ID of its own. Otherwise the ID is the CID, and requests
 	// for one CID update one pin.
@@ -150,7 +150,7 @@ func (s *server) replace(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := s.service.Allocation(r.Context(), body.Cid); !other || errors.Is(err, api.ErrNotFound) {
-		options.UserAllocations = s.holders(r.Context(), old) // they already have most of the blocks
+		options.UserAllocations = s.holders(r.Context(), old) // the old pin's holders already have most of the blocks
 		inheritOptions(&options, old.PinOptions)
 	}
 	result, err := s.service.Pin(r.Context(), api.PinRequest{Cid: body.Cid, Options: options, RequestID: id + "/pin", Keep: other})
@@ -174,7 +174,8 @@ func errProtected(c api.Cid) error {
 	return api.Errorf(api.CodeProtected, "%s is protected and cannot be replaced through this API; pin the new CID separately", c)
 }
 
-// inheritOptions copies from old the cluster options that a replacement does not set.
+// inheritOptions copies from old the replication, placement, priority, protection and size options
+// that the replacing request leaves unset.
 func inheritOptions(options *api.PinOptions, old api.PinOptions) {
 	for _, option := range api.Options {
 		if (option.Since > 0 || option.InMeta) && option.Open(options) {
@@ -220,7 +221,7 @@ func (s *server) remove(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusAccepted)
 }
 
-// discardReplaced unpins the pins that wait for next to replace them.
+// discardReplaced unpins the old pins that are kept only until their replacement, next, is complete.
 func (s *server) discardReplaced(ctx context.Context, next api.Cid) error {
 	if replaced, ok := s.replacements.(discarder); ok {
 		return replaced.Discard(ctx, next)
@@ -249,7 +250,7 @@ func errNoRequest(r *http.Request) error {
 	return api.Errorf(api.CodeNotFound, "there is no pin request %q", mux.Vars(r)["requestid"])
 }
 
-// lookUp is like find, but includes replaced pins.
+// lookUp returns the pin that the path names, even if it is marked as replaced.
 func (s *server) lookUp(r *http.Request) (api.Pin, error) {
 	c, err := api.DecodeCid(mux.Vars(r)["requestid"])
 	if err != nil {

@@ -25,7 +25,7 @@ type discarder interface {
 
 // Service is the cluster as the API uses it.
 type Service interface {
-	// ReadAt waits until local reads satisfy the read point.
+	// ReadAt waits until local reads have the requested consistency.
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
@@ -35,12 +35,13 @@ type Service interface {
 	Search(context.Context, api.PinSearch) (api.FoundPins, error)
 }
 
-// Claims gives access to the claims of the caller's namespace (api.CallerOf). With it, Service must
-// honour the Claim and After fields of its requests, and Search must return one result per claim.
+// Claims reads the claims (stored pin requests) of the caller's namespace; see api.CallerOf. With
+// it, Service must honour the Claim and After fields of its requests, and Search must return one
+// result per claim.
 type Claims interface {
-	// ClaimsEnabled reports whether the cluster's command version has claims.
+	// ClaimsEnabled reports whether the cluster has been upgraded to a version that stores claims.
 	ClaimsEnabled() bool
-	// ClaimsOn returns the claims on a CID, oldest first. A plain pin appears as the primary claim.
+	// ClaimsOn returns the claims on a CID, oldest first. A plain pin appears as a claim without a key.
 	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
 	// ClaimStatus returns a claim in the form of a pin, with its status.
 	ClaimStatus(context.Context, api.Claim) (api.FoundPin, error)

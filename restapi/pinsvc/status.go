@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	maxName      = 255 // characters
+	maxName      = 255 // longest pin name, in characters
 	maxDelegates = 20
 )
 
-// pinBody is the specification's Pin.
+// pinBody is the Pin object of the Pinning Service API specification.
 type pinBody struct {
 	Cid     api.Cid           `json:"cid"`
 	Name    string            `json:"name,omitempty"`
@@ -43,14 +43,14 @@ func (b pinBody) options() (api.PinOptions, error) {
 				continue
 			}
 			if err := param.Read(&o, api.Given{Text: text}); err != nil {
-				return o, api.Errorf(api.CodeInvalid, "meta %s%s: %w", metaPrefix, param.Name, err)
+				return o, api.Errorf(api.CodeInvalid, "invalid value of the meta key %s%s: %w", metaPrefix, param.Name, err)
 			}
 		}
 	}
 	return o, o.Validate()
 }
 
-// pinStatus is the specification's PinStatus.
+// pinStatus is the PinStatus object of the Pinning Service API specification.
 type pinStatus struct {
 	RequestID string            `json:"requestid"`
 	Status    api.ServiceStatus `json:"status"`

@@ -41,7 +41,7 @@ func serveWithToken(t *testing.T, token string, mux *http.ServeMux) string {
 }
 
 func write(w http.ResponseWriter, value any) {
-	_ = json.NewEncoder(w).Encode(value) // the client went away
+	_ = json.NewEncoder(w).Encode(value) // fails only if the client has disconnected
 }
 
 // Kubo starts a fake Kubo RPC API with the pins and returns its URL.

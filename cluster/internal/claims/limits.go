@@ -2,7 +2,7 @@ package claims
 
 import "github.com/holdfast-ipfs/holdfast/api"
 
-// MaxBlockBytes is the size of the largest block that peers exchange, and so of a direct claim.
+// MaxBlockBytes is the size of the largest block that peers exchange, and so of a direct pin.
 const MaxBlockBytes = 2 << 20
 
 // maxSize returns the max-size of a pin in the given mode: the largest size that a claim accepts, or 0
@@ -11,7 +11,7 @@ func maxSize(claims []api.Claim, mode api.PinMode) (largest api.Bytes) {
 	for _, claim := range claims {
 		limit := acceptedSize(claim)
 		if claim.Options.Mode == api.ModeDirect && mode != api.ModeDirect {
-			limit = MaxBlockBytes // it must not let a deeper claim fetch without limit
+			limit = MaxBlockBytes // a direct claim must not let a recursive one fetch without limit
 		}
 		if limit == 0 {
 			return 0
@@ -25,7 +25,7 @@ func maxSize(claims []api.Claim, mode api.PinMode) (largest api.Bytes) {
 func acceptedSize(claim api.Claim) api.Bytes {
 	own, quota := claim.Options.MaxSize, api.Bytes(claim.Limit)
 	switch {
-	case !claim.Pending && claim.Bytes > uint64(own): // it is stored and charged, so it must stay repairable
+	case !claim.Pending && claim.Bytes > uint64(own): // it is stored and counted in the quota, so repair must be able to copy it
 		return 0
 	case !claim.Pending || quota == 0:
 		return own
@@ -35,14 +35,15 @@ func acceptedSize(claim api.Claim) api.Bytes {
 	return min(own, quota)
 }
 
-// Allowance returns the largest size that the quota lets a claim have now, given the bytes that it is
-// charged already. limited is false if the namespace has no such quota.
+// Allowance returns the largest size in bytes that a claim may have within its namespace's quota,
+// given the bytes already counted for it. limited is false if the namespace has no byte quota.
 func Allowance(namespace api.Namespace, charged uint64) (bytes uint64, limited bool) {
 	others := namespace.Usage.Bytes - min(namespace.Usage.Bytes, charged)
 	return namespace.Quota.MaxBytes - min(namespace.Quota.MaxBytes, others), namespace.Quota.MaxBytes > 0
 }
 
-// Limit returns the Limit for a pending claim now. It is at least 1 under a quota, because 0 means no limit.
+// Limit returns how many bytes a claim of unknown size may fetch within its namespace's quota. It
+// is at least 1 under a quota, because 0 means no limit.
 func Limit(namespace api.Namespace, charged uint64) uint64 {
 	if bytes, limited := Allowance(namespace, charged); limited {
 		return max(bytes, 1)
@@ -50,7 +51,7 @@ func Limit(namespace api.Namespace, charged uint64) uint64 {
 	return 0
 }
 
-// Completed returns a claim whose size is known.
+// Completed returns claim with its final size set, no longer pending and without a fetch limit.
 func Completed(claim api.Claim, bytes uint64) api.Claim {
 	claim.Pending, claim.Bytes, claim.Limit = false, bytes, 0
 	return claim

@@ -10,11 +10,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Set is a pin with all claims on it, at one revision.
+// Set is a pin with all claims on it (the namespaces' requests to pin its CID), at one revision.
 type Set struct {
 	Cid    api.Cid
-	Pin    api.Pin     // the placement record; its Revision is 0 if the CID is not pinned
-	Claims []api.Claim // oldest first; a plain pin appears as the default namespace's primary claim
+	Pin    api.Pin     // the pin that satisfies all claims; its Revision is 0 if the CID is not pinned
+	Claims []api.Claim // oldest first; a pin without claim records appears as one claim of the default namespace
 }
 
 // Read returns the current claims on a CID.
@@ -116,7 +116,8 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 		return pin
 	}
 	pin.Name, pin.Metadata, pin.Protect, pin.Namespace = "", nil, false, claims[0].Namespace
-	// Holders verify their blocks when the time changes, so removing the newest claim must not change it.
+	// Holders verify their blocks when the pin's timestamp changes, so removing the newest claim must
+	// not change it.
 	if pin.Timestamp = claims[len(claims)-1].Created; s.Pin.Timestamp.After(pin.Timestamp) {
 		pin.Timestamp = s.Pin.Timestamp
 	}

@@ -20,12 +20,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Pins is a subset of leading.Pins.
+// Pins lists the peers that can hold replicas. See leading.Pins.
 type Pins interface {
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 }
 
-// Statuses is a subset of leading.Statuses.
+// Statuses queries peers for the status of pins. See leading.Statuses.
 type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
@@ -52,7 +52,7 @@ func (d *Drainer) Source() mover.Source { return &source{Drainer: d, poller: d.R
 // EndTerm discards the progress of the term that has ended.
 func (d *Drainer) EndTerm() { d.progress.retain(nil) }
 
-// Drain implements leading.Duties.Drain.
+// Drain starts or cancels the drain of a peer if req says so, and returns its progress.
 func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
 	quorumErr := d.Seats.Spares(req.Peer)
 	if code := api.CodeOf(quorumErr); code == api.CodeNoLeader || code == api.CodeNotFound {
@@ -74,7 +74,7 @@ func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 		if _, err := d.Agreement.Propose(ctx, state.SetDrainingCommand{ID: req.Peer, Draining: req.Begin}); err != nil {
 			return api.Drain{}, err
 		}
-		d.Logger.Info("peer drain changed", "peer", req.Peer, "name", d.Peers.NameOf(req.Peer), "begun", req.Begin)
+		d.Logger.Info("peer drain started or cancelled", "peer", req.Peer, "name", d.Peers.NameOf(req.Peer), "begun", req.Begin)
 	}
 	out, copiedAt := d.progress.status(req.Peer, d.Peers.Draining(req.Peer), d.State.Stats().Peers[req.Peer])
 	out.Done = out.Done && d.noEverywherePinSince(copiedAt)
@@ -92,8 +92,8 @@ func (d *Drainer) activePeers() []peer.ID {
 	return slices.DeleteFunc(d.Peers.Drained(), func(id peer.ID) bool { return !d.Peers.Rests(id).Until.IsZero() })
 }
 
-// noEverywherePinSince reports whether no everywhere pin was written after a log index. It is false
-// for index 0.
+// noEverywherePinSince reports whether no pin for every peer was written after a log index. It is
+// false for index 0, and if the change feed no longer reaches back that far.
 func (d *Drainer) noEverywherePinSince(index uint64) bool {
 	if index == 0 {
 		return false
@@ -177,8 +177,8 @@ type progress struct {
 }
 
 type peerProgress struct {
-	// copiedAt is a log index at which other peers had all of this peer's pins, including the
-	// everywhere pins, or 0.
+	// copiedAt is a log index at which other peers had all of this peer's pins, including those pinned
+	// on every peer, or 0.
 	copiedAt uint64
 	// retained counts the pins reallocated away from the peer that their new holders still lack.
 	retained uint64
@@ -232,8 +232,8 @@ func without(problems []api.DrainProblem, c api.Cid) []api.DrainProblem {
 	return slices.DeleteFunc(problems, func(p api.DrainProblem) bool { return p.Cid == c })
 }
 
-// status returns the progress of a peer that is still allocated left pins. Done holds only if no
-// everywhere pin was written after copiedAt.
+// status returns the progress of a peer's drain; left is the number of pins still allocated to it.
+// The caller must clear Done if a pin for every peer was written after log index copiedAt.
 func (p *progress) status(id peer.ID, draining bool, left uint64) (out api.Drain, copiedAt uint64) {
 	out = api.Drain{Peer: id, Draining: draining}
 	if !draining {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 )
 
-// retainedWindow is how many retained pins are kept in memory per peer.
+// retainedWindow is how many pins that await their new holders are kept in memory per draining peer.
 const retainedWindow = 4096
 
 // retained tracks the pins that a draining peer still stores, though they are allocated to other
@@ -19,7 +19,7 @@ const retainedWindow = 4096
 // and listed in full again when none is left.
 type retained struct {
 	id       peer.ID
-	window   []api.Pin // the current window
+	window   []api.Pin // the pins being polled; at most retainedWindow
 	after    api.Cid   // the last pin of the window
 	rest     uint64    // upper bound on the retained pins after the window
 	problems []api.DrainProblem
@@ -27,8 +27,8 @@ type retained struct {
 
 func (k *retained) count() uint64 { return uint64(len(k.window)) + k.rest }
 
-// checkRetained updates the retained pins of a draining peer. Only that peer can list what it
-// stores, so a drain cannot finish while it is down.
+// checkRetained finds the pins that a draining peer still stores and their new holders lack. Only
+// that peer can list what it stores, so a drain cannot finish while it is down.
 func (d *source) checkRetained(ctx context.Context, id peer.ID) {
 	k := d.retained[id]
 	if k == nil {

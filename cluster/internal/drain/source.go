@@ -31,13 +31,13 @@ type source struct {
 	nextRound  time.Time
 	retryDelay time.Duration
 	retained   map[peer.ID]*retained
-	// copiedAt is a log index at which other peers had all everywhere pins, or 0.
+	// copiedAt is a log index at which other peers had all pins that belong on every peer, or 0.
 	copiedAt uint64
 }
 
-// Due returns the pins allocated to draining peers. Once there are none, it checks the everywhere
-// pins and the retained pins: these need no reallocation, but other peers must have them before a
-// draining peer can be removed.
+// Due returns the pins allocated to draining peers. Once there are none, it checks the pins that
+// are on every peer or were reallocated earlier: these need no move, but other peers must have them
+// before a draining peer can be removed.
 func (d *source) Due() *mover.Work {
 	ids := d.activePeers()
 	if !slices.Equal(ids, d.ids) {
@@ -87,7 +87,7 @@ func (d *source) Due() *mover.Work {
 }
 
 // finishRound records the result of a round and schedules the next. copiedAt is the log index at
-// which the round checked the everywhere pins, or 0 if it did not.
+// which the round checked the pins that belong on every peer, or 0 if it did not.
 func (d *source) finishRound(ids []peer.ID, failed int, copiedAt uint64) {
 	if failed > 0 {
 		copiedAt = 0
@@ -106,7 +106,7 @@ func (d *source) finishRound(ids []peer.ID, failed int, copiedAt uint64) {
 	d.retryDelay = min(2*d.retryDelay, relocate.MaxRetryDelay)
 }
 
-// uncopied lists the everywhere pins that the other peers do not have yet.
+// uncopied lists the pins that belong on every peer and that the remaining peers do not have yet.
 func (d *source) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 	return func(yield func(mover.Task, error) bool) {
 		for page, err := range d.Relocator.Pages(ctx, api.PinFilter{Peer: d.ids[0]}) {
@@ -172,8 +172,8 @@ func (d *source) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
 	}
 }
 
-// withEmpty shows the peers that noteEmpty recorded as failed, so the drain does not wait for
-// another attempt, unless they got a block or the pin was requested again since.
+// withEmpty marks the draining peers known to have no block of the pin as failed, so the drain does
+// not wait for another attempt, unless they got a block or the pin was requested again since.
 func withEmpty(info api.GlobalPinInfo, pin api.Pin, empty map[peer.ID]time.Time) api.GlobalPinInfo {
 	for id, requested := range empty {
 		short := info.PeerMap[id.String()]

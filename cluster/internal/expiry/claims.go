@@ -15,7 +15,7 @@ import (
 // working when it expires, not when it is removed.
 const housekeepingInterval = time.Minute
 
-// expireClaims starts the removal of the expired claims in group.
+// expireClaims removes each expired claim (pin request) in a goroutine of group.
 func (e *Expirer) expireClaims(ctx context.Context, group *errgroup.Group, now time.Time) error {
 	if e.Claims == nil || !e.State.HasClaims() {
 		return nil
@@ -80,7 +80,8 @@ func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
 	return group.Wait()
 }
 
-// trimAudit writes to the log only if the oldest record is due.
+// trimAudit deletes the audit records older than AuditRetention. It writes to the Raft log only if
+// there are any.
 func (e *Expirer) trimAudit(ctx context.Context, now time.Time) error {
 	if e.AuditRetention <= 0 {
 		return nil

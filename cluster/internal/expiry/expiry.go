@@ -26,7 +26,7 @@ const (
 // actionExpire is the action of an expiry in the audit log.
 const actionExpire = "expire"
 
-// Claims removes claims.
+// Claims removes claims, the namespaces' requests to pin a CID.
 type Claims interface {
 	// RemoveClaim removes a claim unless it has changed, and records action in the audit log.
 	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
@@ -45,7 +45,7 @@ type Expirer struct {
 	Logger    *slog.Logger
 }
 
-// Run calls Expire periodically until ctx is cancelled.
+// Run removes expired pins, tokens and audit records periodically until ctx is cancelled.
 func (e *Expirer) Run(ctx context.Context) {
 	defer e.Clock.NoteExpiry("")
 	if !backoff.Sleep(ctx, startDelay) {

@@ -52,7 +52,7 @@ func (r *Replacer) Run(ctx context.Context) {
 	}
 }
 
-// next returns the replaced claims whose turn it is.
+// next returns the next batch of claims that wait for their replacement, taking each namespace's in turn.
 func (r *Replacer) next() (out []api.Claim, err error) {
 	if !r.State.HasClaims() {
 		return nil, nil
@@ -80,7 +80,7 @@ type replacement struct {
 	old, next api.Pin
 }
 
-// removeDone removes those of the replaced claims that are no longer needed.
+// removeDone removes the replaced claims whose replacement has enough complete copies or is gone.
 func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 	var done []api.Claim
 	var open []replacement
@@ -97,7 +97,7 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 		switch next, exists := set.Find(claim.Namespace, claim.ReplacedBy.Key); {
 		case !exists && !r.Claims.Restoring():
 			done = append(done, claim)
-		case exists && !next.Pending: // while it is pending, the quota may still remove it
+		case exists && !next.Pending: // until its size is known, the quota may still remove the replacement
 			open, pins = append(open, replacement{claim, old, set.AsPin(next)}), append(pins, old, set.Pin)
 		}
 	}
@@ -118,7 +118,7 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 	return group.Wait()
 }
 
-// copies counts the holders of a pin.
+// copies counts the holders of a pin that have a complete copy, and those that do not answer.
 type copies struct{ complete, unreachable int }
 
 func (r *Replacer) countCopies(ctx context.Context, pins []api.Pin) map[api.Cid]copies {

@@ -20,7 +20,7 @@ const (
 	interval = 500 * time.Millisecond
 	// budget is the number of claims that one round polls, over all namespaces.
 	budget = 1024
-	// catchUpInterval follows a round that charged many claims, so that the meter keeps up with fast holders.
+	// catchUpInterval is the shorter pause after a round that measured many pins, to keep up with fast holders.
 	catchUpInterval = 50 * time.Millisecond
 )
 
@@ -39,7 +39,8 @@ type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 }
 
-// Meter polls pending claims during one leadership term. The caller sets all exported fields.
+// Meter measures pins of unknown size for the namespaces' quotas, during one leadership term. The
+// caller sets all exported fields.
 type Meter struct {
 	State    *state.Pinset
 	Log      Log
@@ -66,7 +67,8 @@ func (m *Meter) Run(ctx context.Context) {
 	}
 }
 
-// Round polls the next pending claims of each namespace and returns how many of them were complete.
+// Round polls the holders of the next claims of unknown size, records the sizes of the complete
+// ones, and returns their number.
 func (m *Meter) Round(ctx context.Context) (charged int, err error) {
 	pending, err := m.next()
 	if err != nil || len(pending) == 0 {
@@ -102,7 +104,8 @@ func (m *Meter) next() (pending []api.Claim, err error) {
 	return pending, nil
 }
 
-// waiting returns the namespaces that have pending claims, or the next budget of them in turn.
+// waiting returns the namespaces that have claims of unknown size. If there are more than one round
+// can poll, it takes them in turn.
 func (m *Meter) waiting() []api.Namespace {
 	all := slices.DeleteFunc(slices.Clone(m.State.Namespaces()), func(n api.Namespace) bool { return n.Usage.Pending == 0 })
 	if m.cursors == nil {

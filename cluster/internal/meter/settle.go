@@ -12,15 +12,15 @@ import (
 
 // batch collects the changes of one round.
 type batch struct {
-	sizes     []state.ClaimSize // of claims whose pin need not change
+	sizes     []state.ClaimSize // measured sizes of claims whose pin need not change
 	commands  [][]byte
-	oversized []api.Claim // to remove
+	oversized []api.Claim // claims to remove because they exceed their quota
 	charged   int
-	usage     map[string]api.Namespace // each namespace with the charges of this round
+	usage     map[string]api.Namespace // by name: each namespace, with this round's sizes added to its usage
 }
 
-// settle acts on the observations: complete pins first, so that the limits of the others take
-// their sizes into account. A command that conflicts with another write is left to a later round.
+// settle commits the sizes of complete pins and then new fetch limits for the others, which take
+// those sizes into account. A command that conflicts with another write is left to a later round.
 func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int, err error) {
 	b := &batch{usage: map[string]api.Namespace{}}
 	for _, wantComplete := range []bool{true, false} {
@@ -80,7 +80,7 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 		return nil
 	}
 	set, err := claims.Load(m.State, o.pin.Cid, o.pin)
-	if err != nil || set.Pin.Revision != o.pin.Revision { // the statuses may be of another mode
+	if err != nil || set.Pin.Revision != o.pin.Revision { // the pin has changed, so the statuses may be for another pin mode
 		return err
 	}
 	var put []api.Claim
@@ -95,7 +95,8 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 			put = append(put, claim)
 		case m.isOversized(b, staying, claim, size):
 			b.oversized = append(b.oversized, claim)
-			// The last claim is always charged. Otherwise content that two namespaces fetched would be lost.
+			// The last remaining claim is never removed as oversized. Otherwise content that two namespaces
+			// fetched would be lost.
 			staying.Claims = slices.DeleteFunc(staying.Claims,
 				func(other api.Claim) bool { return other.Namespace == claim.Namespace && other.ID == claim.ID })
 		case exceedsOwnMaxSize(staying, claim, size): // it stays pending and uncharged, as if its fetch had stopped
@@ -138,7 +139,7 @@ func exceedsOwnMaxSize(set claims.Set, claim api.Claim, size uint64) bool {
 		})
 }
 
-// charge returns a claim with the size of its complete pin, and counts it in b.
+// charge returns claim with the size of its complete pin, and adds that to its namespace's usage in b.
 func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) api.Claim {
 	if claim.Options.Mode == api.ModeDirect {
 		size = min(size, claims.MaxBlockBytes)
@@ -153,8 +154,8 @@ func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) a
 	return claims.Completed(claim, size)
 }
 
-// nextLimit returns the Limit that an incomplete claim should have. Each change costs a log write and
-// restarts the fetch, so it changes only if it is off by a factor of two or decides the outcome.
+// nextLimit returns how many bytes an incomplete claim may fetch. Each change costs a log write and
+// restarts the fetch, so the limit changes only if it is off by a factor of two or decides the outcome.
 func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 	want, have := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes), claim.Limit
 	fetched, stopped := uint64(0), false

@@ -9,13 +9,13 @@ import (
 
 // adaptation is the effect of a policy on one pin.
 type adaptation struct {
-	next    api.Pin // with the new options
+	next    api.Pin // the pin with the new options
 	changes bool
-	claims  *state.ClaimCommand // for a claimed pin that changes
+	claims  *state.ClaimCommand // set if the pin changes and has claim records, which must change too
 }
 
-// adaptPin applies an order to a pin. For a claimed pin it applies it to each claim, within the quota of
-// its namespace, since the next derivation would undo a change to the pin alone.
+// adaptPin applies new cluster defaults to a pin. If the pin is derived from claims (pin requests),
+// it changes each claim within its namespace's quota, since a change to the pin alone would be undone.
 func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, error) {
 	if !pin.Claimed {
 		next, changes := order.Adapt(pin)
@@ -47,7 +47,7 @@ func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, err
 	return adaptation{next: *cmd.Pin, changes: true, claims: &cmd}, nil
 }
 
-// command returns the command that stores a.next in place of current.
+// command returns the command that replaces current with the adapted pin.
 func (e *Enforcer) command(a adaptation, current api.Pin) agreement.Command {
 	if a.claims == nil {
 		return e.Relocator.PinCommand(a.next, current.Revision)

@@ -27,7 +27,7 @@ const maxParallel = 64
 type defaultsSource struct {
 	*Enforcer
 	poller     *relocate.Poller
-	orderSince time.Time // start time of the order last seen
+	orderSince time.Time // start time, and so the ID, of the policy change last seen
 	nextRound  time.Time
 	retryDelay time.Duration
 }
@@ -108,7 +108,7 @@ func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, e
 	return consider(pin)
 }
 
-// finishRound schedules the next round, or ends the order if all pins follow the policy.
+// finishRound schedules the next scan, or ends the policy change if all pins follow the new defaults.
 func (s *defaultsSource) finishRound(order api.PolicyOrder, round *round, failed int) {
 	due, waits := round.counts()
 	switch {
@@ -210,7 +210,7 @@ type round struct {
 	mu                  sync.Mutex
 	checked, due, waits uint64
 	failed              uint64
-	firstError          string // reason for the first pin
+	firstError          string // CID and error of the first pin that failed
 }
 
 func (r *round) count(due, waits bool) {
@@ -242,7 +242,7 @@ func (r *round) counts() (due, waits uint64) {
 	return r.due, r.waits
 }
 
-// rounds holds the current and the previous round of the running order.
+// rounds holds the counts of the current and the previous scan of the running policy change.
 type rounds struct {
 	mu                sync.Mutex
 	current, previous *round

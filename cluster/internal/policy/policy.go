@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Pins is a subset of leading.Pins.
+// Pins computes where pins should be placed. See leading.Pins.
 type Pins interface {
 	Consider() func(api.Pin) (allocator.Decision, error)
 	Fewer(api.Pin, func(peer.ID) api.TrackerStatus) (allocator.Decision, error)
@@ -90,7 +90,8 @@ func (e *Enforcer) Policy(ctx context.Context, req api.PolicyRequest) (api.Polic
 	return e.status(), nil
 }
 
-// begin commits a new order, which replaces a running one.
+// begin commits the start of a policy change, which replaces a running one. It fails if too few
+// peers are usable for the new minimum.
 func (e *Enforcer) begin(ctx context.Context, next, last api.PolicyOrder) error {
 	if err := e.Agreement.Allowed(state.SetPolicyCommand{}); err != nil {
 		return err
@@ -114,7 +115,7 @@ func (e *Enforcer) begin(ctx context.Context, next, last api.PolicyOrder) error 
 	return err
 }
 
-// end commits the end of an order, unless a newer one has replaced it.
+// end commits the end of a policy change, unless a newer one has replaced it.
 func (e *Enforcer) end(ctx context.Context, order api.PolicyOrder, why string) error {
 	ended := order
 	ended.Ended = relocate.NextOrderTime(e.Peers.Now(), order.Since)
@@ -145,8 +146,8 @@ func (e *Enforcer) status() api.PolicyChange {
 	return out
 }
 
-// diff previews an order without querying any peer. It uses the mean pin size, and the real run may
-// keep different replicas of a pin.
+// diff previews a policy change without querying any peer. It uses the mean pin size, and the real
+// run may keep different replicas of a pin.
 func (e *Enforcer) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyChange, error) {
 	d := &preview{order: order, members: e.Peers.Members(), peers: map[peer.ID]*api.PolicyPeer{}, ownFactors: map[[2]int]uint64{}}
 	out := api.PolicyChange{Policy: order.Policy, Pins: e.State.Stats().Pins}
@@ -175,7 +176,7 @@ func (e *Enforcer) diff(ctx context.Context, order api.PolicyOrder) (api.PolicyC
 	return out, nil
 }
 
-// preview accumulates the changes that an order would make.
+// preview accumulates what a policy change would do to the pins and peers.
 type preview struct {
 	order      api.PolicyOrder
 	members    []peer.ID
@@ -185,7 +186,7 @@ type preview struct {
 }
 
 func (pv *preview) add(pin api.Pin, adapted adaptation, consider func(api.Pin) (allocator.Decision, error)) {
-	if pin.IsFiles() { // --from does not apply to MFS roots
+	if pin.IsFiles() { // a policy change leaves MFS roots alone
 		return
 	}
 	next, changes := adapted.next, adapted.changes

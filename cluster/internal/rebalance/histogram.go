@@ -13,7 +13,7 @@ import (
 // sizeHistogram sums the bytes of a peer's pins by size. Bucket n holds the sizes in [2^(n-1), 2^n).
 type sizeHistogram struct {
 	bytes   [65]uint64
-	total   uint64 // excludes leaving
+	total   uint64 // bytes of all pins except those counted in leaving
 	leaving uint64 // bytes of pins whose move has already started
 }
 

@@ -19,20 +19,20 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Pins is a subset of leading.Pins.
+// Pins lists the peers that can hold replicas. See leading.Pins.
 type Pins interface {
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 	Peers(excluded map[peer.ID]bool) *allocator.Peers
 }
 
-// Statuses is a subset of leading.Statuses.
+// Statuses streams one peer's pin statuses. See leading.Statuses.
 type Statuses interface {
 	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
 }
 
 // Rebalancer runs rebalances on the leader. The caller sets all fields but Totals and Progress.
 type Rebalancer struct {
-	Threshold float64 // imbalance that starts a rebalance automatically; 0 disables that
+	Threshold float64 // start a rebalance if a peer's used fraction exceeds the cluster's by this much; 0: never
 	State     *state.Pinset
 	Pins      Pins
 	Statuses  Statuses
@@ -85,7 +85,7 @@ func (r *Rebalancer) Rebalance(ctx context.Context, req api.RebalanceRequest) (a
 	return r.status(), nil
 }
 
-// begin commits a new order.
+// begin commits the start of a rebalance, unless another has started since last.
 func (r *Rebalancer) begin(ctx context.Context, next, last api.RebalanceOrder) error {
 	_, err := r.Agreement.Propose(ctx, state.SetRebalanceCommand{Rebalance: next, Expect: last.Since})
 	if err == nil {
@@ -94,7 +94,7 @@ func (r *Rebalancer) begin(ctx context.Context, next, last api.RebalanceOrder) e
 	return err
 }
 
-// end commits the end of an order, unless a newer one has replaced it.
+// end commits the end of a rebalance, unless a newer one has replaced it.
 func (r *Rebalancer) end(ctx context.Context, order api.RebalanceOrder, why string) error {
 	ended := api.RebalanceOrder{Since: order.Since, Ended: relocate.NextOrderTime(r.Peers.Now(), order.Since)}
 	_, err := r.Agreement.Propose(ctx, state.SetRebalanceCommand{Rebalance: ended, Expect: order.Since})

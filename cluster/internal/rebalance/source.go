@@ -34,7 +34,7 @@ const (
 type source struct {
 	*Rebalancer
 	poller     *relocate.Poller
-	orderSince time.Time // start time of the order last seen
+	orderSince time.Time // start time, and so the ID, of the rebalance last seen
 	nextRound  time.Time
 	retryDelay time.Duration
 	idleRounds int  // consecutive rounds without a move

@@ -27,7 +27,7 @@ type Poller struct {
 	next *statusBatch // the batch that is still open
 }
 
-// NewPoller returns a Poller for the moves of one source.
+// NewPoller returns a Poller, which batches the status queries of concurrent moves of one kind.
 func (r *Relocator) NewPoller() *Poller { return &Poller{statuses: r.Statuses} }
 
 type statusBatch struct {

@@ -14,13 +14,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Pins is a subset of leading.Pins.
+// Pins reallocates pins and commits the changes. See leading.Pins.
 type Pins interface {
 	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
 	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 }
 
-// Statuses is a subset of leading.Statuses.
+// Statuses queries peers for the status of pins. See leading.Statuses.
 type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 }
@@ -130,7 +130,7 @@ func (r *Relocator) Release(ctx context.Context, pin api.Pin, leaving []peer.ID)
 // Verdict says whether the leaving holders of a pin may be released.
 type Verdict int
 
-// The verdicts.
+// The results of comparing the copies of a pin's leaving holders with those of its other holders.
 const (
 	InProgress Verdict = iota // the other holders are fetching the pin
 	Copied                    // the other holders have the pin
@@ -194,7 +194,7 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 }
 
 // Account passes the size of a successfully moved pin to spend. With LimitBytes it does nothing,
-// because the bytes were charged before the move.
+// because the bytes were counted before the move.
 func (r *Relocator) Account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
 	if moved == nil && !r.LimitBytes {
 		spend(SizeOf(info))

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Scheduling of a source's rounds.
+// Delays and priority of the rounds in which repair, drain, rebalance and policy move pins.
 const (
 	RoundPause    = time.Second      // between two rounds
 	RetryDelay    = 15 * time.Second // base delay after a round that failed or was blocked
@@ -86,7 +86,8 @@ func (r *Relocator) SlowPages(ctx context.Context, filter api.PinFilter) iter.Se
 // PlanTimeout limits the computation of a preview, for which a caller is waiting.
 const PlanTimeout = 10 * time.Second
 
-// NextOrderTime returns now in whole seconds, but after last: an order's start time is its ID.
+// NextOrderTime returns the time at which a rebalance or policy change starts or ends: now in whole
+// seconds, but after last, because the start time also serves as its ID.
 func NextOrderTime(now, last time.Time) time.Time {
 	now = now.UTC().Truncate(time.Second)
 	if !now.After(last) {
@@ -95,7 +96,7 @@ func NextOrderTime(now, last time.Time) time.Time {
 	return now
 }
 
-// TimeOrNil returns nil for the zero time.
+// TimeOrNil returns a pointer to t, or nil for the zero time.
 func TimeOrNil(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
@@ -106,7 +107,7 @@ func TimeOrNil(t time.Time) *time.Time {
 // MaxExamples is how many pins or peers a message or status lists by name.
 const MaxExamples = 5
 
-// AndMore returns the suffix of a list from which n items were left out.
+// AndMore returns " and N more" for a list from which n items were left out, or "" if n is 0.
 func AndMore(n int) string {
 	if n == 0 {
 		return ""

@@ -37,7 +37,7 @@ type excessSource struct {
 	scans          []api.PinFilter // scans still to do
 	nextRound      time.Time
 	pending        map[api.Cid]bool // pins that may be over-replicated
-	scanned        bool             // the last scan completed
+	scanned        bool             // whether the last scan ran to its end
 
 	mu          sync.Mutex
 	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
@@ -172,7 +172,7 @@ func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)
 	return err
 }
 
-// drop is trim given the holders' statuses.
+// drop removes a pin's excess holders, given their statuses. It does nothing if the pin has changed since.
 func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) error {
 	_, err := e.Relocator.Update(ctx, pin.Cid, func(_ context.Context, current api.Pin, _ bool) (agreement.Command, error) {
 		holders, spare, away := e.surplus(current)

@@ -81,7 +81,7 @@ func (r *Repairer) lostHolders() []peer.ID {
 	return lost
 }
 
-// LastCopyConditions returns the last-copy alert, if it applies.
+// LastCopyConditions returns an alert if some pins have no complete copy except perhaps on lost peers.
 func (r *Repairer) LastCopyConditions() []api.Condition {
 	l := &r.lastCopies
 	l.mu.Lock()

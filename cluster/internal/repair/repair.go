@@ -22,14 +22,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Pins is a subset of leading.Pins.
+// Pins reallocates pins, and lists the candidate peers and the over-replicated pins. See
+// leading.Pins.
 type Pins interface {
 	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 	Spares() (pins []api.Cid, more bool)
 }
 
-// Statuses is a subset of leading.Statuses.
+// Statuses queries peers for the status of pins. See leading.Statuses.
 type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
@@ -43,7 +44,7 @@ type Proofs interface {
 
 // Repairer repairs pins on the leader. The caller sets all exported fields but the totals.
 type Repairer struct {
-	BelowMinGrace, BelowMaxGrace time.Duration // see leading.Config
+	BelowMinGrace, BelowMaxGrace time.Duration // downtime before a peer's pins below their minimum, and all its pins, are moved
 
 	State     *state.Pinset
 	Pins      Pins
@@ -60,7 +61,7 @@ type Repairer struct {
 	lostPeers  atomic.Pointer[[]peer.ID]
 	shortages  shortages
 	lastCopies lastCopies
-	stuckAlert atomic.Pointer[api.Condition] // nil if no pin is stuck
+	stuckAlert atomic.Pointer[api.Condition] // the alert about pins that no holder can fetch; nil if there are none
 }
 
 // Sources returns the sources of repair's moves for a new leadership term.
@@ -76,7 +77,7 @@ func (r *Repairer) EndTerm() {
 	r.setLost(nil)
 }
 
-// setLost publishes the lost peers, except those in maintenance.
+// setLost records the lost peers for Lost to report, except those in maintenance.
 func (r *Repairer) setLost(lost losses) {
 	ids := slices.Collect(maps.Keys(lost))
 	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return lost[id].urgency == noPins })
@@ -167,7 +168,7 @@ func describeLoss(view api.PeerView) string {
 type shortage struct {
 	mu    sync.Mutex
 	pins  int
-	first string // reason for the first pin
+	first string // why the first pin could not be placed
 }
 
 func (s *shortage) add(why string) {
@@ -178,7 +179,7 @@ func (s *shortage) add(why string) {
 	}
 }
 
-// shortages holds the latest shortage for each repair reason.
+// shortages holds, for each kind of repair, the pins that its last round left below their minimum.
 type shortages struct {
 	mu   sync.Mutex
 	last map[string]*shortage
@@ -212,7 +213,7 @@ func (s *shortages) worst() *shortage {
 	return worst
 }
 
-// describe returns a message about the shortage for a reason, if there is one.
+// describe returns a message about the pins that one kind of repair left below their minimum, if any.
 func (s *shortages) describe(reason string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -290,7 +290,8 @@ func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend f
 
 type taskList = func(context.Context) iter.Seq2[mover.Task, error]
 
-// withStatus fills in Copied and Bytes of each task, and drops the tasks that cannot make progress.
+// withStatus adds to each task the pin's size and whether a live holder has a complete copy, and
+// drops the tasks that cannot make progress.
 func (r *replicaSource) withStatus(lost losses, tasks taskList) taskList {
 	return func(ctx context.Context) iter.Seq2[mover.Task, error] {
 		return func(yield func(mover.Task, error) bool) {

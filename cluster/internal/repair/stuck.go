@@ -14,7 +14,7 @@ import (
 
 const (
 	stuckInterval = 15 * time.Second // minimum delay between two counts
-	// stuckAge is how old a pin must be to raise the alert. Finding a provider can take that long.
+	// stuckAge is how old a pin must be to be reported as unfetchable. Finding a provider can take that long.
 	stuckAge = time.Minute
 )
 
@@ -26,13 +26,13 @@ func (r *Repairer) StuckConditions() []api.Condition {
 	return nil
 }
 
-// WatchStuck keeps the alert about stuck pins up to date until ctx ends.
+// WatchStuck keeps the alert about pins that no holder can fetch up to date until ctx ends.
 func (r *Repairer) WatchStuck(ctx context.Context) {
 	defer r.stuckAlert.Store(nil)
 	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
 		start := time.Now()
 		if pins, examples, err := r.countStuck(ctx); err != nil {
-			r.Logger.Debug("cannot count stuck pins", "err", err) // keep the previous count
+			r.Logger.Debug("cannot count the pins that no holder can fetch", "err", err) // keep the previous count
 		} else {
 			r.stuckAlert.Store(stuckCondition(pins, examples))
 		}
@@ -50,8 +50,8 @@ func stuckCondition(pins int, examples []string) *api.Condition {
 		pins, strings.Join(examples, ", "), relocate.AndMore(pins-len(examples)))}
 }
 
-// countStuck counts stuck pins and names the first ones. It reads only the pins that some peer has
-// trouble with, so its cost does not grow with the pinset.
+// countStuck counts the pins that no holder has or can fetch, and names the first ones. It reads
+// only the pins that some peer has trouble with, so its cost does not grow with the pinset.
 func (r *Repairer) countStuck(ctx context.Context) (pins int, examples []string, err error) {
 	failing, err := r.failingPins(ctx)
 	if err != nil {

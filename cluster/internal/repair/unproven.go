@@ -25,8 +25,8 @@ type unprovenSource struct {
 	nextRound time.Time
 }
 
-// Due returns the pins with an unproven replica whose grace period, the same as for a lost holder,
-// has ended. There are few such replicas at any time.
+// Due returns the pins with a replica that failed storage proofs and whose grace period, the same
+// as for a lost holder, has ended. There are few such replicas at any time.
 func (s *unprovenSource) Due() *mover.Work {
 	if time.Now().Before(s.nextRound) {
 		return nil
@@ -59,8 +59,8 @@ func (s *unprovenSource) Due() *mover.Work {
 // untilMaintenanceEnds is the delay of a repair that a maintenance blocks.
 const untilMaintenanceEnds = time.Duration(1<<63 - 1)
 
-// unprovenPin returns the pin of an unproven replica and the delay until its repair. The pin is
-// undefined if it is no longer allocated to that peer.
+// unprovenPin returns the pin of a replica that failed storage proofs, and the delay until its
+// repair. The pin is zero if it is gone, on every peer, or no longer allocated to that peer.
 func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, err error) {
 	pin, exists, err := r.State.Get(d.Cid.Cid)
 	switch {
@@ -76,7 +76,7 @@ func (r *Repairer) unprovenPin(d api.Doubt) (pin api.Pin, wait time.Duration, er
 	return pin, max(0, r.BelowMaxGrace-r.Relocator.Wall().Sub(d.Since)), nil
 }
 
-// trustedCopies counts the holders of a pin that are neither lost nor unproven.
+// trustedCopies counts the holders of a pin that are neither lost nor failing storage proofs.
 func (r *Repairer) trustedCopies(pin api.Pin) int {
 	lost, unproven := r.lostHolders(), r.Peers.Doubted(pin.Cid, pin.Allocations)
 	return len(relocate.Without(pin.Allocations, slices.Concat(lost, unproven)))
@@ -93,7 +93,7 @@ func (r *Repairer) underChallenge(pin api.Pin) bool {
 	return r.Peers.Suspected(pin.Cid, pin.Allocations)
 }
 
-// move adds a holder to a pin or, if it has enough, releases the unproven ones.
+// move adds a holder to a pin or, if it has enough, releases those that failed storage proofs.
 func (s *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	current, err := s.Relocator.Reallocate(ctx, task.Pin.Cid, nil, spend)
 	if !errors.Is(err, agreement.ErrNothingToDo) {
@@ -102,8 +102,8 @@ func (s *unprovenSource) move(ctx context.Context, task mover.Task, spend func(u
 	return s.release(ctx, current)
 }
 
-// release removes the unproven holders of a pin once its maximum number of other holders have
-// complete copies and have proved them.
+// release removes the holders that failed storage proofs, once the pin's maximum number of other
+// holders have complete copies and have proved them.
 func (s *unprovenSource) release(ctx context.Context, pin api.Pin) error {
 	unproven := s.Peers.Doubted(pin.Cid, pin.Allocations)
 	others := relocate.Without(pin.Allocations, unproven)
@@ -125,7 +125,7 @@ func (s *unprovenSource) release(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// UnprovenStatus counts the unproven replicas and describes what is done about the first few.
+// UnprovenStatus counts the replicas that failed storage proofs and describes the repair of the first few.
 func (r *Repairer) UnprovenStatus() (pins uint64, text []string) {
 	for _, doubt := range r.Peers.OwnDoubts() {
 		pin, wait, err := r.unprovenPin(doubt)
@@ -140,7 +140,7 @@ func (r *Repairer) UnprovenStatus() (pins uint64, text []string) {
 	return pins, text
 }
 
-// remedy describes the next step for a pin with an unproven replica.
+// remedy describes the next step for a pin with a replica that failed storage proofs.
 func (r *Repairer) remedy(pin api.Pin, wait time.Duration) string {
 	switch {
 	case wait == untilMaintenanceEnds:

@@ -159,7 +159,8 @@ func (s *Store) release(id string) {
 	}
 }
 
-// reap removes all but the newest snapshots.
+// reap removes the snapshots older than the two newest intact ones. One that is being read is
+// removed when its last reader closes.
 func (s *Store) reap() error {
 	metas, err := s.metas()
 	if err != nil {

@@ -30,7 +30,7 @@ func (s *sink) adopt(dir string, machineIndex uint64) error {
 	s.dir = dir
 	files, err := listFiles(s.store.fs, s.store.fs.PathJoin(dir, stateDir), "")
 	if err != nil {
-		return fmt.Errorf("list checkpoint: %w", err)
+		return fmt.Errorf("list the files of the checkpoint: %w", err)
 	}
 	s.meta.Files, s.meta.MachineIndex = files, machineIndex
 	return nil
@@ -49,7 +49,8 @@ func (s *sink) Write(data []byte) (int, error) {
 	return s.unpacker.Write(data)
 }
 
-// Close publishes the snapshot, or fails and removes it. Raft calls either Close or Cancel.
+// Close moves the finished snapshot to its final name and removes old ones. If that move or a check
+// before it fails, it discards the snapshot. Raft calls either Close or Cancel.
 func (s *sink) Close() error {
 	if s.done {
 		return nil

@@ -94,7 +94,7 @@ func New(fs vfs.FS, dir string, logger *slog.Logger) *Store {
 	}
 }
 
-// Prepare creates the directory and removes the leftovers of a crash.
+// Prepare creates the snapshot directory and removes unfinished and superseded snapshots.
 func (s *Store) Prepare() error {
 	if err := s.fs.MkdirAll(s.dir, 0o700); err != nil {
 		return fmt.Errorf("create snapshot directory: %w", err)
@@ -277,7 +277,7 @@ func (s *Store) Any() (bool, error) {
 	return len(names) > 0, err
 }
 
-// raftMeta converts m for Raft.
+// raftMeta converts m to Raft's snapshot metadata, whose Size is that of the transfer stream.
 func (m Meta) raftMeta() (*raft.SnapshotMeta, error) {
 	header, err := encodeHeader(m)
 	if err != nil {

@@ -98,7 +98,7 @@ func (r *reader) Read(out []byte) (int, error) {
 	return n, err
 }
 
-// Close releases the snapshot.
+// Close ends the stream, after which the snapshot may be removed.
 func (r *reader) Close() error {
 	if r.closed {
 		return nil
@@ -112,7 +112,7 @@ func (r *reader) Close() error {
 	return err
 }
 
-// fileReader reads exactly the size that was announced.
+// fileReader reads one file of a snapshot, up to the size in its metadata, and fails if it is shorter.
 type fileReader struct {
 	owner *reader
 	file  File

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Values of Route.Scope besides the scopes of tokens.
+// Special values of Route.Scope, which no API token can have.
 const (
 	// AnyCredential admits every caller who may use the listener, whatever their scopes.
 	AnyCredential api.Scope = "any"
@@ -49,7 +49,7 @@ func Permit(caller api.Caller, scope api.Scope) *api.Error {
 	case scope == AnyCredential:
 		return nil
 	case api.NewScopes(scope) == 0:
-		return api.Errorf(api.CodeForbidden, "forbidden: this operation declares no scope; please report this as a bug")
+		return api.Errorf(api.CodeForbidden, "forbidden: this route declares no required scope; please report this as a bug")
 	case !caller.May(scope):
 		return api.Errorf(api.CodeForbidden, "forbidden: this request needs the scope %s, and token %s has %s; use a token with that scope",
 			scope, caller.Token, caller.Scopes)
@@ -116,11 +116,13 @@ func checkNamespace(ctx context.Context, name string) error {
 	return nil
 }
 
-// Gate is the middleware that authenticated a request.
+// Gate is implemented by the middleware that authenticated a request, so that Admit can check
+// namespaces and update the access log.
 type Gate interface {
 	// CheckNamespace returns an error with code not_found if there is no such namespace.
 	CheckNamespace(ctx context.Context, name string) error
-	// Identified is called when the caller of the request has changed.
+	// Identified is called when the request's caller changes after authentication, as when an
+	// administrator selects a namespace.
 	Identified(api.Caller)
 }
 

@@ -36,7 +36,7 @@ type Route struct {
 	Scope     api.Scope  // what a caller needs: a scope, AnyCredential or Public; if empty, all are denied
 	OrScope   api.Scope  // if set, also admits a caller; the handler then checks each operation
 	Reach     Reach      // what the namespace parameter selects; All includes that parameter
-	Audited   bool       // the handler's writes leave their own audit records
+	Audited   bool       // the handler's writes add their own audit records, so the router need not
 	Summary   string     // description for the reference
 	Params    []Param    // query parameters of this route only
 	Sets      []Set      // query parameters shared with other routes

@@ -11,7 +11,7 @@ import (
 
 // Set is a bounded set of connections or requests. When full, it evicts an item instead of refusing
 // the new one, so that idle clients cannot lock others out. It evicts the oldest idle item of the
-// address that holds the most.
+// new item's address if that is at its limit, and otherwise of the address that holds the most.
 type Set[T comparable] struct {
 	all, perAddress int
 	busy            func(T) bool

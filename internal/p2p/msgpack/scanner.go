@@ -13,7 +13,8 @@ type Limits struct {
 	Cost  int64 // approximate memory of the decoded message, in bytes
 }
 
-// Memory charged per item: one byte on the wire may decode to a large struct.
+// Bytes of memory charged per array element or map entry: one byte on the wire may decode to a
+// large struct.
 const (
 	elementCost = 512 // of an array
 	entryCost   = 64  // of a map
@@ -42,7 +43,7 @@ func NewScanner(limits Limits) *Scanner {
 	return &Scanner{limits: limits, head: make([]byte, 0, 6)}
 }
 
-// Cost returns the cost of the current message so far.
+// Cost returns the estimated bytes of memory needed to decode the current message so far.
 func (s *Scanner) Cost() int64 { return s.cost }
 
 // Inside reports whether a message has started and not ended.

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// isolationDelay is how long a node must be isolated to raise an alert. Nodes redial every 15 seconds.
+// isolationDelay is how long an IPFS node must fail to reach all other members' nodes before an
+// alert is raised. Nodes redial every 15 seconds.
 const isolationDelay = 30 * time.Second
 
 // Isolation detects that this peer's IPFS node cannot reach the nodes of other members. The cluster
@@ -43,7 +44,8 @@ func duplicateNode(self peer.ID, views []api.PeerView) []api.Condition {
 	return nil
 }
 
-// Conditions returns an alert if the node reaches none of the nodes of the peers that are up.
+// Conditions returns an alert if this peer's IPFS node has reached none of the nodes of the peers
+// that are up for isolationDelay, or has the same ID as one of them.
 func (i *Isolation) Conditions() []api.Condition {
 	select {
 	case <-i.Opened:

@@ -38,7 +38,7 @@ type Updater struct {
 	Logger   *slog.Logger
 }
 
-// Run follows the membership until ctx is done.
+// Run calls SetPeers whenever the members' IPFS nodes or their addresses change, until ctx is done.
 func (u Updater) Run(ctx context.Context) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()

@@ -155,7 +155,7 @@ func findThrough(ctx context.Context, h host.Host, members locator, known []api.
 	defer cancel()
 	reported, err := members.Whereabouts(ctx, connected[round%len(connected)], missing)
 	if err != nil {
-		return // busy or too old; the next round tries another
+		return // that member is busy or runs an older release; the next round tries another
 	}
 	fresh := newAddresses(h.Peerstore().Addrs(missing), reported.Addresses)
 	if len(fresh) == 0 {

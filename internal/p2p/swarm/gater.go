@@ -27,12 +27,12 @@ type Gater struct {
 	conns *iplimit.Set[network.Conn]
 }
 
-// NewGater returns a Gater, which has no limits until SetTrust is called.
+// NewGater returns a Gater. It admits every connection until SetTrust tells it who the members are.
 func NewGater() *Gater {
 	return &Gater{conns: iplimit.New(maxGuests, MaxGuestsPerAddress, isJoining)}
 }
 
-// SetTrust sets the source of membership.
+// SetTrust gives the Gater the means to tell members from non-members, and so turns its limits on.
 func (g *Gater) SetTrust(t *Trust) { g.trust.Store(t) }
 
 // isJoining reports whether a connection has a stream of the join protocol.

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// Backoff for dialing hints. libp2p rate-limits connections per source address.
+// Backoff for dialing the configured peer addresses. libp2p rate-limits connections per source address.
 const (
 	hintMinBackoff = 2 * time.Second
 	hintMaxBackoff = 30 * time.Second
@@ -33,7 +33,8 @@ type Hints struct {
 	logger *slog.Logger
 }
 
-// NewHints parses the cluster swarm addresses of other peers.
+// NewHints parses the configured multiaddrs of other peers and returns a Hints that dials them; Run starts
+// it.
 func NewHints(texts []string, h host.Host, t *Trust, secret []byte, logger *slog.Logger) (*Hints, error) {
 	hints := &Hints{host: h, trust: t, secret: secret, logger: logger}
 	for _, text := range texts {
@@ -47,8 +48,9 @@ func NewHints(texts []string, h host.Host, t *Trust, secret []byte, logger *slog
 	return hints, nil
 }
 
-// Run dials the hints while any member is disconnected, until ctx is done. This finds members when
-// all addresses have changed at once; once there is a leader, each member stores its new ones.
+// Run dials the configured addresses while any member is disconnected, until ctx is done. This
+// finds members when all addresses have changed at once; once there is a leader, each member stores
+// its new ones.
 func (hs *Hints) Run(ctx context.Context) error {
 	if len(hs.addrs) == 0 {
 		<-ctx.Done()
@@ -98,7 +100,7 @@ func (hs *Hints) connect(ctx context.Context, at multiaddr.Multiaddr) error {
 	case err != nil:
 		return err
 	case !hs.trust.IsMember(id):
-		return api.Errorf(api.CodeForbidden, "%s is not a member", id)
+		return api.Errorf(api.CodeForbidden, "the peer at this address, %s, is not a member of the cluster", id)
 	case hs.host.Network().Connectedness(id) == network.Connected:
 		return nil
 	}

@@ -25,15 +25,16 @@ type Config struct {
 	Key         crypto.PrivKey // this peer's key
 	Secret      []byte         // 32-byte pre-shared key
 	Listen      []string       // multiaddrs; empty to dial only
-	Announce    []string       // overrides the listen addresses
+	Announce    []string       // multiaddrs advertised to other peers instead of the listen addresses
 	Connections int            // maximum number of connections
 	Version     string         // for the user agent
 	Gater       *Gater         // nil for a host that serves no requests
 	Traffic     *Traffic       // optional
 }
 
-// Open opens the cluster swarm. It is separate from the IPFS swarm, so that Raft and RPC are
-// unreachable from the public network. Its pre-shared key rules out QUIC.
+// Open starts this peer's libp2p host in the cluster swarm, the members' private network. That is
+// separate from the IPFS swarm, so that Raft and RPC are unreachable from the public network. Its
+// pre-shared key rules out QUIC.
 func Open(c Config) (host.Host, error) {
 	options := []libp2p.Option{
 		libp2p.Ping(false), // unused
@@ -48,7 +49,7 @@ func Open(c Config) (host.Host, error) {
 	}
 	limits, err := swarmLimits(c.Connections, c.Gater)
 	if err != nil {
-		return nil, fmt.Errorf("cluster swarm: %w", err)
+		return nil, fmt.Errorf("open the cluster swarm: %w", err)
 	}
 	options = append(options, limits...)
 	if c.Traffic != nil {
@@ -67,7 +68,7 @@ func Open(c Config) (host.Host, error) {
 		for _, text := range c.Announce {
 			addr, err := multiaddr.NewMultiaddr(text)
 			if err != nil {
-				return nil, fmt.Errorf("cluster.announce: %q: %w", text, err)
+				return nil, fmt.Errorf("cluster.announce: %q is not a multiaddr: %w", text, err)
 			}
 			addrs = append(addrs, addr)
 		}
@@ -75,12 +76,13 @@ func Open(c Config) (host.Host, error) {
 	}
 	h, err := libp2p.New(options...)
 	if err != nil {
-		return nil, fmt.Errorf("cluster swarm: %w", err)
+		return nil, fmt.Errorf("open the cluster swarm: %w", err)
 	}
 	return h, nil
 }
 
-// AddressOf returns the client prefix of a connected peer. h is nil in simulation.
+// AddressOf returns the IPv4 address or IPv6 /64 from which a peer is connected, or the zero prefix
+// if it is not. h is nil in simulation.
 func AddressOf(h host.Host, id peer.ID) netip.Prefix {
 	if h != nil {
 		for _, c := range h.Network().ConnsToPeer(id) {
@@ -115,7 +117,7 @@ func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
 	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
 }
 
-// ByProtocol returns the totals and rates so far.
+// ByProtocol returns the bytes sent and received so far and the current rates, by protocol ID.
 func (t *Traffic) ByProtocol() map[string]api.Bandwidth {
 	out := map[string]api.Bandwidth{}
 	for of, stats := range t.GetBandwidthByProtocol() {

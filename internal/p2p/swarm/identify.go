@@ -24,7 +24,7 @@ import (
 var (
 	ErrUnreachable = errors.New("not reachable")
 	ErrHandshake   = errors.New("the address accepts connections, but the cluster handshake failed")
-	// ErrWrongSecret is an ErrHandshake whose cause is certain.
+	// ErrWrongSecret is the ErrHandshake for a peer that certainly has a different cluster secret.
 	ErrWrongSecret = fmt.Errorf("%w: the peer there has a different cluster secret", ErrHandshake)
 	ErrSelf        = errors.New("the address is this peer's own")
 )

@@ -63,8 +63,8 @@ func (g *guestStream) Done() {
 	g.done()
 }
 
-// swarmLimits bounds connections and streams. Connections that have not yet proved the key get at
-// most half of the descriptors.
+// swarmLimits returns the libp2p options that bound connections and streams. Connections still in
+// their handshake get at most half of the file descriptors.
 func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 	high := min(400, connections*3/4)
 	trim, err := connmgr.NewConnManager(high/2, high)
@@ -98,12 +98,13 @@ func setLendLimits(limits *rcmgr.ScalingLimitConfig) {
 	limits.AddProtocolLimit(protocol.ID(api.LendProtocol), streamLimit(4096, 256<<20), rcmgr.BaseLimitIncrease{})
 }
 
-// addStreams is the stream limit for adds. It exceeds the concurrent adds of a peer (512; see
-// adder.Config.MaxMemory). An add has one stream to each holder until its pin is created.
+// addStreams is the most streams of added blocks between two peers, in each direction. It exceeds
+// the concurrent adds of a peer (512; see adder.Config.MaxMemory). An add has one stream to each
+// receiving peer until its pin is created.
 const addStreams = 640
 
-// setAddLimits gives adds their own stream budget, so that they do not starve Raft and RPC, and a
-// holder does not refuse an accepted add.
+// setAddLimits gives the protocol that carries added blocks its own stream budget, so that adds do
+// not starve Raft and RPC, and a receiving peer does not refuse an add that the sender accepted.
 func setAddLimits(limits *rcmgr.ScalingLimitConfig) {
 	const window = 256 << 10 // the muxer's reservation per stream
 	grow := func(limit *rcmgr.BaseLimit, by rcmgr.BaseLimit) {
@@ -119,8 +120,8 @@ func setAddLimits(limits *rcmgr.ScalingLimitConfig) {
 	grow(&limits.SystemBaseLimit, all)
 }
 
-// setJoinLimits allows few join streams per peer, but in total as many as all guests can open. The
-// join server limits how many it reads at once.
+// setJoinLimits allows few streams of the join protocol per peer, but in total as many as all
+// non-members can open. The join server limits how many it reads at once.
 func setJoinLimits(limits *rcmgr.ScalingLimitConfig) {
 	const perPeer, inbound = 4, 2 * maxGuests * 4
 	total := rcmgr.BaseLimit{Streams: inbound + 64, StreamsInbound: inbound, StreamsOutbound: 64, Memory: 16 << 20}

@@ -57,7 +57,8 @@ const (
 	unclearRetry = 500 * time.Millisecond
 )
 
-// NewProber returns a Prober; Run starts it.
+// NewProber returns a Prober that checks whether the members listed by watched refuse connections;
+// Run starts it.
 func NewProber(h host.Host, t *Trust, secret []byte, watched func() []peer.ID) *Prober {
 	return &Prober{watched: watched, targets: map[peer.ID]*target{}, locating: make(chan struct{}, maxDials), refuses: refuses,
 		connected: func(id peer.ID) bool { return h.Network().Connectedness(id) == network.Connected },
@@ -75,7 +76,7 @@ func (p *Prober) RefusedFor(id peer.ID) time.Duration {
 	return 0
 }
 
-// Run probes until ctx is done.
+// Run checks every probeInterval whether disconnected members refuse connections, until ctx is done.
 func (p *Prober) Run(ctx context.Context) error {
 	var probes sync.WaitGroup
 	defer probes.Wait()
@@ -132,7 +133,7 @@ func (p *Prober) claim(id peer.ID, connected bool) *target {
 func (p *Prober) probe(ctx context.Context, id peer.ID, s *target, connected bool) {
 	at, refused := s.at, false
 	if connected {
-		p.locating <- struct{}{} // a new leader locates all members at once
+		p.locating <- struct{}{} // limits concurrency, because a new leader locates all members at once
 		at = p.locate(ctx, id)
 		<-p.locating
 	} else {

@@ -21,7 +21,7 @@ type knownMembers interface {
 	Member(peer.ID) (api.Member, bool, error)
 }
 
-// voucher queries a member about another peer's membership.
+// voucher asks a member whether another peer is a member too.
 type voucher interface {
 	IsMember(ctx context.Context, to, id peer.ID) (bool, error)
 }
@@ -59,13 +59,14 @@ const (
 	maxLookupsPerAddress = 2
 )
 
-// NewTrust returns a Trust. where returns the client prefix of a connected peer.
+// NewTrust returns a Trust, which decides who is a member. seeds are the members listed when this
+// peer was admitted. where returns the IP range from which a peer is connected.
 func NewTrust(self peer.ID, members knownMembers, seeds []api.Member, where func(peer.ID) netip.Prefix) *Trust {
 	return &Trust{self: self, members: members, seeds: seeds, prefixOf: where, queue: make(chan peer.ID, maxLookups),
 		vouched: map[peer.ID]time.Time{}, pending: map[peer.ID]netip.Prefix{}, refused: map[peer.ID]time.Time{}, seen: map[peer.ID]bool{}}
 }
 
-// Follow adds the members of the Raft log.
+// Follow makes the peers that members returns, those in the Raft configuration, count as members too.
 func (t *Trust) Follow(members func() []peer.ID) { t.raftMembers.Store(&members) }
 
 // IsMember reports whether a peer may make member calls (INV-MEMBERS). It never blocks: an unknown
@@ -125,7 +126,8 @@ func (t *Trust) listed(id peer.ID) bool {
 	return slices.ContainsFunc(t.seeds, func(m api.Member) bool { return m.ID == id })
 }
 
-// Known returns the members in the pinset and the seeds that still count.
+// Known returns the members in the pinset and, until this peer's own admission is applied, those
+// that were listed when it was admitted.
 func (t *Trust) Known() ([]api.Member, error) {
 	members, err := t.members.Members()
 	if err != nil {
@@ -155,7 +157,7 @@ func (t *Trust) wasSeen(id peer.ID) bool {
 	return t.seen[id]
 }
 
-// Vouch runs the queued lookups until ctx is done.
+// Vouch asks the members about each unknown peer that IsMember has queued, until ctx is done.
 func (t *Trust) Vouch(ctx context.Context, members voucher) error {
 	var lookups sync.WaitGroup
 	defer lookups.Wait()

@@ -25,7 +25,7 @@ type wire struct {
 	left   int      // unread bytes of that record
 	source net.Conn // nil during the handshake
 	buffer []byte   // nil until bulk data arrives
-	unread []byte   // part of buffer
+	unread []byte   // the part of buffer that Read has not returned yet
 
 	mu     sync.Mutex // guards the following fields and orders writes
 	sink   net.Conn

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Keys of the first and the last pin of an export.
+// JSON keys that mark the first and the last pin of an export, so that a truncated file is detected.
 const (
-	KeyExportBegins = "export_begins" // true
-	KeyExportEnds   = "export_ends"   // the number of pins
+	KeyExportBegins = "export_begins" // its value is true
+	KeyExportEnds   = "export_ends"   // its value is the number of pins in the export
 )
 
 // ErrIncomplete is wrapped by the error of a record that reports missing lines of an export.
@@ -103,7 +103,8 @@ func (r *Reader) readArrayString() error {
 	return nil
 }
 
-// countExported counts an object and follows the marks of exports, of which several may be concatenated.
+// countExported counts an object towards the current export, and checks the count at the export's
+// end marker. Several exports may be concatenated.
 func (r *Reader) countExported(line int, text []byte) {
 	var marks map[string]json.RawMessage
 	if bytes.Contains(text, []byte("xport_")) { // omit the leading e: x is a rarer first byte, which makes the search fast
@@ -124,7 +125,7 @@ func (r *Reader) countExported(line int, text []byte) {
 	}
 }
 
-// endExport reports an export that is still open.
+// endExport queues an error if an export has begun and its end marker has not been read.
 func (r *Reader) endExport(line int) {
 	if r.exported > 0 {
 		r.incomplete(line, "the export has no end marker")

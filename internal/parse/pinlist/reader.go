@@ -14,14 +14,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
-// maxTitleLines is how many unreadable lines at the start are held back in case a header follows.
+// maxTitleLines is how many unreadable lines at the start of the input may be skipped as a title,
+// if a table header follows them.
 const maxTitleLines = 20
 
 // Options configure a Reader.
 type Options struct {
 	// Part accepts an export from which lines were removed.
 	Part bool
-	// Now is the time from which a column of durations counts.
+	// Now is the reference time for relative values in a table, such as an expiry of 30d.
 	Now time.Time
 }
 
@@ -38,7 +39,8 @@ type Record struct {
 	pin api.BulkLine // if the entry is not an object
 }
 
-// BulkLine parses the entry. With an error, the result has a CID if only an option is wrong.
+// BulkLine returns the entry as a pin request. With an error, the result still has its CID if only
+// an option is wrong.
 func (r *Record) BulkLine() (api.BulkLine, error) {
 	if r.JSON == nil {
 		return r.pin, r.Err
@@ -111,7 +113,7 @@ func (r *Reader) Lines() int {
 	return r.line
 }
 
-// Warnings lists what was skipped or assumed so far. There are only a few.
+// Warnings describes what the Reader has skipped or assumed so far, in at most 20 distinct messages.
 func (r *Reader) Warnings() []string { return r.warnings }
 
 // step reads one entry or one piece of punctuation.
@@ -137,7 +139,8 @@ func (r *Reader) step() error {
 	return r.readText()
 }
 
-// finish reports what is still open at the end of the input.
+// finish ends the input: it queues errors for an unclosed JSON list or export, and converts err to
+// the error that Next returns last.
 func (r *Reader) finish(err error) {
 	r.releaseTitles()
 	switch {
@@ -182,7 +185,7 @@ func (r *Reader) failUnlessTitle(line int, err error) {
 	r.titles = append(r.titles, Record{Line: line, Err: invalid(err)})
 }
 
-// invalid gives an error without a code the code invalid.
+// invalid wraps an error that has no API code with api.CodeInvalid. nil stays nil.
 func invalid(err error) error {
 	if _, ok := err.(*api.Error); ok || err == nil {
 		return err

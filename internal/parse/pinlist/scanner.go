@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// maxEntry limits an entry. The largest valid pin has about 30 KiB.
+	// maxEntry is the most bytes in one line, row or JSON object. The largest valid pin has about 30 KiB.
 	maxEntry = 1 << 20
-	// arenaSize is the size of one allocation for many objects.
+	// arenaSize is the size in bytes of a buffer that many JSON objects share, to save allocations.
 	arenaSize = 64 << 10
 )
 

@@ -22,7 +22,7 @@ var (
 	expiryColumns = []string{"expires", "expiresat", "expiry", "expirydate", "expiration", "expirationdate"}
 )
 
-// table is the meaning of the columns, from the header.
+// table describes a CSV or TSV table: its delimiter, and what each column of its header means.
 type table struct {
 	delimiter byte
 	header    []string
@@ -38,7 +38,7 @@ type optionColumn struct {
 	key   string // the KEY of a meta-KEY parameter
 }
 
-// columnKey ignores case, spaces and punctuation.
+// columnKey normalizes a column name: it keeps only letters and digits, in lower case.
 func columnKey(name string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsLetter(r) && !unicode.IsDigit(r) {
@@ -125,7 +125,7 @@ func (t *table) mapColumns() (ignored []string, _ error) {
 			continue
 		}
 		if slices.ContainsFunc(t.options, func(c optionColumn) bool { return c.param == column.param && c.key == column.key }) {
-			return nil, fmt.Errorf("the column %q repeats another; rename one", name)
+			return nil, fmt.Errorf("the column %q sets the same pin option as an earlier column; remove or rename one", name)
 		}
 		t.options = append(t.options, column)
 	}
@@ -190,7 +190,7 @@ func (t *table) parseReference(cells []string) (api.BulkLine, error) {
 	return parseReference(text)
 }
 
-// cell returns "" for a column that the row does not have.
+// cell returns the cell at index, or "" if the row has no such column.
 func cell(cells []string, index int) string {
 	if index < 0 || index >= len(cells) {
 		return ""

@@ -14,12 +14,13 @@ const (
 	TypeClaim     api.PinType = "claim"
 )
 
-// KeyClaims is the key under which an exported pin of the default namespace lists its claim records.
+// KeyClaims is the JSON key under which an exported pin of the default namespace lists its claims,
+// the individual requests to keep its CID.
 const KeyClaims = "claims"
 
-// retryExportLine handles an object that is not a valid bulk line for the reason cause. A pin with
-// claim records is read without them. The other lines that only an import can restore get an error
-// that says so.
+// retryExportLine handles a JSON object that failed to parse as a pin request with the error cause.
+// An exported pin is parsed again without its claims. Exported namespaces, tokens and claims get an
+// error that says how to restore them, and anything else gets cause.
 func retryExportLine(text []byte, cause error) (line api.BulkLine, err error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(text, &fields) != nil {

@@ -17,15 +17,15 @@ func Redact(text string) string {
 	return text
 }
 
-// Credential is one unchecked user:password of a file.
+// Credential is one user:password entry of a file, not yet validated, with its line number.
 type Credential struct {
 	Text string
 	Line int
 }
 
-// Credentials splits a file of users whose lines end in \n. Blank lines and lines that begin
-// with # are skipped. Each other line is one user, unless commas separate all users: commas
-// reports that case.
+// Credentials splits the text of a users file, whose lines end in \n, into user:password entries.
+// Blank lines and lines that begin with # are skipped. Each other line is one entry, unless commas
+// separate all entries; the result commas is then true.
 func Credentials(text string) (users []Credential, commas bool) {
 	var lines, items []Credential
 	separated := true // every line break so far has a comma

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// JSONTime is a time that is read from JSON with Time. null and "" are the zero time.
+// JSONTime is a time that is decoded from JSON by the function Time. null and "" are the zero time.
 type JSONTime time.Time
 
 // UnmarshalJSON reads a string or a number.
@@ -20,7 +20,7 @@ func (t *JSONTime) UnmarshalJSON(data []byte) error {
 	}
 	text, ok := scalar(data)
 	if !ok {
-		return errors.New(`a time is a string such as "2030-01-31T12:00:00Z"`)
+		return errors.New(`expected a time as a string such as "2030-01-31T12:00:00Z", not an array or an object`)
 	}
 	if text == "" {
 		return nil
@@ -30,14 +30,14 @@ func (t *JSONTime) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// JSONSize is a number of bytes that is read from JSON with Size. null and "" are 0.
+// JSONSize is a number of bytes that is decoded from JSON by the function Size. null and "" are 0.
 type JSONSize uint64
 
 // UnmarshalJSON reads a string or a number.
 func (s *JSONSize) UnmarshalJSON(data []byte) error {
 	text, ok := scalar(data)
 	if !ok {
-		return errors.New(`a size is a number or a string such as "10GiB"`)
+		return errors.New(`expected a size as a number or a string such as "10GiB", not an array or an object`)
 	}
 	if text == "" {
 		return nil
@@ -57,7 +57,7 @@ func (m *JSONStrings) UnmarshalJSON(data []byte) error {
 	}
 	var values map[string]json.RawMessage
 	if json.Unmarshal(data, &values) != nil {
-		return errors.New(`metadata is an object such as {"key": "value"}`)
+		return errors.New(`metadata must be a JSON object such as {"key": "value"}`)
 	}
 	*m = make(JSONStrings, len(values))
 	for key, value := range values {

@@ -16,14 +16,14 @@ type AmbiguousSizeError struct {
 	Grouped uint64 // the size if the comma is a thousands separator
 }
 
-// Error gives both readings.
+// Error suggests how to write each of the two possible sizes.
 func (e *AmbiguousSizeError) Error() string {
 	return fmt.Sprintf("%q is ambiguous; write %s or %s", e.Text, strings.Replace(e.Text, ",", "", 1), strings.Replace(e.Text, ",", ".", 1))
 }
 
 var (
 	sizeForm = regexp.MustCompile(`^([0-9.,](?:[0-9.,'_ ]*[0-9.])?) *([A-Za-z]*)$`)
-	// Groups of two digits are the Indian form.
+	// groupedDigits matches a number with thousands separators, including the Indian form 1,00,000.
 	groupedDigits = regexp.MustCompile(`^[1-9]\d{0,2}(?:(?:,\d{2,3})*,\d{3}|(?:\.\d{3})+|(?: \d{3})+|(?:'\d{3})+|(?:_\d{3})+)$`)
 	plainDigits   = regexp.MustCompile(`^\d*$`)
 )

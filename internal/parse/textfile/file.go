@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// MaxFileSize limits the text that ReadFile returns.
+// MaxFileSize is the most bytes of text that ReadFile returns; a longer file is an error.
 const MaxFileSize = 16 << 20
 
 // ReadFile returns the text of a small file, as NewReader does, and refuses invalid UTF-8.

@@ -12,8 +12,8 @@ import (
 // Cyrillic, Greek and East Asian encodings have longer runs.
 const maxAccentedRun = 3
 
-// FromWindows1252 converts text that is not valid UTF-8. It refuses text that looks like
-// another encoding or like corrupt UTF-8.
+// FromWindows1252 decodes text that is not valid UTF-8 as Windows-1252, and returns it as UTF-8. It
+// refuses text that looks like another encoding or like corrupt UTF-8.
 func FromWindows1252(text []byte) ([]byte, error) {
 	refusal := errors.New("the text is neither UTF-8 nor Windows-1252; save the file as UTF-8")
 	run := 0

@@ -28,7 +28,7 @@ func CreatePrivate(path string, data []byte) (created bool, err error) {
 	return err == nil, err
 }
 
-// writeViaTemp writes data to a unique temporary file and calls publish to give it its final name.
+// writeViaTemp writes data to a unique temporary file and calls name to give it its final path.
 func writeViaTemp(path string, data []byte, name func(from, to string) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // mode 0600
 	if err != nil {

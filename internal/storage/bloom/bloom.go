@@ -21,7 +21,7 @@ type Set struct {
 }
 
 const (
-	minCapacity       = 1 << 16 // of the first layer
+	minCapacity       = 1 << 16 // minimum capacity of the first layer, in keys
 	falsePositiveRate = 0.002   // of a full layer
 )
 
@@ -71,6 +71,6 @@ func (s *Set) contains(key string) bool {
 // IsComplete reports whether the set covers every key of the store.
 func (s *Set) IsComplete() bool { return s.complete }
 
-// Stale reports whether so many keys were deleted from the store, which now has n, that the set
-// should be refilled.
+// Stale reports whether the set holds so many deleted keys that it should be refilled. n is the
+// number of keys that the store has now.
 func (s *Set) Stale(n uint64) bool { return s.complete && s.added > 4*max(n, minCapacity) }

@@ -15,17 +15,17 @@ import (
 
 // ClusterInfo describes the cluster that a peer belongs to.
 type ClusterInfo struct {
-	ID     string // of the cluster
+	ID     string // cluster ID
 	Secret []byte // 32-byte pre-shared key of the cluster swarm
 	// Founder means that this peer created the cluster and may bootstrap Raft.
 	Founder bool
-	// Founded means that it has done so. It never bootstraps again: a second cluster with the same ID
-	// and secret would attract the first one's peers.
+	// Founded means that this peer has bootstrapped Raft. It never does so again: a second cluster with
+	// the same ID and secret would attract the first one's peers.
 	Founded bool
 	// Removed means that the cluster has permanently removed this peer.
 	Removed bool
-	// ScaledDown means that this peer started to leave because its pod was scaled down. If it is
-	// started again, it stays or rejoins.
+	// ScaledDown means that this peer started to leave because its Kubernetes pod was scaled down. If
+	// it is started again, it stays or rejoins.
 	ScaledDown bool
 	// Recovered is when 'cluster-service recover' made this peer the only member, or zero.
 	Recovered time.Time
@@ -65,7 +65,7 @@ func (c clusterJSON) checkSum() error {
 	return err
 }
 
-// NewClusterInfo returns the ID and secret of a new cluster.
+// NewClusterInfo generates the random ID and secret of a new cluster, with this peer as its founder.
 func NewClusterInfo() ClusterInfo {
 	var id [16]byte
 	secret := make([]byte, 32)
@@ -121,7 +121,7 @@ type Seed struct {
 	Addresses []string `json:"addresses"`
 }
 
-// NewSeed returns the Seed of a member.
+// NewSeed returns a member's ID, name and addresses as text, for storing in JSON.
 func NewSeed(m api.Member) Seed {
 	out := Seed{ID: m.ID.String(), Name: m.Name}
 	for _, addr := range m.Addresses {
@@ -130,7 +130,7 @@ func NewSeed(m api.Member) Seed {
 	return out
 }
 
-// Member parses the Seed.
+// Member parses the stored peer ID and addresses into an api.Member.
 func (m Seed) Member() (api.Member, error) {
 	id, err := api.DecodePeer(m.ID)
 	if err != nil {

@@ -89,7 +89,8 @@ func CheckComplete(dir string) error {
 	return nil
 }
 
-// Load reads a data directory.
+// Load reads the identity and cluster of the peer in dir. It fails with not_found if there is no
+// peer or it has no cluster yet.
 func Load(dir string) (Peer, error) {
 	if err := CheckComplete(dir); err != nil {
 		return Peer{}, err

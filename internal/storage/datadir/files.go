@@ -22,7 +22,7 @@ const (
 	clusterFile   = "cluster.json"
 	NodesFile     = "nodes.json"
 	ReplacingFile = "replacing.json"
-	ReserveFile   = "reserve" // only reserves disk space
+	ReserveFile   = "reserve" // holds no data; keeps disk space free for when the disk fills up
 	AlertsFile    = "alerts.json"
 	formatFile    = "format"
 	lockFile      = "lock"
@@ -76,7 +76,7 @@ func ReadJSON(path string, into any) error {
 	}
 	data = bytes.TrimPrefix(data, []byte("\ufeff")) // byte order mark, added by some editors
 	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields() // a field name may be corrupt
+	decoder.DisallowUnknownFields() // an unknown field may be a known one whose name was corrupted
 	if err := decoder.Decode(into); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func ReadJSON(path string, into any) error {
 	return nil
 }
 
-// WriteJSON atomically replaces a file with value.
+// WriteJSON atomically replaces a file with value as indented JSON, readable only by its owner.
 func WriteJSON(path string, value any) error {
 	data, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
@@ -120,7 +120,7 @@ func RecordExit(dir string, why error) error {
 	return nil
 }
 
-// LastExit returns the stored record, or false if there is no readable one.
+// LastExit returns when and why the peer last stopped with an error, or false if that is not recorded.
 func LastExit(dir string) (Exit, bool) {
 	var end Exit
 	err := ReadJSON(filepath.Join(dir, exitFile), &end)

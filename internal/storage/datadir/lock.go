@@ -43,7 +43,7 @@ func lock(dir string) (unlock func() error, err error) {
 
 const lockTimeout = 10 * time.Second
 
-// Await is Lock, but waits up to lockTimeout for a command or an exiting process to finish.
+// Await is like Lock, but waits up to lockTimeout for another process to release the directory.
 func Await(ctx context.Context, dir string, logger *slog.Logger) (unlock func() error, err error) {
 	giveUp := time.After(lockTimeout)
 	for logged := false; ; logged = true {

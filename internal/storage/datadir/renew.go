@@ -12,14 +12,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
-// formerDir holds the state that Renew archived, enough for 'state export'. Later ones are numbered.
+// formerDir is the subdirectory in which Renew archives the old Raft log and pinset, enough for
+// 'state export'. Later archives are named former-2, former-3 and so on.
 const formerDir = "former"
 
 // Former returns the directories in which Renew archived state of the given cluster.
 func Former(dir, clusterID string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("look for former peers: %w", err)
+		return nil, fmt.Errorf("look for the archived state of former peers: %w", err)
 	}
 	var out []string
 	for _, entry := range entries {

@@ -45,7 +45,7 @@ func predatesGatewayAuth(dir string) bool {
 }
 
 func hasRun(dir string) bool {
-	found, _ := exists(filepath.Join(dir, NodesFile)) // an error counts as no, which is the safe answer
+	found, _ := exists(filepath.Join(dir, NodesFile)) // on an error, assume that it has not run, which keeps the gateway restricted
 	return found
 }
 

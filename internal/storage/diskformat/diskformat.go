@@ -8,13 +8,13 @@ import (
 // FirstClusterVersion is the only cluster version that the first release supports.
 const FirstClusterVersion = 1
 
-// Pinset provides the cluster version.
+// Pinset reports the highest command version that the cluster has enabled, and signals changes.
 type Pinset interface {
 	Version() uint32
 	Changed() <-chan struct{}
 }
 
-// Tracker owns the status store.
+// Tracker is the pin tracker, whose status store may still be in the first release's format.
 type Tracker interface {
 	OldLayout() bool
 	UpgradeLayout() error
@@ -28,7 +28,8 @@ type Upgrader struct {
 	Logger     *slog.Logger
 }
 
-// Run upgrades the formats once the cluster version is raised, and then waits for ctx.
+// Run upgrades the disk formats once the cluster version is raised. It returns when ctx is done or
+// the upgrade fails.
 func (u Upgrader) Run(ctx context.Context) error {
 	if u.Tracker.OldLayout() {
 		u.Logger.Info("keeping the disk formats of the first release until the cluster version is raised, so that this peer can be rolled back")

@@ -15,7 +15,7 @@ import (
 // running in both cases, unlike with a corrupt Raft log.
 type Corruption struct {
 	FS        vfs.FS
-	Pinset    string                  // directory that keeps a corrupt pinset, if any
+	Pinset    string                  // directory to which a corrupt pinset was moved; empty if none
 	Snapshots func() map[string]error // corrupt snapshots, by path
 }
 

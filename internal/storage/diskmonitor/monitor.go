@@ -26,8 +26,8 @@ const (
 	dataDirHeadroom = 128 << 20
 	// minFreeToOpen is how much the databases of an IPFS repository may write while opening.
 	minFreeToOpen = 16 << 20
-	// Space for blocks is low below 1/lowShare of the capacity, capped at lowBytes unless
-	// ipfs.storage_max is set.
+	// Space for blocks counts as low when less than 1/lowShare of the capacity is left. That threshold
+	// is capped at lowBytes unless ipfs.storage_max is set.
 	lowShare = 20
 	lowBytes = 4 << 30
 )
@@ -35,7 +35,7 @@ const (
 // Monitor periodically checks the disks of the data directory and the IPFS repository.
 type Monitor struct {
 	dir        string
-	repository string                                // empty for an external node
+	repository string                                // directory of the IPFS repository; empty for an external node
 	storageMax uint64                                // ipfs.storage_max; 0 means no limit
 	nodeMax    func() uint64                         // Datastore.StorageMax of an external node, else nil
 	free       func(context.Context) (uint64, error) // bytes available for new blocks
@@ -53,7 +53,7 @@ type Node interface {
 	RepoSize(context.Context) (uint64, error)
 }
 
-// New returns a Monitor for the peer in dir; Run starts it. r may be nil.
+// New returns a Monitor for the peer in dir; Run starts it. The disk reserve r may be nil.
 func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 	m := &Monitor{
 		dir:        dir,
@@ -104,7 +104,8 @@ func preflight(c config.Config, dir string, space func(path string) (free, total
 	return out
 }
 
-// InitReserve creates the reserve file in the locked directory dir, or removes it if r is nil.
+// InitReserve creates the file that reserves disk space for r, or removes it from the data
+// directory dir if r is nil. The caller must hold the directory's lock.
 func InitReserve(r *reserve.Reserve, dir string, logger *slog.Logger) {
 	if r != nil {
 		r.Check()

@@ -28,7 +28,7 @@ type Fence struct {
 	tripped   atomic.Bool
 }
 
-// New returns a fence for the database in dir. name identifies it in errors, such as "pinset".
+// New returns a Fence for the database in dir. what names the database in errors, such as "pinset".
 func New(fs vfs.FS, dir, what string) *Fence { return &Fence{FS: fs, dir: dir, name: what} }
 
 // Fail marks the database as failed. Only the first error is kept.
@@ -88,7 +88,8 @@ func (f *Fence) do(path, what string, write func() error) error {
 	return nil
 }
 
-// create opens a file for writing. It returns a null file if the fence has tripped.
+// create calls open to open a file for writing. If that or an earlier write in the database
+// directory has failed, it returns a file that discards writes.
 func (f *Fence) create(path string, open func() (vfs.File, error)) (vfs.File, error) {
 	file := vfs.File(nullFile{})
 	err := f.do(path, "create a file", func() error {
@@ -122,17 +123,17 @@ func (f *Fence) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	})
 }
 
-// OpenReadWrite opens a fenced file.
+// OpenReadWrite opens a file whose write errors are hidden from Pebble and reported by Err.
 func (f *Fence) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	return f.create(name, func() (vfs.File, error) { return f.FS.OpenReadWrite(name, category, opts...) })
 }
 
-// ReuseForWrite renames a file and opens it as a fenced file.
+// ReuseForWrite renames a file and opens it so that its write errors are reported only by Err.
 func (f *Fence) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	return f.create(to, func() (vfs.File, error) { return f.FS.ReuseForWrite(from, to, category) })
 }
 
-// OpenDir opens a directory whose Sync is fenced.
+// OpenDir opens a directory. For the database directory, Sync errors are reported only by Err.
 func (f *Fence) OpenDir(name string) (vfs.File, error) {
 	dir, err := f.FS.OpenDir(name)
 	if err != nil || !f.covers(name) {
@@ -141,22 +142,22 @@ func (f *Fence) OpenDir(name string) (vfs.File, error) {
 	return &fencedFile{File: dir, fence: f}, nil
 }
 
-// Link links a file unless the fence has tripped.
+// Link creates a hard link. In the database directory it does nothing once a write has failed.
 func (f *Fence) Link(from, to string) error {
 	return f.do(to, "link a file", func() error { return f.FS.Link(from, to) })
 }
 
-// Remove removes a file unless the fence has tripped.
+// Remove removes a file. In the database directory it does nothing once a write has failed.
 func (f *Fence) Remove(name string) error {
 	return f.do(name, "remove a file", func() error { return f.FS.Remove(name) })
 }
 
-// RemoveAll removes files unless the fence has tripped.
+// RemoveAll removes a tree. In the database directory it does nothing once a write has failed.
 func (f *Fence) RemoveAll(name string) error {
 	return f.do(name, "remove files", func() error { return f.FS.RemoveAll(name) })
 }
 
-// Rename renames a file unless the fence has tripped.
+// Rename renames a file. In the database directory it does nothing once a write has failed.
 func (f *Fence) Rename(from, to string) error {
 	return f.do(to, "rename a file", func() error { return f.FS.Rename(from, to) })
 }
@@ -212,7 +213,7 @@ func (f *fencedFile) SyncTo(length int64) (full bool, err error) {
 	return full, err
 }
 
-// Stat is fenced because Pebble panics if it cannot stat a WAL that it is about to write.
+// Stat hides errors as Write does, because Pebble panics if it cannot stat a WAL that it will write.
 func (f *fencedFile) Stat() (info vfs.FileInfo, err error) {
 	info = nullInfo{}
 	err = f.do("stat a file", func() error {
@@ -225,7 +226,7 @@ func (f *fencedFile) Stat() (info vfs.FileInfo, err error) {
 	return info, err
 }
 
-// Close closes the file even after the fence has tripped.
+// Close closes the file, even after a failed write. An error is reported only by Fence.Err.
 func (f *fencedFile) Close() error {
 	err := f.File.Close()
 	return f.do("close a file", func() error { return err })

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// burstKeys is the number of new items that makes a mostly new batch start or extend a burst.
+	// burstKeys is the minimum number of new keys with which a batch starts or extends a burst, a
+	// period of bulk inserts during which compactions are deferred.
 	burstKeys = 128
 	// burstDuration is how long a burst lasts after its latest batch.
 	burstDuration = time.Second
@@ -37,13 +38,14 @@ type Bursts struct {
 	catchingUp bool      // burstSublevels was reached and compaction has not caught up
 }
 
-// NewBursts returns a scheduler for Config.Bursts.
+// NewBursts returns a compaction scheduler for one database. Pass it to Open in Config.Bursts.
 func NewBursts() *Bursts {
 	return &Bursts{wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 }
 
-// Wrote reports that a batch of all items was written, of which fresh are known to be new. A large,
-// mostly new batch starts or extends a burst.
+// Wrote tells the scheduler that a batch was written: all is its number of items and fresh the
+// number known to be new. A large, mostly new batch starts or extends a period of deferred
+// compactions.
 func (b *Bursts) Wrote(fresh, all int) {
 	if fresh < burstKeys || fresh < all-all/8 {
 		return
@@ -73,7 +75,7 @@ func (b *Bursts) Register(_ int, db pebble.DBForCompaction) {
 	}()
 }
 
-// Unregister stops that goroutine.
+// Unregister stops the goroutine that Register started and waits for it to exit.
 func (b *Bursts) Unregister() {
 	close(b.stop)
 	<-b.done
@@ -162,11 +164,11 @@ func (b *Bursts) Done() {
 	b.UpdateGetAllowedWithoutPermission()
 }
 
-// Started does nothing.
+// Started implements pebble.CompactionGrantHandle and does nothing.
 func (b *Bursts) Started() {}
 
-// MeasureCPU does nothing.
+// MeasureCPU implements pebble.CompactionGrantHandle and does nothing.
 func (b *Bursts) MeasureCPU(pebble.CompactionGoroutineKind) {}
 
-// CumulativeStats does nothing.
+// CumulativeStats implements pebble.CompactionGrantHandle and does nothing.
 func (b *Bursts) CumulativeStats(pebble.CompactionGrantHandleStats) {}

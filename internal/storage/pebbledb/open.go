@@ -23,7 +23,7 @@ type Config struct {
 	Format pebble.FormatMajorVersion
 	// Existing makes Open fail if the database does not exist.
 	Existing bool
-	// ReadOnly prevents all writes to the directory, including the corruption mark.
+	// ReadOnly prevents all writes to the directory, even of the file that marks it as corrupt.
 	ReadOnly bool
 	Logger   *slog.Logger          // receives Pebble's log; may be nil
 	Bursts   *Bursts               // if nil, compactions are never deferred
@@ -69,7 +69,7 @@ func (c Config) options(dir string, fence *fencefs.Fence) *pebble.Options {
 		Logger:                logger{c, fence},
 		EventListener: &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) {
 			if fence.Err() != nil {
-				return // caused by the writes that the fence dropped
+				return // the apparent corruption comes from writes dropped after that earlier failure
 			}
 			fence.Fail(fmt.Errorf("%s database is corrupt: %w", c.Name, info.Details))
 			if !c.ReadOnly {

@@ -18,15 +18,15 @@ type Runs struct {
 }
 
 const (
-	// runPrefixLen is the length of the prefix that the keys of a run share.
+	// runPrefixLen is the number of leading bytes by which Runs groups keys.
 	runPrefixLen = 5
-	// maxRuns limits the number of runs. The last run takes all other prefixes.
+	// maxRuns limits the number of key groups. The last group takes all further prefixes.
 	maxRuns = 16
 	// directKeys is the number of keys written directly to the batch. Grouping does not pay for small batches.
 	directKeys = 64
 )
 
-// NewRuns returns a Runs that writes to batch.
+// NewRuns returns a Runs that groups writes by key prefix until Join adds them to batch.
 func NewRuns(db *pebble.DB, batch *pebble.Batch) Runs { return Runs{db: db, batch: batch} }
 
 // For returns the batch for the next write of key. Writes of one key keep their order.
@@ -45,7 +45,7 @@ func (r *Runs) For(key []byte) *pebble.Batch {
 	return r.parts[len(r.parts)-1]
 }
 
-// Join appends the runs to the batch.
+// Join appends the grouped writes to the main batch. Call it before committing that batch.
 func (r *Runs) Join() error {
 	for i, part := range r.parts {
 		if err := r.batch.Apply(part, nil); err != nil {

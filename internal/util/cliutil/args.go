@@ -95,7 +95,7 @@ func commandNamed(commands []*cli.Command, name string) *cli.Command {
 	return nil
 }
 
-// ErrURL is the error of Open for a URL.
+// ErrURL is returned by Open when it is given a URL instead of a file name.
 var ErrURL = errors.New("expected a file, not a URL")
 
 // Open opens the file that an argument names. Its errors do not quote a URL or

@@ -5,12 +5,12 @@ import (
 	"syscall"
 )
 
-// Budget divides the file descriptors of a peer.
+// Budget is how many connections of each kind a peer may have, given its open file limit.
 type Budget struct {
 	PerAPI  int  // connections of each HTTP API
 	Cluster int  // connections of the cluster swarm
 	IPFS    int  // connections of the IPFS swarm; QUIC needs no descriptors
-	Scarce  bool // large stores may need more descriptors than are left
+	Scarce  bool // the limit is so low that large databases may run out of descriptors
 }
 
 const (
@@ -18,12 +18,13 @@ const (
 	fixedDescriptors = 80
 	minDescriptors   = 256
 	maxPerAPI        = 4096
-	// storeDescriptors is the most that the pinset (512), tracker and IPFS node (1000 each) keep open.
+	// storeDescriptors is the most files that the databases keep open: 512 for the pinset, and 1000
+	// each for the pin tracker and the IPFS node.
 	storeDescriptors = 2512
 )
 
-// ForPeer returns the budget of one of the given number of peers in this process. The Go runtime
-// has already raised the soft limit to the hard limit.
+// ForPeer returns one peer's share of the open file limit when the given number of peers run in
+// this process. The Go runtime has already raised the soft limit to the hard limit.
 func ForPeer(peers int) (Budget, error) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -7,16 +7,17 @@ import (
 	"sync"
 )
 
-// PeerHeadroom is the headroom for one peer. A peer's live heap is about 40 MB, or 130 MB with ten
-// million pins, much of it in pointer-free filters.
+// PeerHeadroom is the argument of Start for one peer: the bytes that may be allocated between two
+// collections. A peer's live heap is about 40 MB, or 130 MB with ten million pins, much of it in
+// pointer-free filters.
 const PeerHeadroom = 64 << 20
 
 const (
 	// defaultPercent is Go's default GOGC.
 	defaultPercent = 100
-	minPercent     = 50 // lower bound, however large the heap is
+	minPercent     = 50 // lowest GOGC, however large the heap is
 	maxPercent     = 2000
-	percentStep    = 10 // avoids small changes: each one briefly stops the world
+	percentStep    = 10 // GOGC is rounded to this, because each change briefly stops the world
 )
 
 // Start adjusts GOGC after each collection, so that the given number of bytes, or half the live
@@ -68,7 +69,8 @@ func (r *tuner) stop() {
 	debug.SetGCPercent(defaultPercent)
 }
 
-// percentFor returns the GOGC value that gives the headroom.
+// percentFor returns the GOGC value that lets a heap of live bytes grow by headroom bytes, within
+// minPercent and maxPercent.
 func percentFor(live, headroom uint64) int {
 	percent := 100 * headroom / max(live, 1)
 	return int(min(max(percent, minPercent), maxPercent) / percentStep * percentStep)

@@ -28,8 +28,8 @@ func New(level slog.Leveler, format string, out io.Writer) *slog.Logger {
 
 const (
 	levelStep      = slog.LevelError - slog.LevelWarn
-	repeatInterval = 30 * time.Second // between two copies of a warning
-	streakGap      = 15 * time.Second // ends a streak; exceeds Raft's longest retry backoff
+	repeatInterval = 30 * time.Second // minimum time between two log lines with the same warning
+	streakGap      = 15 * time.Second // a pause this long ends a run of repeats; exceeds Raft's longest retry backoff
 	maxMessages    = 1000             // distinct messages remembered
 )
 
@@ -50,7 +50,7 @@ func isTransient(message string) bool {
 	return false
 }
 
-// streak is a run of one message without a pause of streakGap.
+// streak is a series of repeats of one log message, each less than streakGap after the last.
 type streak struct{ first, last, logged time.Time }
 
 type repeatLimiter struct {

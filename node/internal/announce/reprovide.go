@@ -12,7 +12,7 @@ import (
 	"go.uber.org/fx"
 )
 
-// A Finder lists CIDs from a repository's datastore.
+// A Finder lists, from a repository's datastore, CIDs to announce in addition to Kubo's own.
 type Finder func(context.Context, ds.Datastore) ([]cid.Cid, error)
 
 // RegisterReprovider adds the CIDs from find to every reprovide cycle. Without it, Kubo announces
@@ -64,8 +64,8 @@ func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc) pro
 	}
 }
 
-// Allowed reports whether a CID may be announced. An identity CID contains its block, which
-// for the pin of MFS is the link to all of a node's files, and no node needs a provider for it.
+// Allowed reports whether a CID may be announced. Identity CIDs may not: they need no provider, and
+// they contain their block, so the one that pins MFS would reveal the link to all of a node's files.
 func Allowed(c cid.Cid) bool { return c.Prefix().MhType != multihash.IDENTITY }
 
 // send sends c if it may be announced, and reports whether to continue.

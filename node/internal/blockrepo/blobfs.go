@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blobFS turns a corrupt blob file into an I/O error on Open, which Pebble and its callers handle.
-// Pebble v2.1.6 would panic on a corrupt footer. See recoverMissingBlob for files that are missing
-// when the database is opened.
+// blobFS turns a missing or corrupt blob file, where Pebble keeps large values, into an I/O error
+// on Open. Pebble v2.1.6 would panic on a corrupt footer. See recoverMissingBlob for files that are
+// missing when the database is opened.
 type blobFS struct{ vfs.FS }
 
 func (f blobFS) Unwrap() vfs.FS { return f.FS }

@@ -29,8 +29,8 @@ import (
 var corruptPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
-	// maxCorruptBlocks limits the records. A disk with more is beyond block-by-block repair; further
-	// corrupt blocks only fail to read.
+	// maxCorruptBlocks limits how many corrupt blocks are recorded. A disk with more is beyond
+	// block-by-block repair; further corrupt blocks only fail to read.
 	maxCorruptBlocks = 10_000
 	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
 	maxBlockAlerts = 20
@@ -61,7 +61,7 @@ type CorruptBlocks struct {
 	recordsMu sync.Mutex
 
 	mu         sync.Mutex
-	reasons    map[ds.Key]string // by datastore key
+	reasons    map[ds.Key]string // why each block is corrupt or lost, by datastore key
 	listed     []cid.Cid         // cached result of List; nil if stale
 	overflowed bool              // maxCorruptBlocks was exceeded
 	readErr    error             // last read error that was not corruption
@@ -127,7 +127,7 @@ func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan str
 }
 
 // dropReappeared deletes the records of lost blocks that exist again. Part of the repository may
-// have been unavailable, or an older release that cannot see it may have run.
+// have been unavailable for a while, or was invisible to an older release that ran in between.
 func (d *CorruptBlocks) dropReappeared(ctx context.Context) error {
 	for block, why := range d.reasons {
 		if !strings.HasPrefix(why, reasonLost) {
@@ -161,7 +161,8 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// Check returns a CorruptError if block is in the set, and nil otherwise.
+// Check returns a CorruptError if block is recorded as corrupt or lost, and nil otherwise. It reads no
+// data.
 func (d *CorruptBlocks) Check(block ds.Key) error {
 	if d.count.Load() == 0 {
 		return nil
@@ -186,7 +187,8 @@ func isCorruption(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// recordReadError records a failed read and returns the error for the reader.
+// recordReadError records a failed read, as a corrupt block or as a transient error, and returns
+// the error to report.
 func (d *CorruptBlocks) recordReadError(ctx context.Context, block ds.Key, err error) error {
 	if isCorruption(err) {
 		return d.Add(ctx, block, err.Error())
@@ -199,7 +201,8 @@ func (d *CorruptBlocks) recordReadError(ctx context.Context, block ds.Key, err e
 	return err
 }
 
-// Add durably records a block as corrupt and returns the error for its reader.
+// Add durably records a block as corrupt. It always returns a CorruptError, to be passed to the
+// block's reader.
 func (d *CorruptBlocks) Add(ctx context.Context, block ds.Key, why string) error {
 	if _, err := d.record(ctx, block, why); err != nil {
 		return errors.Join(d.errorOf(block, why), err)
@@ -275,7 +278,8 @@ func (d *CorruptBlocks) isLost(block ds.Key) bool {
 	return strings.HasPrefix(d.reasons[block], reasonLost)
 }
 
-// SetOnline sets the function that reports whether other nodes can be reached. Until then they cannot.
+// SetOnline sets the function that reports whether other nodes can be reached. Until then the
+// answer is no.
 func (d *CorruptBlocks) SetOnline(online func() bool) { d.online.Store(&online) }
 
 // Counts returns how many blocks were verified, how many were found corrupt, and how many are
@@ -322,7 +326,7 @@ func (d *CorruptBlocks) remove(block ds.Key, repaired bool) {
 	d.count.Store(int64(len(d.reasons)))
 }
 
-// List returns the blocks in the set, sorted. The slice is cached and must not be modified.
+// List returns the corrupt and lost blocks, sorted. The slice is cached and must not be modified.
 func (d *CorruptBlocks) List() []cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -89,7 +89,7 @@ func (f diskFullFS) cancelIfFull(ctx context.Context, do func(context.Context) e
 	return err
 }
 
-// abandonIfFull runs do, and stops waiting for it if a table write fails for lack of space.
+// abandonIfFull runs do. If a table write fails for lack of space, it returns nil and leaves do running.
 func (f diskFullFS) abandonIfFull(do func() error) error {
 	f.reset()
 	done := make(chan error, 1)

@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	// largeBlockSize is the size from which a block is stored in a pack, where it is written only once.
+	// largeBlockSize is the size from which a block goes to an append-only pack file, where it is
+	// written only once.
 	largeBlockSize = 64 << 10
 	// These suffixes are appended to the database path. legacySuffix names the database that held large
 	// blocks before packs existed; it is still read, but gets no new blocks.
@@ -37,7 +38,7 @@ const (
 // metadata that survives a crash has its blocks.
 type hybridStore struct {
 	fs     vfs.FS
-	path   string // of the database
+	path   string // directory of the database
 	db     *pebbleStore
 	legacy *pebbleStore // may be nil
 
@@ -125,7 +126,7 @@ var (
 	hasLegacyKey = ds.NewKey("/holdfast/repository-has-former")
 )
 
-// previousID returns the ID written by a release without packs.
+// previousID returns the repository ID that was stored before the repository had packs.
 func (s *hybridStore) previousID() ([]byte, error) {
 	id, err := s.db.get(RepoIDKey)
 	if s.legacy == nil || !errors.Is(err, ds.ErrNotFound) {
@@ -369,7 +370,8 @@ func (s *hybridStore) Close() error {
 	return errors.Join(err, s.db.Close())
 }
 
-// noPacksFile, in a repository that has no packs yet, keeps large blocks in the database.
+// noPacksFile is a marker file that keeps large blocks in the database, unless the repository
+// already has packs.
 const noPacksFile = "holdfast-no-packs"
 
 // AllowPacks sets whether the repository in dir may start to use packs. The choice is stored in the
@@ -377,7 +379,7 @@ const noPacksFile = "holdfast-no-packs"
 func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 	path := fs.PathJoin(dir, noPacksFile)
 	if _, err := fs.Stat(path); allow == (err != nil) {
-		return nil // nothing is written, so a full disk does not prevent a start
+		return nil // already set; nothing is written, so a full disk does not prevent a start
 	}
 	if allow {
 		return fs.Remove(path)
@@ -388,7 +390,7 @@ func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 	return atomicfile.Replace(fs, path, nil)
 }
 
-// usesPacks reports whether large blocks go to packs.
+// usesPacks reports whether large blocks go to pack files: they do if packs exist or noPacksFile does not.
 func (s *hybridStore) usesPacks() bool {
 	if s.packs.Load() != nil {
 		return true

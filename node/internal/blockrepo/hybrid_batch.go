@@ -37,7 +37,7 @@ func (b *hybridBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 		if !b.deletes && b.store.inDatabase(ctx, key, value) {
 			return nil
 		}
-		if _, err := b.store.ensurePacks(); err == nil { // otherwise fall back to the database
+		if _, err := b.store.ensurePacks(); err == nil { // if the packs cannot be created, the block goes to the database
 			b.packed = append(b.packed, pack.Change{Key: key, Data: value})
 			return nil
 		}
@@ -127,11 +127,11 @@ func commit(db *pebble.DB, changes []change) error {
 			err = batch.Set(c.key, c.value, nil)
 		}
 		if err != nil {
-			return fmt.Errorf("write: %w", err)
+			return fmt.Errorf("write batch to the database: %w", err)
 		}
 	}
 	if err := batch.Commit(pebble.NoSync); err != nil {
-		return fmt.Errorf("write: %w", err)
+		return fmt.Errorf("write batch to the database: %w", err)
 	}
 	return nil
 }

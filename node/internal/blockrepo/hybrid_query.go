@@ -34,7 +34,7 @@ func (s *hybridStore) Query(ctx context.Context, q query.Query) (query.Results, 
 		add(it, it.next)
 	}
 	if packs := s.packs.Load(); packs != nil {
-		if err := packs.Sync(ctx); err != nil { // so that the index is complete
+		if err := packs.Sync(ctx); err != nil { // sync first, because blocks are added to the pack index only when they are synced
 			return nil, errors.Join(err, all.close())
 		}
 		it, _, err := s.db.startQuery(pack.IndexPrefix, query.Query{Prefix: q.Prefix, Orders: q.Orders})
@@ -46,7 +46,7 @@ func (s *hybridStore) Query(ctx context.Context, q query.Query) (query.Results, 
 	return query.NaiveQueryApply(rest, query.ResultsFromIterator(q, query.Iterator{Next: all.next, Close: all.close})), nil
 }
 
-// nextPacked returns the next entry of the pack index as a block entry.
+// nextPacked returns the next block in the pack index as a query result, with the block's size and data.
 func nextPacked(it *pebbleQuery, packs *pack.Store, q query.Query) (query.Result, bool) {
 	for {
 		r, ok := it.next()

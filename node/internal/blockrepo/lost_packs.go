@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/go-datastore/query"
 )
 
-// recordLostBlocks writes corruption records for the blocks of packs that were lost or truncated
+// recordLostBlocks records as lost the blocks of pack files that disappeared or were truncated
 // since the last run. If there are too many, or they cannot be listed, it deletes the repository ID
 // instead, so that all pins are checked. It runs before the store is in use, and is fast if no pack is
 // missing.
@@ -37,7 +37,7 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
 			return fmt.Errorf("delete the ID of a repository with missing packs: %w", err)
 		}
-		return nil // setting the new ID clears packs.Missing
+		return nil // storing the next repository ID clears packs.Missing
 	}
 	batch := hybridBatch{store: s}
 	for record := range records {

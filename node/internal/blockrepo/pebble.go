@@ -66,7 +66,7 @@ func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 		}
 	}
 	for i := range o.Levels {
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10) // every fetch first looks up absent keys
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10) // Bloom filters, because every fetch first looks up absent keys
 	}
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		garbage := 0.2
@@ -195,8 +195,8 @@ func checkManifest(fs vfs.FS, path string) (bool, error) {
 	return false, err
 }
 
-// deleteID deletes the repository ID and the marker of the pack index, so that the index is rebuilt
-// and all pins are checked and fetched again.
+// deleteID deletes the repository ID and the key that marks the pack index as built, so that the
+// index is rebuilt and all pins are checked and fetched again.
 func deleteID(fs vfs.FS, path string, store *pebbleds.Datastore) error {
 	err := errors.Join(store.DB.Delete(RepoIDKey.Bytes(), pebble.NoSync), store.DB.Delete(packedIDKey.Bytes(), pebble.NoSync),
 		store.DB.Delete([]byte(pack.IndexPrefix), pebble.NoSync), store.DB.Delete(legacyIDKey.Bytes(), pebble.NoSync), store.DB.Flush())

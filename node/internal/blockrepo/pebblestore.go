@@ -31,7 +31,7 @@ type pebbleStore struct {
 	once   sync.Once
 	mu     sync.Mutex
 	closed bool
-	open   map[*pebbleQuery]struct{} // must be ended before Pebble closes
+	open   map[*pebbleQuery]struct{} // running queries, which must be ended before Pebble closes
 }
 
 func newPebbleStore(store *pebbleds.Datastore, blobMissing *atomic.Bool) *pebbleStore {
@@ -251,7 +251,7 @@ type pebbleQuery struct {
 	mu      sync.Mutex
 	iter    *pebble.Iterator // nil once the query has ended
 	started bool
-	err     error // returned once
+	err     error // error to return as the next result, once
 }
 
 func (it *pebbleQuery) next() (query.Result, bool) {
@@ -297,7 +297,7 @@ func (it *pebbleQuery) finalResult() (query.Result, bool) {
 	}
 	if err := it.err; err != nil {
 		it.err = nil
-		return query.Result{Error: fmt.Errorf("query: %w", asTableError(err))}, true
+		return query.Result{Error: fmt.Errorf("query the database: %w", asTableError(err))}, true
 	}
 	return query.Result{}, false
 }
@@ -315,7 +315,7 @@ func (it *pebbleQuery) closeIter() error {
 	return err
 }
 
-// abort ends the query early. Its next result is cause, if that is not nil.
+// abort ends the query early. Its next result is the error why, if that is not nil.
 func (it *pebbleQuery) abort(why error) error {
 	it.mu.Lock()
 	defer it.mu.Unlock()
@@ -344,7 +344,7 @@ func (s *pebbleStore) CollectGarbage(ctx context.Context) error {
 			return s.DB.Compact(ctx, []byte(prefix+"/"), []byte(prefix+"0"), false)
 		})
 		if err != nil {
-			return fmt.Errorf("compact: %w", asTableError(err))
+			return fmt.Errorf("compact the database: %w", asTableError(err))
 		}
 	}
 	return nil

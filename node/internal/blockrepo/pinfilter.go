@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
 
-// pinIndexes are the pinner's indexes by CID. Each has a key prefix for every pinned CID, with one
-// entry per pin below it.
+// pinIndexes are the datastore prefixes under which Kubo's pinner indexes pins by CID. Each has a
+// key prefix for every pinned CID, with one entry per pin below it.
 var pinIndexes = []string{recursiveIndex, directIndex}
 
 const recursiveIndex, directIndex = "/pins/index/cidRindex", "/pins/index/cidDindex"
@@ -27,10 +27,10 @@ type pinFilter struct {
 	writing  sync.RWMutex // read-locked while entries are written; locked to take a snapshot
 	mu       sync.Mutex
 	prefixes bloom.Set
-	list     *PinList // the active list, or nil
+	list     *PinList // the PinList that a GC run is using, or nil
 }
 
-// pinPrefix returns the CID prefix of a key in a pin index.
+// pinPrefix returns the part of a pin index key up to and including the CID. ok is false for other keys.
 func pinPrefix(key string) (prefix string, ok bool) {
 	for _, index := range pinIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
@@ -41,7 +41,7 @@ func pinPrefix(key string) (prefix string, ok bool) {
 	return "", false
 }
 
-// isEmpty reports whether prefix certainly has no entries.
+// isEmpty reports whether prefix names a CID in a pin index that certainly has no pin there.
 func (p *pinFilter) isEmpty(prefix string) bool {
 	prefix, ok := pinPrefix(prefix)
 	if !ok {

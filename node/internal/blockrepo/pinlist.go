@@ -28,10 +28,10 @@ type PinList struct {
 
 	// Guarded by store.pinFilter.mu.
 	added       []string // index entries written since the last listing
-	incremental bool     // added is complete; otherwise the next listing is a full one
+	incremental bool     // added has every new pin; otherwise the next listing is a full one
 }
 
-// ListPins starts a list, which must be closed.
+// ListPins returns a PinList, which yields Kubo's pins and tracks new ones. The caller must close it.
 func (s *Store) ListPins() *PinList {
 	l := &PinList{store: s, limit: maxAddedPins}
 	s.pinFilter.mu.Lock()
@@ -104,7 +104,7 @@ func (s *Store) allPins(ctx context.Context, yield func(entry string) error) err
 	return nil
 }
 
-// existingPins yields those of the entries that still exist.
+// existingPins yields those of the given pin index keys that are still in the datastore.
 func (s *Store) existingPins(ctx context.Context, entries []string, yield func(entry string) error) error {
 	for _, entry := range entries {
 		has, err := s.Datastore.Has(ctx, ds.RawKey(entry))

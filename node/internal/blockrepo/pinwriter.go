@@ -32,7 +32,7 @@ type kuboPin struct {
 
 // NewPinWriter returns a writer of pins with the given name, which must not be empty.
 func NewPinWriter(to ds.Batch, name string) *PinWriter {
-	const random = 24 // of the 32 hex digits in a pin ID
+	const random = 24 // random digits among the 32 hex digits of a pin ID; the rest is a counter
 	return &PinWriter{batch: to, name: name, idPrefix: ds.RandomKey().Name()[:random],
 		encoder: codec.NewEncoderBytes(new([]byte), &codec.CborHandle{})}
 }

@@ -18,7 +18,8 @@ import (
 // subtracted from it.
 const measurementTTL = time.Second
 
-// maxRefusalAge is the maximum age of a measurement that is used to refuse a write.
+// maxRefusalAge is how old a measurement of free space may be for a write to be refused without
+// measuring again.
 const maxRefusalAge = 20 * time.Millisecond
 
 // writeSize is the space that a write of blocks needs.
@@ -37,8 +38,9 @@ func (d *writeSize) add(size int) {
 	}
 }
 
-// repairShare lets repairs use 1/repairShare of the reserve. GC cannot run while a pin is
-// incomplete, because it needs the links of the missing block, so repair must work on a full disk.
+// repairShare lets rewrites of corrupt or lost blocks use 1/repairShare of the disk space that is
+// kept free. GC cannot run while a pin is incomplete, because it needs the missing block's links,
+// so repair must work on a full disk.
 const repairShare = 4
 
 // maxCleanupWrite is the largest write that AllowCleanup admits. It covers a directory block, which
@@ -50,7 +52,7 @@ type Space struct {
 	dir         string
 	layout      Layout
 	max         uint64                  // StorageMax; 0 means no limit
-	reserve     uint64                  // 0 derives it from the disk's size
+	reserve     uint64                  // bytes of the disk to keep free; 0 derives it from the disk's size
 	aside       func(dir string) uint64 // may be nil
 	usage       func(context.Context) (uint64, error)
 	diskUsage   func(dir string) (free, total uint64, err error)
@@ -60,7 +62,7 @@ type Space struct {
 	enforced   bool // false while the node opens, when Kubo writes a few blocks
 	measuredAt time.Time
 	free       uint64
-	limit      string // describes the limit behind free and the fix, for errors
+	limit      string // text for no_space errors: which limit determines free, and how to fix it
 	repairFree uint64 // bytes available to repairs
 	writing    uint64 // bytes admitted but possibly not on disk yet
 	cleanups   int    // active AllowCleanup calls
@@ -110,7 +112,7 @@ type diskSpace struct {
 	free      uint64 // free on the disk
 	available uint64 // available to new blocks
 	floor     uint64 // unavailable even to repairs
-	limit     string // describes the limit behind available and the fix
+	limit     string // text for no_space errors: which limit determines available, and how to fix it
 }
 
 func (s *Space) measureDisk(dir string) (diskSpace, error) {
@@ -124,7 +126,7 @@ func (s *Space) measureDisk(dir string) (diskSpace, error) {
 	}
 	out := diskSpace{free: free, floor: keepFree - keepFree/repairShare}
 	if s.aside != nil {
-		keepFree += s.aside(dir) // repairs and cleanup may still use it
+		keepFree += s.aside(dir) // repairs and cleanup may still use the bytes set aside
 	}
 	out.available = free - min(free, keepFree)
 	out.limit = "above the " + humanize.IBytes(keepFree) + " of the disk that must stay free; free some space on the disk of " + dir
@@ -150,7 +152,7 @@ func (s *Space) refresh(ctx context.Context) error {
 }
 
 // admit reserves space for a write, or returns no_space. Call written when the write has ended. A
-// repair, which overwrites corrupt blocks, may exceed the maximum and use part of the reserve.
+// repair, which overwrites corrupt blocks, may exceed StorageMax and use part of the space kept free.
 func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -197,8 +199,9 @@ func (s *Space) available(repair bool) (free uint64, limit string) {
 	return s.free, s.limit
 }
 
-// AllowCleanup lets small writes use the repair reserve until done is called. Freeing space needs
-// them: removing a file from MFS rewrites its directory, and GC starts by flushing MFS.
+// AllowCleanup lets small writes use the disk space reserved for repairs until done is called.
+// Freeing space needs them: removing a file from MFS rewrites its directory, and GC starts by
+// flushing MFS.
 func (s *Space) AllowCleanup() (done func()) {
 	add := func(n int) {
 		s.mu.Lock()
@@ -216,7 +219,7 @@ func (s *Space) Enforce() {
 	s.enforced = true
 }
 
-// Invalidate discards the cached measurement.
+// Invalidate makes the next call measure the free space again instead of using the cached value.
 func (s *Space) Invalidate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,7 +32,8 @@ type Store struct {
 	hidden    atomic.Pointer[ds.Key]
 }
 
-// NewStore wraps a datastore that Kubo has opened. For sharedLog, see Store.SharedLog.
+// NewStore adds space limits and block verification to a datastore that Kubo has opened. See
+// Store.SharedLog for sharedLog.
 func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, sharedLog bool) *Store {
 	return &Store{Datastore: inner, space: space, corrupt: corrupt, sharedLog: sharedLog}
 }
@@ -136,7 +137,7 @@ func (s *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []b
 // bytes are not verified. False means unknown.
 func (s *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
 	if !s.sharedLog {
-		return false // only hybridStore supports headKey
+		return false // only hybridStore can read just the first bytes of a block
 	}
 	var head []byte
 	size, err := s.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
@@ -259,7 +260,7 @@ type guardedBatch struct {
 	deletes bool        // deletes a block, so later puts must not be reordered
 }
 
-// blockBatch is a batch that counts its blocks.
+// blockBatch is a datastore batch that tracks the keys of its blocks and the space that they need.
 type blockBatch struct {
 	ds.Batch
 	needs  writeSize
@@ -296,7 +297,7 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 	return b.Batch.Delete(ctx, key)
 }
 
-// Commit writes the repairs first, because they may fit when the rest does not.
+// Commit writes the replacements of corrupt blocks first, because they may fit when the rest does not.
 func (b *guardedBatch) Commit(ctx context.Context) error {
 	if len(b.pins) > 0 {
 		defer b.store.pinFilter.beginWrite(b.pins...)()
@@ -323,7 +324,8 @@ func (b *guardedBatch) commit(ctx context.Context, part *blockBatch, repair bool
 	return b.store.corrupt.markRepaired(ctx, part.blocks...)
 }
 
-// RepoIDKey holds the repository ID. The ID is lost together with the blocks.
+// RepoIDKey is the datastore key of the repository's random ID. A missing ID means that the blocks
+// may be lost too.
 var RepoIDKey = ds.NewKey("/holdfast/repository")
 
 // Key returns the datastore key of a block.

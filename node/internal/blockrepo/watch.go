@@ -12,7 +12,7 @@ import (
 // and would wait for it from other nodes forever.
 type readWatch struct {
 	cancel context.CancelCauseFunc // cancels the request
-	wait   time.Duration           // for another node to send the block
+	wait   time.Duration           // how long to wait for another node to send the block
 	has    func(block ds.Key) bool
 
 	mu     sync.Mutex

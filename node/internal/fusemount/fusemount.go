@@ -28,7 +28,7 @@ import (
 // retryInterval is the delay between attempts to mount in the configured directory.
 const retryInterval = time.Minute
 
-// Host is the open node that the mounts serve.
+// Host gives the mounts access to the open IPFS node whose content they serve.
 type Host struct {
 	Core *core.IpfsNode
 	API  coreiface.CoreAPI
@@ -128,7 +128,8 @@ func (m *Mounts) Unmount() {
 	m.unmount()
 }
 
-// Stop unmounts for good. The node must already refuse requests, so that none blocks it.
+// Stop unmounts and refuses later mounts. The node must already refuse FUSE requests, so that none
+// blocks Stop.
 func (m *Mounts) Stop() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -162,7 +163,7 @@ func (m *Mounts) mount(dir string) (api.Mounts, error) {
 	content, names, tree := m.options("ipfs", forever), m.options("ipns", moment), m.options("mfs", moment)
 	tree.ExtraCapabilities = kubomount.WritableMountCapabilities
 	self := m.host.Core.Identity.String()
-	inodes := &kubowritable.Config{} // numbers the entries of /ipns
+	inodes := &kubowritable.Config{} // assigns inode numbers to the entries of /ipns
 	inodes.InitInodes()
 	var points []mountPoint
 	for _, part := range []struct {
@@ -187,7 +188,7 @@ func (m *Mounts) mount(dir string) (api.Mounts, error) {
 	return at, nil
 }
 
-// options returns the mount options, which follow Kubo's. The kernel limits other users to reading.
+// options returns the FUSE options of one file system, modelled on Kubo's. Other users can at most read.
 func (m *Mounts) options(kind string, cached time.Duration) *fs.Options {
 	o := &fs.Options{NullPermissions: true, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), EntryTimeout: &cached, AttrTimeout: &cached,
 		MountOptions: fuse.MountOptions{AllowOther: m.host.AllowOther, DirectMount: true, Name: "holdfast",

@@ -113,7 +113,7 @@ func (w *writableFS) sync(ctx context.Context) fuse.Status {
 	node := w.host.Core
 	defer node.Blockstore.PinLock(ctx).Unlock(ctx)
 	if _, err := mfs.FlushPath(ctx, node.FilesRoot, "/"); err != nil {
-		return fuse.ENOSYS // do maps this to EIO or ENOSPC
+		return fuse.ENOSYS // guardedFS.do maps this to EIO or ENOSPC
 	}
 	return fuse.OK
 }

@@ -60,14 +60,16 @@ func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	return b, err
 }
 
-// filteredBackend checks the paths reached indirectly, through names and _redirects rules.
+// filteredBackend applies the denylists to paths, including those reached through names and
+// _redirects rules.
 type filteredBackend struct {
 	*boxo.BlocksBackend
 	filter
 	noDNSLink *noDNSLinkCache
 }
 
-// checkPath checks a requested path. With a trailing slash, a directory shows its index.html.
+// checkPath checks a path against the denylists. With a trailing slash it also checks index.html,
+// which is served.
 func (b filteredBackend) checkPath(ctx context.Context, p string) error {
 	err := b.denied.Path(p)
 	if err == nil && strings.HasSuffix(p, "/") {
@@ -76,7 +78,8 @@ func (b filteredBackend) checkPath(ctx context.Context, p string) error {
 	return requestFrom(ctx).deny(err)
 }
 
-// checkRead checks a path that boxo reads. Before it lists a directory, boxo tries its index.html.
+// checkRead checks a path that boxo reads against the denylists. Before it lists a directory, boxo
+// tries its index.html, which is not denied if it does not exist.
 func (b filteredBackend) checkRead(ctx context.Context, p string) error {
 	if strings.HasSuffix(p, "/index.html") {
 		return requestFrom(ctx).deny(b.checkIndex(ctx, p))
@@ -94,7 +97,7 @@ func (b filteredBackend) checkIndex(ctx context.Context, p string) error {
 	return denial
 }
 
-// isAbsent reports whether a directory on the path was read and lacks the next name.
+// isAbsent reports whether path p certainly does not exist: a directory on it lacks the next name.
 func (b filteredBackend) isAbsent(ctx context.Context, p string) bool {
 	ctx, cancel := context.WithTimeout(ctx, boxo.DefaultRetrievalTimeout)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 const (
 	lookupTimeout  = 3 * time.Second // for one DNS lookup
 	negativeTTL    = time.Minute     // how long a host is assumed to have no DNSLink
-	maxCachedHosts = 4096            // cache size
+	maxCachedHosts = 4096            // limit on the hosts remembered as having no DNSLink
 )
 
 // noDNSLinkCache is a negative cache of DNSLink lookups. boxo looks up the host of every request,

@@ -30,7 +30,7 @@ func (a *errorWriter) WriteHeader(status int) {
 	case denial != nil:
 		text, status = denial.Error(), denial.Status
 	case missed != nil && status == http.StatusInternalServerError:
-		// boxo loses the cause when it reads ahead.
+		// boxo reports a block that is missing during read-ahead as a plain 500; restore the cause.
 		text, status = missed.Error(), api.CodeOf(missed).HTTPStatus()
 		if ipld.IsNotFound(missed) {
 			status = http.StatusNotFound
@@ -40,7 +40,7 @@ func (a *errorWriter) WriteHeader(status int) {
 		return
 	}
 	a.replaced = true
-	for name := range a.Header() { // they describe the content, or allow caching it forever
+	for name := range a.Header() { // the headers set so far describe the content, or allow caching it forever
 		if !strings.HasPrefix(name, "Access-Control-") {
 			a.Header().Del(name)
 		}

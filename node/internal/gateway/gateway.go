@@ -22,7 +22,8 @@ import (
 // Config configures a gateway.
 type Config struct {
 	Blocks blockservice.BlockService // the node's store and exchange
-	// Network fetches missing blocks through Blocks. Otherwise they come from the request's Reading.
+	// Network, if set, fetches missing blocks through Blocks. Otherwise they come from the Reading
+	// passed to Serve.
 	Network bool
 	Names   namesys.NameSystem
 	Records routing.ValueStore // IPNS records
@@ -47,7 +48,7 @@ func New(c Config) (http.Handler, error) {
 	backend := filteredBackend{reader, filter, &noDNSLinkCache{until: map[string]time.Time{}}}
 	config := boxo.Config{
 		DeserializedResponses: true,
-		DeprecatedXIpfsPath:   true, // clients and IPFS Companion read it
+		DeprecatedXIpfsPath:   true, // clients and IPFS Companion read the X-Ipfs-Path header
 		PublicGateways:        map[string]*boxo.PublicGateway{},
 		RetrievalTimeout:      boxo.DefaultRetrievalTimeout,
 		MaxRequestDuration:    boxo.DefaultMaxRequestDuration,
@@ -102,8 +103,8 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 	}
 }
 
-// isComplete reports whether the response is certainly complete, in which case it did not need the
-// missing block.
+// isComplete reports whether the response was certainly sent in full, so that the connection need
+// not be aborted.
 func isComplete(r *http.Request, response *recorder.Writer) bool {
 	return response.Status >= http.StatusMultipleChoices || response.Status != 0 && r.Method == http.MethodHead ||
 		response.Header().Get("Content-Length") == strconv.FormatInt(response.Bytes, 10)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
-// Reading supplies a request with the blocks that the node does not have.
+// Reading is a function that fetches, from other cluster peers, the blocks that the node does not have.
 type Reading = contract.Reading
 
 func requestFrom(ctx context.Context) *request {
@@ -95,7 +95,7 @@ func (r *request) cachedBlock(c cid.Cid) blocks.Block {
 	return r.cache[c]
 }
 
-// remoteExchange is a boxo exchange backed by the request's Reading.
+// remoteExchange is a boxo exchange that gets blocks from other peers, through the Reading passed to Serve.
 type remoteExchange struct{}
 
 // GetBlock returns a block, or an error that determines the HTTP status.

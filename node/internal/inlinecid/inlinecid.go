@@ -13,12 +13,13 @@ import (
 // maxInlineSize is the IPFS limit on the data in an identity CID, in bytes.
 const maxInlineSize = 128
 
-// Root returns a dag-pb node with a single link.
+// Root returns an identity CID that contains a dag-pb node with a single link, to the given CID.
 func Root(to cid.Cid) (cid.Cid, error) {
 	return root(merkledag.NodeWithData(nil), &ipld.Link{Cid: to})
 }
 
-// Directory returns a UnixFS directory with a single entry of the given cumulative size.
+// Directory returns an identity CID that contains a UnixFS directory with one entry, of the given
+// cumulative size.
 func Directory(name string, to cid.Cid, size uint64) (cid.Cid, error) {
 	return root(merkledag.NodeWithData(unixfs.FolderPBData()), &ipld.Link{Name: name, Cid: to, Size: size})
 }

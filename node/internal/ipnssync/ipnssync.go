@@ -38,7 +38,7 @@ type message struct {
 	Record []byte `json:",omitempty"`
 }
 
-// Cluster connects a Router to its node.
+// Cluster holds the callbacks through which a Router learns the cluster's members and the node's state.
 type Cluster struct {
 	// Has reports whether a node belongs to the cluster. The router talks to no others.
 	Has func(peer.ID) bool
@@ -63,7 +63,7 @@ type Router struct {
 	host            host.Host
 	cluster         Cluster
 	writeLock       chan struct{} // serializes writes; a channel so that waiting can be cancelled
-	lastPrune       time.Time     // last prune, or the start
+	lastPrune       time.Time     // when expired records were last deleted, or when the router was created
 }
 
 // Option returns a Kubo routing option that creates a Router. Records are stored where Kubo's DHT
@@ -149,11 +149,11 @@ func (r *Router) put(ctx context.Context, key string, record []byte) error {
 	}
 	name, err := ipns.NameFromRoutingKey([]byte(key))
 	if err != nil {
-		return nil // a public key
+		return nil // the record is a public key, not an IPNS record
 	}
 	at := namesys.IpnsDsKey(name)
 	if last, err := r.published.Get(ctx, at); err == nil && bytes.Equal(last, record) && bytes.Equal(before, record) {
-		return nil // duplicates cause no sync
+		return nil // already stored, so skip the disk sync
 	}
 	return errors.Join(r.published.Put(ctx, at, record), r.published.Sync(ctx, at))
 }
@@ -170,7 +170,7 @@ func (r *Router) broadcast(ctx context.Context, m message) (records [][]byte) {
 		}
 		requests.Go(func() {
 			response, err := r.send(ctx, id, m)
-			if err != nil { // an older release may not support the protocol
+			if err != nil { // the other node may run an older release without this protocol
 				r.cluster.Logger.Debug("IPNS request to a node failed", "node", id, "err", err)
 				return
 			}
@@ -199,7 +199,7 @@ func (r *Router) send(ctx context.Context, to peer.ID, m message) (response mess
 		return response, err
 	}
 	if err := json.NewDecoder(io.LimitReader(s, maxMessageSize)).Decode(&response); err != nil {
-		return response, fmt.Errorf("read response: %w", err)
+		return response, fmt.Errorf("read IPNS response: %w", err)
 	}
 	return response, s.Close()
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// A pack is rewritten once 1/garbageShare of it is garbage.
+	// A pack is rewritten once at least 1/garbageShare of its bytes belong to deleted blocks.
 	garbageShare = 5
 	// Packs of at most 1/smallShare of the target size, which a restart or GC ended early, are merged.
 	smallShare = 4
@@ -72,7 +72,8 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	return failed
 }
 
-// compactableFiles lists the sealed files, whose live blocks are all in the index.
+// compactableFiles lists the packs that are finished and synced, except those that may hold
+// unindexed blocks.
 func (s *Store) compactableFiles() []*usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -85,7 +86,8 @@ func (s *Store) compactableFiles() []*usage {
 	return files
 }
 
-// scanUsage reads the live bytes of files from the index, and their block keys if withBlocks is set.
+// scanUsage sums the live bytes of each file from the index, and collects their block keys if
+// blocks is set.
 func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) error {
 	of := map[uint64]*usage{}
 	for _, u := range files {

@@ -23,7 +23,8 @@ var header = func() []byte {
 	return append([]byte{byte(len(roots))}, roots...)
 }()
 
-// writebackBytes is how often writeback is started, so that a sync has little left to do.
+// writebackBytes is how many bytes are written between starts of writeback, so that a sync has
+// little left to do.
 const writebackBytes = 8 << 20
 
 // cachedFiles is how many of the newest packs may stay in the page cache. A large add would
@@ -130,7 +131,7 @@ func (s *Store) evictFile(number uint64) {
 // at once, because a full disk may produce many such files.
 func (s *Store) write(data []byte) error {
 	f := s.active
-	n, err := f.writer.WriteAt(data, f.end) // Write may modify data
+	n, err := f.writer.WriteAt(data, f.end) // not Write, which may modify data
 	f.end += int64(n)
 	s.bytes.Add(int64(n))
 	if err == nil && f.end-f.writeback >= writebackBytes {
@@ -204,7 +205,7 @@ func (s *Store) append(c Change, mayMove func() (bool, error)) error {
 	if err := s.write(c.Data); err != nil {
 		return err
 	}
-	if f.blocks++; f.blocks == 1 { // write removes a file that has no blocks
+	if f.blocks++; f.blocks == 1 { // not before the first block, because write removes a failed file that has none
 		s.cached = append(s.cached, f.number)
 		s.evictOldFiles()
 	}

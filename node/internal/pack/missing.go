@@ -22,7 +22,7 @@ func fileKey(number uint64) []byte { return binary.BigEndian.AppendUint64([]byte
 
 func encodeLength(length int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(length)) }
 
-// absent is the length of a file that does not exist.
+// absent is the length recorded in Missing for a pack file that does not exist.
 const absent = -1
 
 // Missing is the set of files that may have lacked indexed blocks when the store was opened: those
@@ -33,8 +33,8 @@ type Missing struct {
 	files map[uint64]int64 // their actual lengths, until Forget
 }
 
-// findMissing compares the files on disk with their keys, and adds a key for each file that has
-// none because an earlier release wrote it or it was absent before.
+// findMissing compares the pack files on disk with the lengths recorded under filePrefix. It adds a
+// key for each file that has none, because an earlier release wrote it or it was absent before.
 func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
 	m := &Missing{index: index, files: maps.Clone(onDisk)}
 	iter, err := index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
@@ -80,8 +80,8 @@ func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
 	return m, nil
 }
 
-// Blocks returns up to limit indexed blocks that these files lack. It scans the index only if there
-// are such files.
+// Blocks returns up to limit indexed blocks that were lost with absent or truncated packs. It scans
+// the index only if there may be such packs.
 func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err error) {
 	m.mu.Lock()
 	lengths := maps.Clone(m.files)
@@ -98,8 +98,8 @@ func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err e
 	return blocks, err
 }
 
-// Forget clears the set. Call it once the result of Blocks is recorded. The blocks are not reported
-// again, even after a restart, unless the files are restored and lost again.
+// Forget stops reporting these packs as missing. Call it once the result of Blocks is recorded. The
+// blocks are not reported again, even after a restart, unless the files are restored and lost again.
 func (m *Missing) Forget() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

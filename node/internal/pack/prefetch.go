@@ -115,7 +115,7 @@ func (h *handle) read(s *Store, at location, data []byte) ([]byte, error) {
 			err = io.ErrUnexpectedEOF
 		}
 		h.close() // a retry reopens the file
-		return nil, fmt.Errorf("read %d bytes at %d of %s: %w", len(data), at.offset, s.path(at.file), err)
+		return nil, fmt.Errorf("read %d bytes at offset %d of %s: %w", len(data), at.offset, s.path(at.file), err)
 	}
 	return data, nil
 }

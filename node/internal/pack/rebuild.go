@@ -23,7 +23,7 @@ const unparsedPrefix = IndexPrefix + "!"
 func (s *Store) rebuildIndex() error {
 	for number := range s.sealed {
 		if err := s.indexFile(number); err != nil {
-			return fmt.Errorf("index %s: %w", s.path(number), err)
+			return fmt.Errorf("rebuild the index of pack %s: %w", s.path(number), err)
 		}
 	}
 	if err := s.index.Set([]byte(IndexPrefix), nil, pebble.Sync); err != nil {
@@ -54,7 +54,7 @@ func (s *Store) indexFile(number uint64) error {
 	return batch.Commit(pebble.NoSync)
 }
 
-// isIntact reports whether a block verifies. One of two copies may be corrupt.
+// isIntact reports whether the copy of a block at the given location can be read and matches its hash.
 func (s *Store) isIntact(key ds.Key, at location) bool {
 	data, err := s.read(at)
 	return err == nil && Verify(key, data) == nil

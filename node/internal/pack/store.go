@@ -37,13 +37,13 @@ type Store struct {
 	fs        vfs.FS
 	dir       string
 	index     *pebble.DB
-	fileBytes int64        // see FileBytes
+	fileBytes int64        // size at which a pack is finished; see FileBytes
 	bytes     atomic.Int64 // total size of the files
 	Missing   *Missing     // files that were missing or truncated at Open
 
 	appendMu sync.Mutex // held while writing to the active file
 	active   *file      // nil if the next block starts a file
-	cached   []uint64   // the newest files; see cachedFiles
+	cached   []uint64   // the newest packs, which may stay in the page cache; see cachedFiles
 
 	locationMu sync.Mutex // held while block locations change, in the index or in pending
 
@@ -52,12 +52,12 @@ type Store struct {
 	mu       sync.RWMutex        // held briefly, because every read takes it
 	pending  map[ds.Key]location // blocks not indexed yet
 	unsynced []*file             // open files, oldest first
-	sealed   map[uint64]int64    // all other files, with their sizes
+	sealed   map[uint64]int64    // finished and synced files, with their sizes
 
 	syncLock chan struct{} // held while syncing; a channel so that waiting can be cancelled
 	// closed is set with both syncLock and appendMu held.
 	closed   bool
-	unparsed map[uint64]bool // see unparsedPrefix
+	unparsed map[uint64]bool // packs that may hold unindexed blocks; see unparsedPrefix
 
 	compactLock chan struct{} // held during CollectGarbage
 }
@@ -70,7 +70,7 @@ type Change struct {
 
 // location is the position of a block's data in a pack.
 type location struct {
-	file   uint64 // see path
+	file   uint64 // number of the pack; see Store.path
 	offset int64
 	size   int
 }
@@ -176,8 +176,8 @@ func (s *Store) findIndexed(key ds.Key) (location, error) {
 	}
 }
 
-// exists reports whether a pack exists. The index may refer to others if packs are missing or the
-// index is stale. Their blocks count as absent until the files return.
+// exists reports whether a pack exists. The index may refer to packs that do not, if files were
+// lost or the index is stale. Their blocks count as absent until the files return.
 func (s *Store) exists(number uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -300,11 +300,11 @@ func (s *Store) delete(blocks []ds.Key) error {
 	defer batch.Close()
 	for _, key := range blocks {
 		if err := batch.Delete(indexKey(key), nil); err != nil {
-			return fmt.Errorf("write: %w", err)
+			return fmt.Errorf("delete blocks from the pack index: %w", err)
 		}
 	}
 	if err := batch.Commit(pebble.NoSync); err != nil {
-		return fmt.Errorf("write: %w", err)
+		return fmt.Errorf("delete blocks from the pack index: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -326,7 +326,7 @@ func rewrite(t *testing.T, fs vfs.FS, path string, change func([]byte) []byte) {
 	file.Close()
 	to, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err == nil {
-		_, err = to.Write(change(data)) // Write may modify data
+		_, err = to.Write(change(data)) // not Write, which may modify data
 	}
 	if err = errors.Join(err, to.Close()); err != nil {
 		t.Fatal(err)

@@ -18,9 +18,10 @@ import (
 type RequestFunc func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 
 const (
-	// requestsPerSource lets one response be transferred while the next is read from disk.
+	// requestsPerSource limits a Source's concurrent requests. Two let one response travel while the
+	// next is read from disk.
 	requestsPerSource = 2
-	// maxHolders is how many randomly chosen holders a source tries.
+	// maxHolders is how many of a pin's holders, chosen at random, one Source tries.
 	maxHolders = 3
 	// requestsPerMember limits concurrent requests to one member from all sources. A further request
 	// waits up to slotTimeout and then skips the member.
@@ -30,8 +31,8 @@ const (
 	// for failureBackoff.
 	blockTimeout   = 15 * time.Second
 	failureBackoff = 2 * time.Minute
-	// firstBlockTimeout: a member also counts as failed if a cancelled request had received nothing for this
-	// long.
+	// firstBlockTimeout is how long a request may go without its first block before cancelling it
+	// counts as a failure of the member.
 	firstBlockTimeout = time.Second
 	// minRate is the rate in bytes per second, measured over rateWindow on blocks of at least
 	// largeBlockSize, below which a member is left to bitswap for slowBackoff. The link is then the
@@ -44,7 +45,8 @@ const (
 	readerTimeout = 30 * time.Second
 )
 
-// Members tracks the health of the members that sources fetch from. It is safe for concurrent use.
+// Members tracks which cluster members are failing or slow, across all fetches. It is safe for
+// concurrent use.
 type Members struct {
 	request RequestFunc
 
@@ -61,12 +63,12 @@ type link struct {
 
 	// These are guarded by Members.mu.
 	active int       // requests in progress
-	since  time.Time // start of the rate window
+	since  time.Time // start of the current rate measurement; see rateWindow
 	bytes  int
 }
 
-// NewMembers returns members that are reached through request. If request is nil it returns nil,
-// which has no members.
+// NewMembers returns a Members whose sources fetch blocks by calling request. If request is nil it
+// returns nil, which is valid and has no sources.
 func NewMembers(request RequestFunc) *Members {
 	if request == nil {
 		return nil
@@ -74,9 +76,10 @@ func NewMembers(request RequestFunc) *Members {
 	return &Members{request: request, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
-// Source returns a source for related blocks, or nil if no member is usable. all lists the members'
-// nodes. The source tries up to maxHolders of those in holders, plus one other: the last member to
-// supply a block, or a random one. That finds content that was added on one member and allocated to others.
+// Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
+// lists the members' nodes. The source tries up to maxHolders of those in holders, plus one other:
+// the last member to supply a block, or a random one. That finds content that was added on one
+// member and allocated to others.
 func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holders, all, false) }
 
 // LastResort is like Source but includes slow members. Use it when bitswap has stalled.
@@ -183,7 +186,7 @@ type candidate struct {
 	node     peer.ID
 	busy     int  // requests in progress
 	empty    bool // its last request returned no blocks
-	excluded bool // not used again
+	excluded bool // it failed or was too slow, so this source does not use it again
 }
 
 // GetBlocks tries the members in turn for the blocks that are still missing. It closes the channel

@@ -14,9 +14,9 @@ const (
 	// not wait long, and enough for a link with high latency.
 	minQuantum = 64 << 10
 	maxQuantum = 8 << 20
-	// turnsPerSecond determines the quantum within those bounds.
+	// turnsPerSecond divides the rate to give the quantum, the bytes granted to a fetch in one turn.
 	turnsPerSecond = 8
-	// heartbeatInterval is how often a waiting fetch reports that it is alive.
+	// heartbeatInterval is how often a fetch that waits for the limiter calls its heartbeat callback.
 	heartbeatInterval = time.Second
 )
 
@@ -42,7 +42,7 @@ func New(perSecond uint64) *Limiter {
 		turn: make(chan struct{}, 1), lanes: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 }
 
-// Waited returns the total time that fetches have waited.
+// Waited returns the total time that fetches have waited for the limiter.
 func (b *Limiter) Waited() time.Duration {
 	if b == nil {
 		return 0

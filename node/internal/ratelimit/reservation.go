@@ -19,7 +19,8 @@ const (
 	maxBatchBlocks = 32
 )
 
-// NewReservation returns an empty reservation in the foreground or the background lane.
+// NewReservation returns the token account of a new fetch. background selects the lane of repairs
+// and low-priority pins.
 func (b *Limiter) NewReservation(background bool) *Reservation {
 	if b == nil {
 		return nil
@@ -32,7 +33,7 @@ func (b *Limiter) NewReservation(background bool) *Reservation {
 }
 
 // BatchSize returns how many of the missing blocks to request next, given the number that are
-// pending. A batch is about one quantum.
+// pending. A batch is about the bytes granted in one turn.
 func (p *Reservation) BatchSize(missing, pending int) int {
 	if p == nil {
 		return missing
@@ -65,15 +66,15 @@ func (p *Reservation) Wait(ctx context.Context, blocks int, heartbeat func()) er
 	return nil
 }
 
-// Received accounts for a received block.
+// Received charges a received block of size bytes to the reservation.
 func (p *Reservation) Received(size int) {
 	if p != nil {
-		// The estimate rises at once and decays slowly.
+		// The estimated block size rises at once and decays slowly.
 		p.balance, p.blockSize, p.started = p.balance-size, max(size, p.blockSize-p.blockSize/8), true
 	}
 }
 
-// Close passes the remaining balance, positive or negative, on to other fetches.
+// Close hands the unused tokens, or the debt if more was received than reserved, to other fetches.
 func (p *Reservation) Close() {
 	if p != nil {
 		p.limiter.spare.Add(int64(p.balance))

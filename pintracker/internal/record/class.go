@@ -9,8 +9,8 @@ type Class uint8
 const (
 	Idle       Class = iota // not queued
 	Unpin                   // unpins, which have their own goroutine
-	Fresh                   // young untried pins, and pins that a user recovered
-	Backlog                 // old untried pins, such as a new peer's share
+	Fresh                   // recent pins not yet tried, and pins that a user asked to retry
+	Backlog                 // older pins not yet tried, such as those moved to a new peer
 	Retry                   // failed recently
 	Dead                    // failed many times; retried slowly, forever
 	High                    // untried, high priority
@@ -18,7 +18,8 @@ const (
 	ClassCount              // number of classes
 )
 
-// rank determines the class of an untried pin. The values are stored and must never be reused.
+// rank is a pin's priority or, at normal priority, whether it is recent. It selects the queue of
+// the first attempt. The values are stored and must never be reused.
 type rank uint8
 
 const (

@@ -17,7 +17,7 @@ const Lanes = 256
 func laneOf(pin api.Pin) uint8 {
 	sum, group := ^uint32(0), pin.Namespace
 	if group != "" {
-		sum = checksumStep(sum, '/') // no group of a name starts with it
+		sum = checksumStep(sum, '/') // keeps a namespace apart from an equal name prefix, which has no "/"
 	} else if end := strings.IndexByte(pin.Name, '/'); end > 0 {
 		group = pin.Name[:end]
 	} else {

@@ -31,7 +31,7 @@ func Aborted(rec Record, now int64) Record {
 func Interrupted(rec Record, now int64) Record {
 	due := rec.Due
 	rec = Aborted(rec, now)
-	if due > 0 { // earlier releases did not keep it
+	if due > 0 { // records of earlier releases have no due time while in progress
 		rec.Due = min(due, now)
 	}
 	return rec
@@ -54,7 +54,8 @@ func Lost(rec Record, why error, now int64) Record {
 	return rec
 }
 
-// Orphan returns a record that queues the unpin of an orphan pin.
+// Orphan returns a record that queues the unpin of a CID that the IPFS node has pinned for the
+// cluster but that had no record.
 func Orphan(now int64) Record {
 	return Record{Status: api.StatusUnpinQueued, Since: now, Class: Unpin, Due: now, rank: rankOld}
 }

@@ -47,13 +47,13 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	}
 	old := rec
 	rec = fixClockSkew(rec, now)
-	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // earlier releases did not store Part
+	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // records of earlier releases lack Part, so compare it even at the same revision
 		if rec.setPin(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
 			rec.Due = now // requeue at the current time: a queue never rereads positions behind its cursor
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
 			if rec.Class == classOfRank[rec.rank] {
-				rec.Class, rec.Due = classOfRank[rank], now // as above
+				rec.Class, rec.Due = classOfRank[rank], now // requeue at the current time, as for a lane change
 			}
 			rec.rank = rank
 		}
@@ -157,7 +157,7 @@ func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int
 	case rec.Class == Retry && (rec.Attempts >= p.DeadAfter || rec.Code == api.CodeInvalid):
 		rec.Class, delay, rec.rank = Dead, p.DeadDelay, rec.rank.aged()
 	}
-	// Add 20% jitter, so that pins that failed together are not retried together.
+	// Vary the delay by up to 20% either way, so that pins that failed together are not retried together.
 	delay += time.Duration((p.Rand.Float64()*0.4 - 0.2) * float64(delay))
 	rec.Due = now + int64(delay)
 	return rec

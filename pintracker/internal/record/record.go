@@ -18,24 +18,24 @@ type Record struct {
 	Status      api.TrackerStatus
 	Since       int64 // when Status was reached
 	Mode        api.PinMode
-	Revision    uint64 // of the pin when it was last reconciled
+	Revision    uint64 // the pin's revision when the record was last matched to the pinset
 	Name        string
 	Class       Class // queue in which the record waits
 	Due         int64 // earliest time of the next attempt
 	Attempts    uint64
-	Code        api.Code // of the last failure
+	Code        api.Code // error code of the last failure
 	ErrText     string
 	Reason      api.PinReason // why the pin or unpin has not succeeded; empty if nothing failed
-	Blocks      uint64        // stored locally so far
+	Blocks      uint64        // blocks of the pin stored locally so far
 	Bytes       uint64
 	LastBlock   int64  // when the last block arrived; 0 if none has
 	Loss        string // why a once complete pin is incomplete; otherwise empty
 	RequestedAt int64  // the pin's Timestamp in Unix seconds; 0 in records of earlier releases
-	OptionsHash uint32 // see optionsHash
-	Part        Part   // the total that the pin counts toward
-	Lane        uint8  // lane while the class is Fresh
+	OptionsHash uint32 // checksum of the pin's options, to recognize a repeated request
+	Part        Part   // whether this peer is the pin's first holder, for cluster-wide totals
+	Lane        uint8  // sub-queue of the pin's group, used while Class is Fresh
 
-	rank rank // determines the class while untried
+	rank rank // selects Class until the first attempt
 }
 
 // setPin copies the fields that derive from the pin.
@@ -53,7 +53,7 @@ func (r *Record) RepeatedBy(pin api.Pin) bool {
 	case r.Revision == pin.Revision:
 		return false
 	case r.RequestedAt == 0:
-		return requestedAt > time.Unix(0, r.Since).Unix() // requested after it was pinned
+		return requestedAt > time.Unix(0, r.Since).Unix() // no stored request time: a repeat if requested after it was pinned
 	default:
 		return r.RequestedAt != requestedAt && r.OptionsHash == optionsHash(pin)
 	}
@@ -101,7 +101,8 @@ func encodeNewOptions(options api.PinOptions) (all []byte) {
 	return all
 }
 
-// ErrorMessage returns the loss and the last error as one text, or "" if there is neither.
+// ErrorMessage joins why the pin became incomplete (Loss) and the last error (ErrText). It returns
+// "" if there is neither.
 func (r *Record) ErrorMessage() string {
 	if r.Loss == "" || r.ErrText == "" {
 		return r.Loss + r.ErrText
@@ -123,7 +124,7 @@ const (
 	KindCount             // number of kinds
 )
 
-// Kinds reports which kinds apply to the record.
+// Kinds reports, indexed by the Kind constants, whether the pin is lost, unrepaired or unusable.
 func (r *Record) Kinds() (is [KindCount]bool) {
 	failed := r.Status == api.StatusPinError
 	is[KindLost] = r.Loss != "" && r.Attempts == 0

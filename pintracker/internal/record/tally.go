@@ -54,10 +54,11 @@ func (t Tally) of(p Part) api.Amount {
 	return api.Amount{Pins: t[at], Blocks: t[at+1], Bytes: t[at+2]}
 }
 
-// Held returns the totals of the pinned records.
+// Held returns the pins, blocks and bytes of the pinned records, for each Part.
 func (t Tally) Held() api.Held {
 	return api.Held{First: t.of(partFirst), Everywhere: t.of(partEverywhere), Other: t.of(partOther)}
 }
 
-// Needed returns the total of the pinned records and those under repair.
+// Needed returns the pins, blocks and bytes of the pinned records plus those being fetched again
+// after losing blocks.
 func (t Tally) Needed() api.Amount { return t.Held().All().Plus(t.of(partCount)) }

@@ -48,7 +48,7 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace pace
 		case err == nil:
 			s.holes.remove(key)
 			return false, nil, nil
-		case api.CodeOf(err) == api.CodeInvalid: // pinned by a release that did not validate it
+		case api.CodeOf(err) == api.CodeInvalid: // invalid content, pinned by an earlier release that did not check it
 			why = err
 		default:
 			return false, fmt.Errorf("check blocks: %w", err), nil

@@ -80,8 +80,8 @@ func (p *progress) saveIfDue() error {
 	return p.update(false, func(*round) bool { return time.Since(p.savedAt) >= saveInterval })
 }
 
-// redirect applies change to the round and interrupts the scrub goroutine. It returns true, for
-// update. p.mu must be held.
+// redirect applies change to the round and interrupts the scrub goroutine so that it sees the
+// change. It always returns true, which tells update to save the round. p.mu must be held.
 func (p *progress) redirect(change func(now int64)) bool {
 	change(p.records.Tick())
 	if p.interrupt != nil {
@@ -101,7 +101,8 @@ func (s *Scrubber) runFullScrubs(ctx context.Context) error {
 	return nil
 }
 
-// step waits for the next round or runs the current one, until it ends or is redirected.
+// step waits until the next full scrub is due or runs the current one, until it ends or a start or
+// pause request interrupts it.
 func (s *Scrubber) step(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -252,7 +253,7 @@ func clamp(read, held api.Amount) api.Amount {
 	return api.Amount{Pins: min(read.Pins, held.Pins), Blocks: min(read.Blocks, held.Blocks), Bytes: min(read.Bytes, held.Bytes)}
 }
 
-// Total returns the current Totals.
+// Total returns the scrub counters since the process started and the progress of the current round.
 func (s *Scrubber) Total() Totals {
 	p := &s.progress
 	p.mu.Lock()

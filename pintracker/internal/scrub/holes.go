@@ -11,8 +11,8 @@ import (
 // corrupts every write from causing endless refetching.
 const maxHoleRepeats = 8
 
-// holeExpiry is the age at which a hole may be evicted. Its pin may have been removed before it was
-// repaired.
+// holeExpiry is how long the position of a pin's missing block is kept before it may be evicted.
+// The pin may have been removed before it was repaired.
 const holeExpiry = 24 * time.Hour
 
 // holes records, per pin, where a check stopped at a missing block. The blocks after that position
@@ -35,7 +35,8 @@ func (h *holes) add(key string, from uint64) {
 	h.addLocked(key, from)
 }
 
-// addAgain is like add for a search, which does not know the position and reuses the last one.
+// addAgain counts another loss at the pin's last recorded position. It is for the search for
+// corrupt blocks, which does not know the position.
 func (h *holes) addAgain(key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

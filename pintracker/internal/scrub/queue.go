@@ -9,7 +9,7 @@ import (
 // request is a check of one pin that a caller waits for.
 type request struct {
 	key     string
-	timeout time.Duration // of the first caller
+	timeout time.Duration // how long the first caller waits
 	done    chan struct{} // closed when lost and err are set
 	lost    bool          // the pin is incomplete
 	err     error         // why the pin could not be checked
@@ -21,7 +21,7 @@ type checkQueue struct {
 
 	mu         sync.Mutex
 	requests   []*request        // checks that a caller waits for
-	background []string          // repeated, repaired and partly checked pins, oldest first
+	background []string          // keys of pins that were requested again, repaired or partly checked; oldest first
 	positions  map[string]uint64 // blocks already read, for each pin in background
 	current    *pendingCheck     // background check in progress, or nil
 }
@@ -93,7 +93,7 @@ func (q *checkQueue) advance(blocks int) {
 	q.current.From += uint64(blocks)
 }
 
-// endCurrent ends the current background check and returns its position.
+// endCurrent ends the current background check and returns how many of the pin's blocks were read.
 func (q *checkQueue) endCurrent() (from uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

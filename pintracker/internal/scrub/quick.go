@@ -10,8 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// runQuickScrubs reads all pins if blocks are still corrupt after a search. A search can miss pins:
-// it trusts the sizes that links declare, and knows only the corruption that has already been detected.
+// runQuickScrubs checks all pins at high speed if blocks are still corrupt after runSearches has
+// looked for their pins. A search can miss pins: it trusts the sizes that links declare, and knows
+// only the corruption that has already been detected. It also serves RequestFull.
 func (s *Scrubber) runQuickScrubs(ctx context.Context) error {
 	timer := time.NewTimer(corruptPollInterval)
 	defer timer.Stop()

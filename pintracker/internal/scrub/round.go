@@ -51,7 +51,7 @@ func decodeRound(text string) round {
 	return r
 }
 
-// fixClockSkew clamps times written by a clock that was ahead, and reports whether it changed any.
+// fixClockSkew lowers times written by a clock that was ahead, and reports whether it changed any.
 func (r *round) fixClockSkew(now int64) bool {
 	old := *r
 	r.Begun, r.Paused = min(r.Begun, now), min(r.Paused, now+int64(api.MaxScrubPause))

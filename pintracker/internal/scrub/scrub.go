@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Pinned identifies a pinned record.
+// Pinned identifies the status record of a pinned CID. Since is when it was pinned (Records.Tick).
 type Pinned struct {
 	Key   string // binary CID
 	Since int64
@@ -32,7 +32,7 @@ type Records interface {
 	MarkLost(key string, since int64, why error) (bool, error)
 	// Sync makes earlier calls of MarkLost durable.
 	Sync() error
-	// Size returns the total of all pinned records, including those under repair.
+	// Size returns the pins, blocks and bytes of all pinned records, including those under repair.
 	Size() api.Amount
 	// Progress returns the text last passed to SetProgress, also across restarts. A crash may lose a
 	// write that was not durable.
@@ -66,7 +66,7 @@ const (
 	smallBlock          = 32 << 10         // bytes that cost as much disk time as one block read
 	minByteRate         = 1 << 20          // bytes per second; low enough to be unnoticeable
 	scheduledPause      = 3                // seconds of pause per second of reading in a scheduled scrub
-	requestedPause      = 1                // the same in a requested scrub
+	requestedPause      = 1                // seconds of pause per second of reading in a requested scrub
 	maxBackground       = 1 << 14          // queued background checks; more trigger a full scrub
 	backgroundBlockRate = 1000             // blocks per second for background checks
 	backgroundByteRate  = 32 << 20         // bytes per second for them: a third of an old disk's throughput
@@ -97,7 +97,7 @@ type Scrubber struct {
 	searchDone chan struct{} // signals the end of a search for new corruption
 }
 
-// New returns a Scrubber.
+// New returns a Scrubber that verifies the pins in records against node. Run starts it.
 func New(cfg Config, records Records, node Node, logger *slog.Logger) *Scrubber {
 	s := &Scrubber{cfg: cfg, records: records, node: node, logger: logger, queue: newCheckQueue(), fullRequested: make(chan struct{}, 1),
 		stragglers: stragglers{added: make(chan struct{}, 1), since: maxTick}, searchDone: make(chan struct{}, 1)}
@@ -121,8 +121,9 @@ func (s *Scrubber) Run(ctx context.Context) error {
 // the last call of Repeated or Repaired.
 func (s *Scrubber) Save() error { return s.progress.update(true, func(*round) bool { return true }) }
 
-// Repeated queues a background check of a pin. If too many are queued, it requests one full scrub
-// instead, so that repeating a million pins stays cheap. It does not block or call Records.
+// Repeated queues a background check of a pin that a user requested again. If too many are queued,
+// it requests one full scrub instead, so that repeating a million pins stays cheap. It does not
+// block or call Records.
 func (s *Scrubber) Repeated(key string) {
 	s.checkLater(key, 0)
 }
@@ -135,7 +136,7 @@ func (s *Scrubber) Repaired(key string) {
 	}
 }
 
-// RequestFull requests a full scrub. It does not end a pause.
+// RequestFull requests a check of every block of every pin at full speed. A paused scrub stays paused.
 func (s *Scrubber) RequestFull() { wake(s.fullRequested) }
 
 // Verify checks a pin ahead of others and reports whether it is incomplete. After timeout it

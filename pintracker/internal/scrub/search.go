@@ -22,8 +22,8 @@ const (
 	maxTick = math.MaxInt64
 )
 
-// stragglers tracks the pins that were being fetched during a search. The search did not see them,
-// and their fetch may have passed a block before it was found corrupt.
+// stragglers tracks the pins that were being fetched during a search for corrupt blocks. The search
+// did not see them, and their fetch may have passed a block before it was found corrupt.
 type stragglers struct {
 	added chan struct{} // capacity 1
 
@@ -32,7 +32,8 @@ type stragglers struct {
 	since int64 // all stragglers were pinned after this tick; maxTick if there are none
 }
 
-// add notes a completed fetch that began at the given tick, if it is a straggler.
+// add schedules another search if a completed fetch began, at the tick began, before the last
+// search ended.
 func (s *stragglers) add(began int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,7 +43,7 @@ func (s *stragglers) add(began int64) {
 	}
 }
 
-// take returns the tick after which the stragglers were pinned, and resets it.
+// take returns the tick after which all pins that the last search missed were pinned, and resets it.
 func (s *stragglers) take() (since int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,15 +51,15 @@ func (s *stragglers) take() (since int64) {
 	return since
 }
 
-// setCutoff makes fetches that began up to the tick until count as stragglers.
+// setCutoff makes add schedule another search for fetches that began up to the tick until.
 func (s *stragglers) setCutoff(until int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.until = until
 }
 
-// Fetched notifies the scrubber of newly pinned pins whose earliest fetch began at the given tick.
-// It does not block.
+// Fetched reports that a batch of pins was pinned, whose earliest fetch started at the tick began.
+// They are searched for corrupt blocks if any were found meanwhile. It does not block.
 func (s *Scrubber) Fetched(began int64) { s.stragglers.add(began) }
 
 // runSearches marks as lost the pins that contain blocks which the node has found corrupt
@@ -132,7 +133,7 @@ func (s search) searchPin(ctx context.Context, key string) error {
 	defer cancel()
 	_, _ = s.node.Check(short, pin, math.MaxUint64, nil)
 	if !s.isCorrupt(hit) {
-		s.checkLater(key, 0) // a reader has refetched this block, but not its neighbours
+		s.checkLater(key, 0) // another read has repaired this block; other blocks of the pin may still be corrupt
 		return nil
 	}
 	s.holes.addAgain(key)

@@ -28,7 +28,7 @@ type Batch struct {
 	puts, created int // records written, and how many of them are new
 }
 
-// Batch starts a batch.
+// Batch returns an empty write batch. Its writes take effect at Commit.
 func (s *Store) Batch() *Batch {
 	b := s.db.NewBatch()
 	return &Batch{s: s, b: b, indexes: pebbledb.NewRuns(s.db, b)}
@@ -83,7 +83,7 @@ func (b *Batch) Empty() bool { return b.b.Empty() }
 // SetIndex notes that the pinset has been reconciled up to index. The stored index never decreases.
 func (b *Batch) SetIndex(index uint64) { b.index = max(b.index, index) }
 
-// count adds rec to the tally (sign 1) or subtracts it (sign -1). rec may be nil.
+// count adds rec to the pin, block and byte totals (sign 1) or subtracts it (sign -1). rec may be nil.
 func (b *Batch) count(rec *record.Record, sign int64) {
 	if rec == nil {
 		return

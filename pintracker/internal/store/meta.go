@@ -35,7 +35,7 @@ func (s *Store) SetMeta(key MetaKey, text string, durable bool) error {
 		how = pebble.Sync
 	}
 	if err := s.write(func() error { return s.db.Set([]byte(key), []byte(text), how) }); err != nil {
-		return fmt.Errorf("write %q: %w", key, err)
+		return fmt.Errorf("write key %q of the status store: %w", key, err)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func (s *Store) get(key []byte) ([]byte, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %q: %w", key, err)
+		return nil, fmt.Errorf("read key %q of the status store: %w", key, err)
 	}
 	return append([]byte{}, data...), closer.Close()
 }

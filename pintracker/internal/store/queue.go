@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// Item is an entry of a queue.
+// Item is a CID's position in a queue of pending pins or unpins.
 type Item struct {
 	Cid   string
 	Lane  uint8

@@ -62,7 +62,7 @@ type Store struct {
 	// disk remembers the first failed write, after which every change is refused.
 	disk *fencefs.Fence
 
-	oldLayout atomic.Bool // see OldLayout
+	oldLayout atomic.Bool // the store still has layout version 1
 
 	closeMu sync.RWMutex // read-locked while db is in use
 	closed  bool
@@ -158,7 +158,8 @@ func (s *Store) load() error {
 	return nil
 }
 
-// recount rebuilds the tally of a store whose release kept none or a shorter one.
+// recount recomputes the totals (Tally) from all records, for a store written by an earlier release
+// that kept fewer or none.
 func (s *Store) recount() (err error) {
 	it, err := s.scan([]byte{prefixRecord}, nil, false)
 	if err != nil {
@@ -183,7 +184,7 @@ func (s *Store) readUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(data) != 8 {
-		return 0, fmt.Errorf("read %q: %d bytes instead of 8", key, len(data))
+		return 0, fmt.Errorf("key %q of the status store has %d bytes instead of 8", key, len(data))
 	}
 	return binary.BigEndian.Uint64(data), nil
 }
@@ -245,7 +246,7 @@ func (s *Store) Tally() record.Tally {
 	return s.tally
 }
 
-// Index returns the last reconciled pinset index.
+// Index returns the Raft log index of the latest pinset change that the records reflect.
 func (s *Store) Index() uint64 {
 	s.countsMu.Lock()
 	defer s.countsMu.Unlock()
@@ -374,7 +375,7 @@ func (s *Store) Upgrade() error {
 
 func (s *Store) writeVersion() error {
 	if err := s.db.Set(keyVersion, binary.BigEndian.AppendUint64(nil, layoutVersion), pebble.Sync); err != nil {
-		return fmt.Errorf("write layout version: %w", err)
+		return fmt.Errorf("write the layout version of the status store: %w", err)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ type checker struct {
 	want             map[byte]keySetSum
 	keys             layout.IndexKeys
 
-	// Expected counters of version 8. Only the fields that Check verifies are set.
+	// Expected counters of claims and namespaces. Only the fields that Check verifies are set.
 	counted    *statepb.Meta
 	namespaces map[string]*statepb.Namespace
 	satisfied  uint64 // claims that were compared with their pins
@@ -255,7 +255,7 @@ func (k *checker) reportMissing(prefix byte, name string) error {
 		k.keys.Fill(key[1:], pin)
 		for _, indexKey := range k.keys.Keys {
 			if indexKey[0] == prefix && !(it.SeekGE(indexKey) && bytes.Equal(it.Key(), indexKey)) {
-				if err := it.Error(); err != nil { // the next seek forgets it
+				if err := it.Error(); err != nil { // the next seek clears the error
 					return err
 				}
 				k.report("the %s is missing the pin %s: no key %x", name, cidText(key[1:]), indexKey)
@@ -302,7 +302,8 @@ func cidText(data []byte) string {
 	return c.String()
 }
 
-// checkChanges checks the bounds of the change feed.
+// checkChanges checks that the change feed holds valid CIDs at log indexes that are applied and not
+// yet trimmed, and that its size matches the stored counters.
 func (k *checker) checkChanges() error {
 	changes, indexes := uint64(0), uint64(0)
 	err := k.scan(layout.PrefixChange, func(key, value []byte) error {
@@ -333,7 +334,8 @@ func (k *checker) checkChanges() error {
 	return err
 }
 
-// checkRequests checks that the recorded requests match their outcomes.
+// checkRequests checks that each request ID recorded to detect retries has a stored result and vice
+// versa, and that their number matches the stored counter.
 func (k *checker) checkRequests() error {
 	total := uint64(0)
 	err := k.scan(layout.PrefixRequests, func(key, value []byte) error {

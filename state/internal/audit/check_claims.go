@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// checkClaimed verifies that a claimed pin satisfies its claims (INV-CLAIM), and counts it.
+// checkClaimed verifies that a pin agrees with the claims on it in owner, replication, mode and
+// expiry (INV-CLAIM), and adds it to the expected counters of claimed pins.
 func (k *checker) checkClaimed(c []byte, pin *statepb.Pin) error {
 	if !pin.Claimed {
 		if len(pin.Namespace) > 0 {
@@ -117,7 +118,7 @@ func (k *checker) readClaims() error {
 	return k.eachClaim(false, k.reportUnpinned)
 }
 
-// reportUnpinned reports a claim that no pin serves (INV-CLAIM).
+// reportUnpinned reports a claim whose CID has no pin, or a pin not marked as claimed (INV-CLAIM).
 func (k *checker) reportUnpinned(c cid.Cid, claim *statepb.Claim, _ uint64) error {
 	key := layout.PinKey(c.Bytes())
 	value, found, err := layout.Get(k.r, key)
@@ -177,7 +178,7 @@ func (k *checker) reportExtraClaims(index layout.Index) error {
 	})
 }
 
-// checkClaimCounts compares the counters of version 8 in Meta with the recount.
+// checkClaimCounts compares the stored claim counters and record checksum with the recomputed ones.
 func (k *checker) checkClaimCounts() error {
 	for _, counter := range []struct {
 		name      string

@@ -80,7 +80,8 @@ func (k *checker) checkAPITokens() error {
 	return err
 }
 
-// checkNamespaceFeeds checks that the feeds of the namespaces are within the bounds of the main feed.
+// checkNamespaceFeeds checks that each entry of a namespace's change feed can be decoded, belongs
+// to an existing namespace, and has a log index that is applied and not yet trimmed.
 func (k *checker) checkNamespaceFeeds() error {
 	return k.scan(layout.PrefixNamespaceChange, func(key, value []byte) error {
 		name, suffix, _ := bytes.Cut(key[1:], []byte{0})
@@ -97,7 +98,8 @@ func (k *checker) checkNamespaceFeeds() error {
 	})
 }
 
-// checkAudit checks the bounds of the audit log, and the order that its search relies on.
+// checkAudit checks that each audit log entry can be decoded and has a log index that is applied
+// and not yet trimmed, and that times never decrease, which searches by time rely on.
 func (k *checker) checkAudit() error {
 	latest := int64(0)
 	return k.scan(layout.PrefixAudit, func(key, value []byte) error {

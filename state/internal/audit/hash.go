@@ -112,7 +112,7 @@ func (h *hasher) pin(pin *statepb.Pin) error {
 	h.number(uint64(len(pin.Holders)))
 	for _, number := range pin.Holders {
 		if number == layout.EveryPeer || int(number) > len(h.peers) {
-			return fmt.Errorf("no peer has number %d", number)
+			return fmt.Errorf("the pin is allocated to peer number %d, which is not in the peer table", number)
 		}
 		h.bytes([]byte(h.peers[number-1]))
 	}
@@ -176,7 +176,7 @@ func (h *hasher) verbatim(value []byte) error {
 func (h *hasher) outcomes(value []byte) error {
 	outcomes := &statepb.Outcomes{}
 	if err := outcomes.UnmarshalVTUnsafe(value); err != nil {
-		return fmt.Errorf("decode outcomes: %w", err)
+		return fmt.Errorf("decode the recorded request results: %w", err)
 	}
 	for _, outcome := range outcomes.Outcomes {
 		h.bytes(outcome.Cid)
@@ -261,7 +261,7 @@ func (h *hasher) span(s *statepb.Span) {
 func (h *hasher) token(value []byte) error {
 	token := &statepb.Token{}
 	if err := proto.Unmarshal(value, token); err != nil {
-		return fmt.Errorf("decode token: %w", err)
+		return fmt.Errorf("decode join token: %w", err)
 	}
 	h.signed(token.ExpiresAt)
 	h.bytes(token.UsedBy)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// ClaimToProto converts a claim for use in a command, which holds the CID.
+// ClaimToProto converts a claim for use in a command. It omits the CID, which the command holds.
 func ClaimToProto(c api.Claim) *statepb.Claim {
 	out := &statepb.Claim{
 		Namespace: []byte(c.Namespace), Key: []byte(c.ID.Key), Creator: []byte(c.Creator),
@@ -27,7 +27,7 @@ func ClaimToProto(c api.Claim) *statepb.Claim {
 	return out
 }
 
-// ClaimFromProto converts a claim on c.
+// ClaimFromProto converts a stored claim on the CID c to its API form.
 func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	options, err := PinFromProto(c, in.Options, nil)
 	if err != nil {
@@ -128,12 +128,14 @@ func LoadClaims(r pebble.Reader, c cid.Cid) ([]*statepb.Claim, error) {
 	return claims, err
 }
 
-// PlainClaim returns the default namespace's primary claim that a stored plain pin stands for.
+// PlainClaim returns the claim that a stored pin without claim records stands for: one of the
+// default namespace, with an empty key and the pin's options.
 func PlainClaim(pin *statepb.Pin) *statepb.Claim {
 	return &statepb.Claim{Namespace: []byte(api.DefaultNamespace), Options: OptionsOf(pin)}
 }
 
-// OptionsOf returns the fields of a pin that a claim has.
+// OptionsOf returns a shallow copy of p with only the fields that a claim stores: the user's
+// options and the creation time.
 func OptionsOf(p *statepb.Pin) *statepb.Pin {
 	return &statepb.Pin{
 		Mode: p.Mode, ReplicationMin: p.ReplicationMin, ReplicationMax: p.ReplicationMax, Name: p.Name, ShardSize: p.ShardSize,
@@ -143,7 +145,8 @@ func OptionsOf(p *statepb.Pin) *statepb.Pin {
 	}
 }
 
-// View returns a stored pin as the namespace with the given claims on it sees it. There must be at least one.
+// View returns a stored pin as one namespace sees it: with the pin's allocations and the merged
+// options of claims, which are that namespace's claims on it. There must be at least one.
 func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID) (api.Pin, error) {
 	view, err := PinFromProto(c, &statepb.Pin{Type: pin.Type, Holders: pin.Holders, Revision: pin.Revision, Claimed: pin.Claimed}, peers)
 	if err != nil {
@@ -161,7 +164,8 @@ func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID)
 	return view, nil
 }
 
-// OwnerOf returns the value of Pin.Namespace for a pin with the given claims.
+// OwnerOf returns the value of Pin.Namespace for a pin with the given claims: the namespace of the
+// oldest, or nil if there are none or one is of the default namespace.
 func OwnerOf(claims []*statepb.Claim) []byte {
 	isDefault := func(claim *statepb.Claim) bool { return string(claim.Namespace) == api.DefaultNamespace }
 	if len(claims) == 0 || slices.ContainsFunc(claims, isDefault) {
@@ -188,7 +192,8 @@ func Unsatisfied(pin *statepb.Pin, claim *statepb.Claim) string {
 	return ""
 }
 
-// CountClaimed adds a stored pin, which may be nil, to the counters of claimed and foreign pins. by is 1 or -1.
+// CountClaimed adds (by = 1) or subtracts (by = -1) a stored pin, which may be nil, in the counters
+// of pins with claims and of "foreign" pins, on which the default namespace has no claim.
 func CountClaimed(meta *statepb.Meta, pin *statepb.Pin, by int) {
 	if !pin.GetClaimed() {
 		return
@@ -203,7 +208,7 @@ func CountClaimed(meta *statepb.Meta, pin *statepb.Pin, by int) {
 	}
 }
 
-// addAt changes one of a list of counters that omits trailing zeros.
+// addAt adds by to counters[position], growing the slice as needed and trimming trailing zeros.
 func addAt(counters []uint64, position, by int) []uint64 {
 	for len(counters) <= position {
 		counters = append(counters, 0)

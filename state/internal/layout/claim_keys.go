@@ -18,7 +18,7 @@ func RefOf(claim *statepb.Claim) ClaimRef {
 	return ClaimRef{string(claim.Namespace), string(claim.Key)}
 }
 
-// Scope returns the prefix of a namespace's keys of one kind.
+// Scope returns the start of a namespace's keys of one kind: prefix, the name and a zero byte.
 func Scope(prefix byte, namespace string) []byte {
 	return appendScope(append(make([]byte, 0, len(namespace)+64), prefix), namespace)
 }
@@ -62,12 +62,12 @@ func ForClaims(namespace string, key []byte) []byte {
 	return append(Scope(kind, namespace), key[1:]...)
 }
 
-// AppendMicros appends a time as the claim index by time stores it.
+// AppendMicros appends a time as sortable Unix seconds (8 bytes) and microseconds (4 bytes).
 func AppendMicros(key []byte, seconds int64, micros uint32) []byte {
 	return binary.BigEndian.AppendUint32(AppendSeconds(key, seconds), micros)
 }
 
-// ClaimIndexes lists the claim indexes.
+// ClaimIndexes lists the secondary indexes of the claim records.
 var ClaimIndexes = []Index{
 	{PrefixClaimByTime, "claim index by creation time"},
 	{PrefixClaimExpiry, "claim index by expiry"},
@@ -111,7 +111,7 @@ func (k *IndexKeys) FillClaim(c []byte, claim *statepb.Claim) {
 	k.split()
 }
 
-// scopeOffset returns where the scope begins in a key that ends with a claim ID.
+// scopeOffset returns the offset of the namespace name in a key that ends with a claim ID.
 func scopeOffset(key []byte) int {
 	if key[0] == PrefixClaimExpiry {
 		return min(9, len(key))

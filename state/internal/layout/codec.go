@@ -128,7 +128,7 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		Namespace: string(in.Namespace),
 		Inherited: api.Inherited{Replication: in.Inherited&1 != 0, Require: in.Inherited&2 != 0, Avoid: in.Inherited&4 != 0},
 	}
-	if in.Mode != statepb.Mode_RECURSIVE { // uncommon
+	if in.Mode != statepb.Mode_RECURSIVE { // other modes are rare, so skip the conversion for most pins
 		mode, err := api.ModeOfDepth(int(in.Mode) - 1)
 		if err != nil {
 			return api.Pin{}, fmt.Errorf("pin %s: unknown mode %d", c, in.Mode)
@@ -146,13 +146,13 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 	}
 	for _, number := range in.Holders {
 		if number == EveryPeer || int(number) > len(peers) {
-			return api.Pin{}, fmt.Errorf("pin %s: no peer has number %d", c, number)
+			return api.Pin{}, fmt.Errorf("pin %s is allocated to peer number %d, which is not in the peer table", c, number)
 		}
 		out.Allocations = append(out.Allocations, peers[number-1])
 	}
 	out.Metadata, out.Origins = metadataFromProto(in.Metadata), addrsFromProto(in.Origins)
 	if err := out.PinUpdate.UnmarshalBinary(in.PinUpdate); err != nil {
-		return api.Pin{}, fmt.Errorf("pin %s: pin-update CID: %w", c, err)
+		return api.Pin{}, fmt.Errorf("pin %s has an invalid pin-update CID: %w", c, err)
 	}
 	return out, nil
 }
@@ -182,7 +182,7 @@ func MemberToProto(m api.Member) *statepb.Member {
 func MemberFromProto(in *statepb.Member) (api.Member, error) {
 	id, err := peer.IDFromBytes(in.GetId())
 	if err != nil {
-		return api.Member{}, fmt.Errorf("member: %w", err)
+		return api.Member{}, fmt.Errorf("parse the member's peer ID: %w", err)
 	}
 	return api.Member{ID: id, Name: string(in.Name), Addresses: addrsFromProto(in.Addresses), JoinedAt: timeOf(in.JoinedAt),
 		Role: RoleOf(in.Role), CommandVersion: in.CommandVersion, Draining: in.Draining, Maintenance: SpanFromProto(in.Maintenance)}, nil
@@ -245,7 +245,7 @@ func CreatedAt(pin *statepb.Pin) time.Time {
 	return timeOf(pin.Timestamp).Add(time.Duration(pin.Micros) * time.Microsecond)
 }
 
-// SpanToProto converts a span. It returns nil if s is unset.
+// SpanToProto converts a period of time to its stored form. It returns nil if s has no end.
 func SpanToProto(s api.Span) *statepb.Span {
 	if s.Until.IsZero() {
 		return nil
@@ -260,7 +260,7 @@ func SpanFromProto(in *statepb.Span) api.Span {
 	return api.Span{Since: time.Unix(in.Since, 0).UTC(), Until: time.Unix(in.Until, 0).UTC()}
 }
 
-// RebalanceToProto converts a rebalance. It returns nil if r is unset.
+// RebalanceToProto converts a rebalance request to its stored form. It returns nil if r is unset.
 func RebalanceToProto(r api.RebalanceOrder) *statepb.Rebalance {
 	if r.Since.IsZero() {
 		return nil
@@ -286,7 +286,8 @@ func RebalanceFromProto(in *statepb.Rebalance) api.RebalanceOrder {
 	return out
 }
 
-// PolicyToProto converts a policy order. It returns nil if o is unset.
+// PolicyToProto converts a request to apply a placement policy to its stored form. It returns nil
+// if o is unset.
 func PolicyToProto(o api.PolicyOrder) *statepb.Policy {
 	if o.Since.IsZero() {
 		return nil

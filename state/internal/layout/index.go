@@ -154,7 +154,7 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 		k.buf = AppendNameKey(k.buf, pin.Name)
 		k.end(c)
 	}
-	if pin.ExpireAt != nil && !pin.Claimed { // claims expire one by one
+	if pin.ExpireAt != nil && !pin.Claimed { // a pin with claims is not indexed: each claim has its own expiry
 		k.buf = AppendSeconds(append(k.buf, PrefixExpiry), *pin.ExpireAt)
 		k.end(c)
 	}
@@ -173,7 +173,7 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 	k.split()
 }
 
-// split sets Keys from the buffer.
+// split sets Keys to the slices of buf that ends delimits.
 func (k *IndexKeys) split() {
 	start := 0
 	for _, end := range k.ends {

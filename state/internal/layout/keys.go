@@ -59,7 +59,7 @@ const RequestIDBytes = 16
 // EveryPeer is the peer number under which pins allocated everywhere are indexed.
 const EveryPeer uint32 = 0
 
-// Singleton keys.
+// Keys of the records that exist only once.
 var (
 	KeyFormat  = []byte{PrefixFormat}
 	KeyCluster = []byte{PrefixCluster}

@@ -36,7 +36,7 @@ func LoadNamespace(r pebble.Reader, name string) (*statepb.Namespace, error) {
 	return stored, nil
 }
 
-// NamespaceFromProto converts a stored namespace.
+// NamespaceFromProto converts a stored namespace to its API form.
 func NamespaceFromProto(name string, in *statepb.Namespace) api.Namespace {
 	return api.Namespace{
 		Name: name, Created: time.Unix(in.Created, 0).UTC(), UnpinGuard: in.UnpinGuard,

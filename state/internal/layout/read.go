@@ -17,7 +17,7 @@ func Get(r pebble.Reader, key []byte) ([]byte, bool, error) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("read %q: %w", key[:1], err)
+		return nil, false, fmt.Errorf("read a pinset record with key prefix %q: %w", key[:1], err)
 	}
 	value = append(make([]byte, 0, len(value)), value...)
 	return value, true, closer.Close()
@@ -37,7 +37,7 @@ func Scan(r pebble.Reader, prefix []byte, fn func(key, value []byte) error) erro
 func ScanRange(r pebble.Reader, from, to []byte, fn func(key, value []byte) error) error {
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
-		return fmt.Errorf("read %q: %w", from[:1], err)
+		return fmt.Errorf("read a pinset record with key prefix %q: %w", from[:1], err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
 		value, err := it.ValueAndErr()
@@ -68,7 +68,7 @@ const FirstVersion uint32 = 1
 // EnabledVersion returns the highest command version that the cluster has enabled.
 func EnabledVersion(meta *statepb.Meta) uint32 { return max(FirstVersion, meta.CommandVersion) }
 
-// LoadMeta reads the counters.
+// LoadMeta reads the Meta record, which holds the applied log index and the pinset's counters.
 func LoadMeta(r pebble.Reader) (*statepb.Meta, error) {
 	m := &statepb.Meta{}
 	value, _, err := Get(r, KeyMeta)
@@ -76,7 +76,7 @@ func LoadMeta(r pebble.Reader) (*statepb.Meta, error) {
 		return nil, err
 	}
 	if err := proto.Unmarshal(value, m); err != nil {
-		return nil, fmt.Errorf("decode meta: %w", err)
+		return nil, fmt.Errorf("decode the pinset's counters: %w", err)
 	}
 	for len(m.Types) < len(TypeNames) {
 		m.Types = append(m.Types, 0)

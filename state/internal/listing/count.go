@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Count returns the number of matching pins or views.
+// Count returns the number of pins that Pins would list.
 func (s *Selection) Count() (uint64, error) {
 	if count, ok, err := s.countFromCounters(); ok || err != nil {
 		return count, err
@@ -26,7 +26,8 @@ func (s *Selection) Count() (uint64, error) {
 	return count, err
 }
 
-// countFromCounters counts a namespace's views in constant time, if the filter allows it.
+// countFromCounters counts the matching pins of a namespace from stored counters, without a scan.
+// ok is false if the filter has a condition that no counter covers.
 func (s *Selection) countFromCounters() (count uint64, ok bool, err error) {
 	all := newTable(s.Source, s.filter, "")
 	byPeer := s.filter.Peer != "" && len(all.lists) == 1 && len(all.ranges) == 0 && !all.filterTypes
@@ -68,8 +69,8 @@ func (s *Selection) CountClaims() (uint64, error) {
 	return count, err
 }
 
-// countPins counts the matches in the table of pins. The indexes do not say which pins are plain, so to
-// count only those it reads the matching pins or the claimed pins, whichever are fewer.
+// countPins counts the matches in s.pins. The indexes do not say which pins have claim records, so
+// to exclude those it reads the matching pins or the claimed pins, whichever are fewer.
 func (s *Selection) countPins() (uint64, error) {
 	switch {
 	case s.pins == nil:

@@ -42,7 +42,8 @@ func (s *table) newest(fn func(row) (bool, error)) error {
 	return s.newestBySecond(fn)
 }
 
-// newestBySecond sorts the pins of one second after the other, because their index has no fractions.
+// newestBySecond is newest for pins. Their time index has only whole seconds, so it sorts the pins
+// of each second in memory, starting with the latest second.
 func (s *table) newestBySecond(fn func(row) (bool, error)) error {
 	keys := s.timeRange()
 	for {
@@ -68,7 +69,7 @@ func (s *table) newestBySecond(fn func(row) (bool, error)) error {
 // To bound its memory, it calls read once for every SortLimit rows.
 func (s *table) sorted(fn func(row) (bool, error), read func(collect func(row) (bool, error)) error) (more bool, err error) {
 	limit := max(1, s.SortLimit)
-	var done *position // the last one of the previous round
+	var done *position // last position passed to fn in the previous round
 	for {
 		var batch []position
 		truncated := false

@@ -57,7 +57,7 @@ func newTable(from Source, filter api.PinFilter, claimsOf string) *table {
 	return s
 }
 
-// key converts a key prefix of pins to that of this table.
+// key returns a key prefix of pins unchanged or, if the table reads claims, the equivalent for them.
 func (s *table) key(prefix []byte) []byte {
 	if s.claimsOf == "" {
 		return prefix
@@ -143,7 +143,7 @@ func (s *table) each(fn func(row) (bool, error)) error {
 	return errors.Join(s.visit(from, fn), from.close())
 }
 
-// scan tests every pin.
+// scan reads every row without using an index, and calls fn with those that match.
 func (s *table) scan(fn func(row) (bool, error)) error {
 	pins, err := newCursor(s.Reader, s.key([]byte{layout.PrefixPin}), s.filter.After.Cid)
 	if err != nil {

@@ -12,8 +12,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Selection answers queries for a filter. Placement records come from the table of pins. A namespace's
-// views and claims come from the table of its claims, merged in the default namespace with the plain pins.
+// Selection answers queries for a filter. Without a namespace it reads the stored pins. For a
+// namespace it reads that namespace's claims, and for the default one also the pins that have no
+// claim records.
 type Selection struct {
 	Source
 	filter api.PinFilter
@@ -43,7 +44,8 @@ func Select(from Source, filter api.PinFilter) *Selection {
 // order is a way to read a table, such as table.each.
 type order func(*table, func(row) (bool, error)) error
 
-// Pins calls fn with the matching pins or views in CID order until it returns false.
+// Pins calls fn with the matching pins in CID order until it returns false. If the filter names a
+// namespace, each pin has the options of that namespace's claims.
 func (s *Selection) Pins(fn func(api.Pin) (bool, error)) error {
 	return s.views((*table).each, func(a, b api.Pin) int { return strings.Compare(a.Cid.KeyString(), b.Cid.KeyString()) }, fn)
 }
@@ -54,8 +56,8 @@ func (s *Selection) Newest(fn func(api.Pin) (bool, error)) error {
 	return s.views(byTime, func(a, b api.Pin) int { return b.Timestamp.Compare(a.Timestamp) }, fn)
 }
 
-// BelowMax calls fn, until it returns false, with the placement records that have fewer holders than both
-// their maximum and holders. Pins with the fewest come first.
+// BelowMax calls fn, until it returns false, with the pins that are allocated to fewer peers than
+// both their maximum replication factor and holders. Pins with the fewest come first.
 func (s *Selection) BelowMax(holders int, fn func(api.Pin) (bool, error)) error {
 	end := layout.PeerKey(layout.PrefixBelowMax, uint32(min(holders, maxHolders)))
 	return s.pins.eachInRange(keyRange{[]byte{layout.PrefixBelowMax}, end}, false, converted(s.pinOf, fn))
@@ -99,7 +101,7 @@ func claimOf(r row) (api.Claim, error) {
 	return layout.ClaimFromProto(r.cid, r.claim)
 }
 
-// converted adapts fn to take rows.
+// converted returns a callback that converts each row with convert and passes the result to fn.
 func converted[T api.Pin | api.Claim](convert func(row) (T, error), fn func(T) (bool, error)) func(row) (bool, error) {
 	return func(r row) (bool, error) {
 		item, err := convert(r)
@@ -110,7 +112,8 @@ func converted[T api.Pin | api.Claim](convert func(row) (T, error), fn func(T) (
 	}
 }
 
-// views reads the pins and the views of claims in an order that compare describes.
+// views calls fn with the matching pins and with the pins built from matching claims, merged into
+// one sequence. compare must describe the order in which read yields rows.
 func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(api.Pin) (bool, error)) error {
 	var pins, views stream[api.Pin]
 	if s.pins != nil {
@@ -133,8 +136,8 @@ func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(ap
 // placedFunc receives a claim, its pin and all claims of its namespace on that pin.
 type placedFunc func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error)
 
-// eachView calls fn once for each matching view. A view has the name, metadata and time of its newest
-// claim, so it matches if that claim does.
+// eachView calls fn once for each CID whose newest claim in the namespace matches. A namespace sees
+// a pin with the name, metadata and time of that claim.
 func (s *Selection) eachView(read order, fn placedFunc) error {
 	return s.eachPlaced(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
 		if slices.ContainsFunc(own, func(other *statepb.Claim) bool { return layout.CompareClaims(other, r.claim) > 0 }) {
@@ -144,7 +147,8 @@ func (s *Selection) eachView(read order, fn placedFunc) error {
 	})
 }
 
-// placement returns the filter's conditions that only a claim's pin can answer, or nil if there are none.
+// placement returns a query for the filter's Peer and Types conditions, which apply to a claim's
+// pin and not to the claim itself. It returns nil if there are none.
 func (s *Selection) placement() *table {
 	conditions := newTable(s.Source, api.PinFilter{Peer: s.filter.Peer, Types: s.filter.Types}, "")
 	if !conditions.filterTypes && s.filter.Peer == "" {

@@ -141,7 +141,7 @@ func (a *intersection) close() error {
 	return err
 }
 
-// keyRange is a part of an index that is not ordered by CID.
+// keyRange is the keys from from up to, but excluding, to in an index that is not ordered by CID.
 type keyRange struct{ from, to []byte }
 
 // rangeIterator yields the CIDs of a keyRange in key order, or in reverse.

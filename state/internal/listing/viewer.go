@@ -19,7 +19,7 @@ type Viewer struct {
 	pins      *pebble.Iterator
 	claims    *cursor
 
-	// The last result, which the other claims on a CID reuse.
+	// The result of the last Load, reused if the next is for the same CID.
 	cid cid.Cid
 	pin *statepb.Pin
 	own []*statepb.Claim

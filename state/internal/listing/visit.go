@@ -56,7 +56,7 @@ func (s *table) yieldIfMatch(data []byte, rows *cursor, fn func(row) (bool, erro
 	}
 	r, err := s.decode(data, value)
 	if err != nil {
-		return false, fmt.Errorf("list pins: key %x: %w", data, err)
+		return false, fmt.Errorf("list pins: decode the record of CID %x: %w", data, err)
 	}
 	// A claim with a key sorts after the bare CID at which a listing resumes.
 	if !s.matches(r.pin) || r.cid == s.filter.After.Cid {

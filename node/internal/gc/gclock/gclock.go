@@ -155,8 +155,8 @@ func (g *Lock) Exclude(ctx context.Context, attemptTimeout, limit time.Duration)
 	}
 }
 
-// awaitLingering waits for lingering leases to expire without blocking writers, at most until the given
-// time.
+// awaitLingering waits, without blocking writers, until the linger time of released leases is over,
+// or at most until the given time.
 func (g *Lock) awaitLingering(ctx context.Context, until time.Time) error {
 	for {
 		g.mu.Lock()
@@ -171,8 +171,8 @@ func (g *Lock) awaitLingering(ctx context.Context, until time.Time) error {
 	}
 }
 
-// tryExclude takes the lock once no writer is active. If leases still linger it gives up, unless
-// outlast waits for them; new leases are blocked meanwhile.
+// tryExclude takes the lock once no writer is active. If released leases are still in their linger
+// time it gives up, unless outlast waits for them and returns true; new leases are blocked meanwhile.
 func (g *Lock) tryExclude(ctx context.Context, outlast func(time.Duration) bool) (entered, lingering bool) {
 	// Only one GC run may wait for or hold the lock.
 	if g.wait(ctx, func() bool { return !g.held && !g.waiting }) != nil {

@@ -33,7 +33,7 @@ func NewRecentWrites(linger time.Duration) *RecentWrites {
 	return &RecentWrites{linger: linger, older: &generation{}, newer: &generation{}}
 }
 
-// Begin starts an add. end is idempotent.
+// Begin registers an add, whose blocks are remembered until linger after end is called. end is idempotent.
 func (w *RecentWrites) Begin() (end func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

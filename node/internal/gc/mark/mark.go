@@ -17,22 +17,22 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
-// maxQueued is the stack size at which adding a root blocks.
+// maxQueued is the number of CIDs waiting to be visited at which adding another root blocks.
 const maxQueued = 4096
 
-// Root is a GC root.
+// Root is a DAG whose blocks GC must keep.
 type Root struct {
 	Cid cid.Cid
 	// Complete means that the DAG is pinned and must be entirely local. A missing block is then an
 	// error, because it hides its links.
 	Complete bool
-	// Wanted means that the DAG is kept only because the cluster wants it here. It may never become pinnable.
+	// Wanted means that the DAG is being fetched or is allocated to this peer, and may never become pinnable.
 	Wanted bool
 	// Levels limits the depth; see dag.LevelsOf. Zero means unlimited.
 	Levels uint8
 }
 
-// Store provides the blocks.
+// Store reads the local blocks whose links the mark phase follows.
 type Store interface {
 	// Read reads and verifies a block.
 	Read(ctx context.Context, c cid.Cid) (blocks.Block, error)
@@ -63,7 +63,7 @@ type Set struct {
 // step is a CID to visit.
 type step struct {
 	Root
-	isRoot bool // roots are remembered exactly, because they are listed repeatedly
+	isRoot bool // a root is added to seen even if it is a leaf, because roots are listed repeatedly
 }
 
 // New returns a set that extends base, which may be nil and is not modified. Blocks that base found
