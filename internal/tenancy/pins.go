@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // Pin pins a CID in the caller's namespace. As for every write, the cluster takes that from ctx.
@@ -14,6 +15,14 @@ func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 		s.overQuota()
 	}
 	return result, err
+}
+
+// The proxy replaces failed holders only if its service is an Allocator, which it finds out at run time.
+var _ writeack.Allocator = (*Service)(nil)
+
+// Allocate returns the peers that a pin with these options would be allocated to. No route exposes it.
+func (s *Service) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
+	return s.cluster.Allocate(ctx, options)
 }
 
 // Unpin unpins a CID in the caller's namespace. The content stays if another namespace pins it.
