@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
@@ -157,6 +158,9 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 // gatewayConcurrency returns how many concurrent gateway requests fit in a quarter of a memory
 // limit in bytes, given that each reads ten blocks ahead.
 func gatewayConcurrency(limit int64) int { return int(max(16, min(2<<30, limit/4)/(4<<20))) }
+
+// The proxy replaces failed holders only if its service is an Allocator, which it finds out at run time.
+var _ writeack.Allocator = (*tenancy.Service)(nil)
 
 // openHandlers installs the handlers of the HTTP APIs. They reach pins through the tenancy service,
 // which confines each caller to its namespace.

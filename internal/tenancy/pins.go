@@ -5,7 +5,6 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // Pin pins a CID in the caller's namespace. As for every write, the cluster takes that from ctx.
@@ -16,9 +15,6 @@ func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 	}
 	return result, err
 }
-
-// The proxy replaces failed holders only if its service is an Allocator, which it finds out at run time.
-var _ writeack.Allocator = (*Service)(nil)
 
 // Allocate returns the peers that a pin with these options would be allocated to. No route exposes it.
 func (s *Service) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {

@@ -75,7 +75,7 @@ var lists = map[string][]string{
 		`3 error: column "expire_at": "01/02/2031" is ambiguous`, "warning: these columns"},
 	"cid,name\n$A,\"open\n$B,b\n": {`2 error: a quoted cell does not end properly; write a quote inside it as ""; the lines up to 3`},
 	"cid,ipfs_hash\n$A,$B\n":      {`fatal: line 1: both "cid" and "ipfs_hash"`},
-	"cid,name,Name\n$A,a,b\n":     {`fatal: line 1: the column "Name" repeats`},
+	"cid,name,Name\n$A,a,b\n":     {`fatal: line 1: the column "Name" sets the same pin option`},
 
 	"$A recursive\n$B direct a, b\n$B indirect\n":                                                         {`1 {"cid":"$A","mode":"recursive"}`, `2 {"cid":"$B","name":"a, b","mode":"direct"}`, "warning: indirect"},
 	"{ \"Keys\": {\"$A\":{\"Type\":\"direct\",\"Name\":\"a\"},\n\"$B\": {\n\"Type\":\"recursive\"}\n}\n}": {`1 {"cid":"$A","name":"a","mode":"direct"}`, `2 {"cid":"$B","mode":"recursive"}`},
