@@ -1,8 +1,6 @@
 package fusemount
 
 import (
-	"bufio"
-	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -29,18 +27,3 @@ func explainMountError(path string, others bool, err error) error {
 	}
 	return api.Errorf(api.CodeUnavailable, "mount %s: %s (%s)", path, hint, strings.TrimSpace(err.Error()))
 }
-
-// findMounts returns the FUSE mount points in a Linux mountinfo table whose source has the given suffix.
-func findMounts(table io.Reader, source string) (paths []string) {
-	lines := bufio.NewScanner(table)
-	for lines.Scan() {
-		mount, device, ok := strings.Cut(lines.Text(), " - ")
-		fields, of := strings.Fields(mount), strings.Fields(device)
-		if ok && len(fields) > 4 && len(of) > 1 && strings.HasPrefix(of[0], "fuse") && strings.HasSuffix(of[1], source) {
-			paths = append(paths, unescape.Replace(fields[4]))
-		}
-	}
-	return paths
-}
-
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

@@ -1,9 +1,12 @@
 package fusemount
 
 import (
+	"bufio"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,6 +20,21 @@ func listMounts(source string) []string {
 	defer table.Close()
 	return findMounts(table, source)
 }
+
+// findMounts returns the FUSE mount points in a Linux mountinfo table whose source has the given suffix.
+func findMounts(table io.Reader, source string) (paths []string) {
+	lines := bufio.NewScanner(table)
+	for lines.Scan() {
+		mount, device, ok := strings.Cut(lines.Text(), " - ")
+		fields, of := strings.Fields(mount), strings.Fields(device)
+		if ok && len(fields) > 4 && len(of) > 1 && strings.HasPrefix(of[0], "fuse") && strings.HasSuffix(of[1], source) {
+			paths = append(paths, unescape.Replace(fields[4]))
+		}
+	}
+	return paths
+}
+
+var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 // detach unmounts path even if it is in use.
 func detach(path string) error {
