@@ -134,7 +134,7 @@ func noArguments(c *cli.Context) error {
 func dirFlag() *cli.StringFlag {
 	return &cli.StringFlag{Name: "dir", Aliases: []string{"d"},
 		Usage: "the peer's data directory, `DIR`", EnvVars: []string{"CLUSTER_DIR"}, Value: defaultDir(),
-		DefaultText: "~/.holdfast; " + serviceDir + " for its owner, if that user is not root and has no ~/.holdfast"}
+		DefaultText: "~/.holdfast, or " + serviceDir + " if you own it, are not root and have no ~/.holdfast"}
 }
 
 func setFlag() *cli.StringSliceFlag {

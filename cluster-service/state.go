@@ -29,7 +29,7 @@ func stateCommand(p program) *cli.Command {
 				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
 				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"},
-				&cli.StringFlag{Name: "namespace", Usage: "export only the namespace `NAME`; of the default namespace, only the pins"}},
+				&cli.StringFlag{Name: "namespace", Usage: "export only the namespace `NAME`; for the default namespace, the export contains only its pins"}},
 			Action: p.withPinset(pinsetRun.export),
 		}, stateImportCommand(p), {
 			Name:  "check",

@@ -109,7 +109,7 @@ func withoutPassword(text string) string {
 	return text
 }
 
-// Network is the part of the network settings that applies to a peer.
+// Network holds the IPFS network settings in effect, without those that the peer's kind of node ignores.
 type Network struct {
 	Bootstrap        []string // may contain BootstrapAuto
 	Peering          []string

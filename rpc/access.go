@@ -116,7 +116,7 @@ func checkSelfOnly(ctx context.Context, method string, about peer.ID) error {
 func sender(ctx context.Context) (peer.ID, error) {
 	id, err := rpc.GetRequestSender(ctx)
 	if err != nil {
-		return "", fmt.Errorf("read the sender of a call: %w", err)
+		return "", fmt.Errorf("identify the peer that sent the RPC: %w", err)
 	}
 	return id, nil
 }

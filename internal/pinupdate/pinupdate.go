@@ -330,8 +330,8 @@ func (l *List) tryFinish(ctx context.Context, old api.Cid, r replacement) (done 
 	}
 }
 
-// takeOver is called before old is unpinned. Older pins that were waiting to be replaced by old now
-// wait for next, even if another peer started those updates.
+// takeOver redirects pending updates: each pin that waits to be replaced by old will be replaced by
+// next instead, even if another peer started that update. Call it before unpinning old.
 func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 	for pin, err := range l.cluster.Allocations(ctx, replacedBy(old)) {
 		if err == nil && pin.Cid.Equals(next.Cid) {

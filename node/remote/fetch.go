@@ -22,8 +22,8 @@ const (
 
 // Fetch returns once the node has all blocks of a pin. The node has then also pinned it, because
 // Kubo fetches by pinning. If the node reaches none of the holders, as with a cluster in a private
-// network, the peer relays the blocks. more is called before anything is fetched, because Kubo
-// cannot pause after the first block.
+// network, the peer relays the blocks. The callback more may block to delay the fetch. It is called
+// before anything is fetched, because Kubo cannot pause after the first block.
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
 	more func(context.Context) error) error {
 	if progress == nil {

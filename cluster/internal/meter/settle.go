@@ -155,7 +155,8 @@ func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) a
 }
 
 // nextLimit returns how many bytes an incomplete claim may fetch. Each change costs a log write and
-// restarts the fetch, so the limit changes only if it is off by a factor of two or decides the outcome.
+// restarts the fetch, so the limit changes only if a quota was added or removed, if it is off by a
+// factor of two, or if the change would resume a stopped fetch or stop a running one.
 func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 	want, have := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes), claim.Limit
 	fetched, stopped := uint64(0), false

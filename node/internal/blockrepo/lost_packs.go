@@ -35,7 +35,7 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 	}
 	if unknown != nil || len(lost) > maxCorruptBlocks || earlier+len(records) > maxCorruptBlocks {
 		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
-			return fmt.Errorf("delete the ID of a repository with missing packs: %w", err)
+			return fmt.Errorf("pack files are missing, and the repository ID could not be reset to force a check of all pins: %w", err)
 		}
 		return nil // storing the next repository ID clears packs.Missing
 	}

@@ -178,7 +178,7 @@ func (s *Selection) eachPlaced(read order, fn placedFunc) error {
 		case err != nil:
 			return false, err
 		case len(own) == 0:
-			return false, fmt.Errorf("%s has a claim but no pin", r.cid)
+			return false, fmt.Errorf("the pinset is inconsistent: a namespace has a claim on %s, but its pin record is missing", r.cid)
 		case placement != nil && !placement.matches(pin):
 			return true, nil
 		}
