@@ -31,7 +31,7 @@ func globalFlags() []cli.Flag {
 		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies --https unless --force-http is set"},
 		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file); " +
 			"put it before 'pin add' and 'pin rm', which have their own --key"},
-		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text or json"},
+		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text, json, or for listings csv"},
 		&cli.BoolFlag{Name: "compat", Usage: "print output as ipfs-cluster-ctl does; also enabled when the program is run under that name"},
 		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit); does not apply to uploads, or to a listing once it has begun"},
 		&cli.BoolFlag{Name: "debug", Aliases: []string{"d"}, Usage: "log each HTTP request to stderr"},
@@ -51,13 +51,8 @@ func globalFlags() []cli.Flag {
 
 // before builds the API client from the global flags. It runs before every command.
 func (p *program) before(c *cli.Context) error {
-	p.compat = p.compat || c.Bool("compat")
-	switch encoding := c.String("encoding"); encoding {
-	case "text":
-	case "json":
-		p.JSON = true
-	default:
-		return usagef("unknown encoding %q; use text or json", encoding)
+	if err := p.setEncoding(c); err != nil {
+		return err
 	}
 	config := client.Config{Token: c.String("token"), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
 		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -22,7 +23,8 @@ import (
 func main() {
 	cli.HelpPrinter = cliutil.PrintHelp
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	screen := show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines}
+	screen := show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines,
+		Columns: terminalColumns(os.Stdout), ErrColumns: terminalColumns(os.Stderr)}
 	p := &program{Screen: screen, in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
 	code := p.run(ctx, os.Args)
 	stop()
@@ -47,6 +49,7 @@ type program struct {
 	compat      bool           // print output as ipfs-cluster-ctl does
 	hasAPIToken bool           // the credential is an API token
 	cluster     *client.Client // set before a command runs
+	listings    []*cli.Command // the commands that accept --enc csv
 }
 
 // run executes a command line and returns the exit code.
@@ -112,7 +115,7 @@ func (p *program) app() *cli.App {
 		commandsCommand(),
 		cliutil.Manual(1),
 	}
-	cliutil.Walk(app.Commands, finishCommand)
+	cliutil.Walk(app.Commands, p.finishCommand)
 	cliutil.ExtendDurations(app)
 	cliutil.ShortenUsageErrors(app, usagef)
 	return app
@@ -131,8 +134,12 @@ func printResult[T any](to *show.Screen, result T, err error, text func(io.Write
 	return show.One(to, result, text)
 }
 
-// finishCommand makes a leaf command reject arguments unless it declares ArgsUsage.
-func finishCommand(command *cli.Command) {
+// finishCommand makes a leaf command reject arguments unless it declares ArgsUsage, and any command reject
+// --enc csv unless it prints a listing.
+func (p *program) finishCommand(command *cli.Command) {
+	if isGroup := len(command.Subcommands) > 0 && command.Description == ""; !isGroup && !slices.Contains(p.listings, command) {
+		p.rejectCSV(command)
+	}
 	command.HideHelpCommand = len(command.Subcommands) == 0
 	if action := command.Action; len(command.Subcommands) == 0 && command.ArgsUsage == "" {
 		command.Action = func(c *cli.Context) error {

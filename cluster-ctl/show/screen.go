@@ -19,13 +19,38 @@ type Screen struct {
 	JSON     bool // print results as JSON
 	// Lines returns the height of the terminal on Out. If it is nil or returns 0, Out is not a terminal.
 	Lines func() int
+	CSV   bool // print listings as CSV
+	// Columns and ErrColumns return the width of the terminal on Out and on Err. If one is nil or returns
+	// 0, text on that stream has the format that scripts parse.
+	Columns, ErrColumns func() int
+}
+
+// Width returns the number of columns that results must fit in, or 0 if they are not text for a terminal.
+func (s *Screen) Width() int {
+	if s.Columns == nil || s.JSON || s.CSV {
+		return 0
+	}
+	return s.Columns()
+}
+
+// ErrWidth returns the width of the terminal on Err, or 0 if messages are not to be wrapped.
+func (s *Screen) ErrWidth() int {
+	if s.ErrColumns == nil {
+		return 0
+	}
+	return s.ErrColumns()
+}
+
+// Notef writes a message and a newline to Err, wrapped on a terminal. The caller escapes untrusted text.
+func (s *Screen) Notef(format string, args ...any) {
+	fmt.Fprintln(s.Err, Wrap(fmt.Sprintf(format, args...), s.ErrWidth()))
 }
 
 // Redraw replaces the terminal's contents with the output of draw, truncated to fit and written in
-// one call to avoid flicker. Without a terminal, or with JSON, it appends the output.
+// one call to avoid flicker. Without a terminal, or with JSON or CSV, it appends the output.
 func (s *Screen) Redraw(draw func(*Screen) error) error {
 	height := 0
-	if s.Lines != nil && !s.JSON {
+	if s.Lines != nil && !s.JSON && !s.CSV {
 		height = s.Lines()
 	}
 	if height < 2 {
@@ -47,10 +72,10 @@ func (s *Screen) Redraw(draw func(*Screen) error) error {
 	return err
 }
 
-// One writes one result, as JSON or with the text function.
+// One writes one result, as JSON or with the text function, whose output is wrapped on a terminal.
 func One[T any](s *Screen, value T, text func(io.Writer, T)) error {
 	if !s.JSON {
-		text(s.Out, value)
+		writeWrapped(s.Out, s.Width(), func(w io.Writer) { text(w, value) })
 		return nil
 	}
 	return JSON(s.Out, value)
@@ -74,7 +99,10 @@ func (s *Screen) Count(n uint64, err error) error {
 	if err != nil {
 		return err
 	}
-	return One(s, countJSON{n}, func(w io.Writer, c countJSON) { fmt.Fprintln(w, c.Count) })
+	return List(s, Values(countJSON{n}), Listing[countJSON]{
+		Text:   func(w io.Writer, c countJSON) { fmt.Fprintln(w, c.Count) },
+		Fields: []Field[countJSON]{{"count", func(c countJSON) string { return Number(c.Count) }}},
+	})
 }
 
 type countJSON struct {
