@@ -51,6 +51,8 @@ type PeerReport struct {
 	Doubled []peer.ID `json:",omitempty"`
 	// Replica holds hashes of the peer's pinset, for detecting divergence. It is nil from older versions.
 	Replica *ReplicaReport `json:",omitempty"`
+	// Workload holds the peer's replica counts and throughput. It is nil from older versions.
+	Workload *Workload `json:",omitempty"`
 }
 
 // BackupReport is the state of a peer's pinset backups.

@@ -42,6 +42,7 @@ type call struct {
 	recent      bool
 	upload      *upload // nil if there is no body
 	contentType string
+	byteRange   string // value of the Range header, if any
 }
 
 // bodyConsumed reports whether the upload has been read from, which rules out a retry.
@@ -249,6 +250,9 @@ func (s *sender) setHeaders(req *http.Request, k call, key string) {
 	if k.upload != nil {
 		req.Header.Set("Content-Type", k.contentType)
 		req.Header.Set("Expect", "100-continue")
+	}
+	if k.byteRange != "" {
+		req.Header.Set("Range", k.byteRange)
 	}
 	if key != "" {
 		req.Header.Set("Idempotency-Key", key)
