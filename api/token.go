@@ -10,8 +10,8 @@ import (
 // Scope is a permission that a token can have. Every route and proxy command requires one.
 type Scope string
 
-// The scopes. The last three concern the entire cluster, so only tokens of the default namespace
-// can have them.
+// The scopes. Metrics, node and admin concern the entire cluster, so only tokens of the default
+// namespace can have them.
 const (
 	ScopeRead    Scope = "read"    // list pins, statuses and usage; read content
 	ScopePin     Scope = "pin"     // pin CIDs
@@ -20,11 +20,12 @@ const (
 	ScopeMetrics Scope = "metrics" // read metrics and alerts
 	ScopeNode    Scope = "node"    // use the peer's IPFS node: MFS, keys, IPNS, the swarm
 	ScopeAdmin   Scope = "admin"   // everything, in every namespace
+	ScopeWebhook Scope = "webhook" // manage the webhooks for the events that the other scopes show
 )
 
 // AllScopes returns every scope. The order defines the bits of Scopes and is stored; only append to it.
 func AllScopes() []Scope {
-	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin}
+	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin, ScopeWebhook}
 }
 
 // Scopes is a set of scopes. Its text form is a comma-separated list, such as "read,pin".

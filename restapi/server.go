@@ -33,6 +33,8 @@ type Config struct {
 	Observer Observer
 	// Tenancy, if not nil, enables the routes for namespaces, API tokens and the audit log.
 	Tenancy Tenancy
+	// Webhooks, if not nil, enables the routes for webhooks.
+	Webhooks Webhooks
 	// Uploads, if not nil, enables upload URLs and resumable uploads.
 	Uploads Uploads
 	// Auditor, if not nil, records the administrative changes that succeed.

@@ -18,7 +18,7 @@ func (s *server) tokenOperations() []operation {
 			Params: []route.Param{
 				{Name: "namespace", Kind: route.Text, Description: "the namespace that the token acts in (required)"},
 				{Name: "scope", Kind: route.Names,
-					Description: "`read`, `pin`, `unpin`, `add`; in the namespace `default` also `metrics`, `node`, `admin` (required)"},
+					Description: "`read`, `pin`, `unpin`, `add`, `webhook`; in the namespace `default` also `metrics`, `node`, `admin` (required)"},
 				{Name: "name", Kind: route.Text, Description: "a label for the token"},
 				{Name: "expire-in", Kind: route.Duration, Description: "lifetime of the token, such as `30d`; default: unlimited"},
 				{Name: "expire-at", Kind: route.Time, Description: "when the token expires; an alternative to `expire-in`"},
