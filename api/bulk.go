@@ -48,6 +48,8 @@ type BulkLine struct {
 	Confirm string `codec:",omitempty"`
 	// By identifies the caller. It is set only on the first line of a batch and applies to all of them.
 	By *Caller `codec:",omitempty"`
+	// TraceParent is the W3C trace context of a forwarded batch, on its first line. Only peers set it.
+	TraceParent string `json:"-" codec:",omitempty"`
 	// Err, if set, is why the line is invalid. The line is not executed, and Err is returned as its result.
 	Err *Error `codec:",omitempty"`
 }

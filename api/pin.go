@@ -167,6 +167,8 @@ type PinRequest struct {
 	// Claim distinguishes several requests of one namespace for the same CID; see ClaimID.Key.
 	Claim string `json:",omitempty"`
 	By    Caller // the caller
+	// TraceParent is the W3C trace context of a forwarded request, if it is traced. Only peers set it.
+	TraceParent string `json:"-" codec:",omitempty"`
 }
 
 // PinResult is the stored pin (for an unpin, the removed pin) and a log index that a later read can wait

@@ -18,6 +18,8 @@ type UnpinRequest struct {
 	// After, if set, postpones the removal until the claim with this ID is fully pinned or removed.
 	After *ClaimID `json:",omitempty"`
 	By    Caller   // the caller
+	// TraceParent is the W3C trace context of a forwarded request, if it is traced. Only peers set it.
+	TraceParent string `json:"-" codec:",omitempty"`
 }
 
 // UnpinPreview is the result of a dry run of an unpin.

@@ -103,6 +103,10 @@ type Config struct {
 
 	DiskReserve Bytes // space reserved for the Raft log and the pinset on the data directory's disk
 
+	TracingEndpoint    string  // URL of an OTLP/HTTP collector; "": no tracing
+	TracingSampleRatio float64 // fraction of requests that are traced
+	TracingHeaders     secret  // NAME=VALUE list; see TracingExport
+
 	Tags      map[string]string
 	LogLevel  string
 	LogFormat string
@@ -192,6 +196,8 @@ func New() Config {
 		DiskReserve:    256 << 20,
 		LogLevel:       "info",
 		LogFormat:      "text",
+
+		TracingSampleRatio: 1,
 	}
 }
 

@@ -323,7 +323,7 @@ var droppedSettings = map[string]struct{ defaultValue, note string }{
 	"CLUSTER_IPFSHTTP_UNPINDISABLE":        {"false", "unpin_disable: not carried over; an unpin releases the content and GC deletes it, so use --protect on pins that must stay"},
 	"CLUSTER_IPFSHTTP_PINTIMEOUT":          {`"2m0s"`, "pin_timeout: not carried over; a fetch that makes no progress is retried with backoff, and 'cluster-ctl status' shows why"},
 	"CLUSTER_METRICS_ENABLESTATS":          {"false", "enable_stats, prometheus_endpoint: metrics are always at /metrics of the REST API, under other names"},
-	"CLUSTER_TRACING_ENABLETRACING":        {"false", "enable_tracing: tracing is not supported"},
+	"CLUSTER_TRACING_ENABLETRACING":        {"false", "enable_tracing: not carried over; set tracing.endpoint to an OpenTelemetry collector"},
 }
 
 // fileKey is a top-level key of a section of service.json.

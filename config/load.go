@@ -149,6 +149,8 @@ func describeType(into any) string {
 		return "true or false"
 	case *int:
 		return "an integer"
+	case *float64:
+		return "a number"
 	case *Bytes:
 		return `a size such as "500GB"`
 	case *[]string:
@@ -171,6 +173,8 @@ func parse(text string, into any) error {
 		return parseScalar(text, field, strconv.ParseBool, "true or false")
 	case *int:
 		return parseScalar(text, field, strconv.Atoi, "an integer")
+	case *float64:
+		return parseScalar(text, field, func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }, "a number such as 0.05")
 	case *time.Duration:
 		return parseScalar(text, field, syntax.Duration, "a duration such as 90s, 10m or 30d")
 	case *Bytes:
@@ -296,7 +300,7 @@ func startsAssignment(name, current string) bool {
 	switch current {
 	case "allocator.require", "allocator.avoid": // their values contain TAG=VALUE items, so only a dotted setting name counts as a key
 		return dotted && isSetting(name)
-	case "tags", "http.users", "ipfs.node_auth":
+	case "tags", "http.users", "ipfs.node_auth", "tracing.headers":
 		return isSetting(name)
 	}
 	return isSetting(name) || dotted && isSection(section) // accept a misspelled key in a known section, so that Load reports it

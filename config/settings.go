@@ -94,6 +94,9 @@ var settings = []setting{
 	{"backup.keep", "Number of backups to keep. One older backup is also kept as long as it has a higher log index than the newest.", func(c *Config) any { return &c.BackupKeep }},
 	{"disk.reserve", "Space reserved for the Raft log and the pinset on the data directory's disk, such as 256MB, so that the peer keeps working if other programs fill the disk. At most a tenth of a small disk is reserved, and nothing on tmpfs unless this is changed from the default. 0: no reserve.", func(c *Config) any { return &c.DiskReserve }},
 	{"tags", "Tags of this peer, used to place replicas, such as zone=eu-1,rack=2.", func(c *Config) any { return &c.Tags }},
+	{"tracing.endpoint", "URL of an OpenTelemetry collector that accepts OTLP over HTTP, such as http://127.0.0.1:4318. A URL without a path gets /v1/traces. Default: no tracing.", func(c *Config) any { return &c.TracingEndpoint }},
+	{"tracing.sample_ratio", "Fraction of HTTP requests to trace, from 0 to 1. The traceparent header of an authenticated client overrides it.", func(c *Config) any { return &c.TracingSampleRatio }},
+	{"tracing.headers", "HTTP headers to send to tracing.endpoint, as NAME=VALUE pairs separated by commas, such as Authorization=Bearer TOKEN. Values are percent-decoded.", func(c *Config) any { return &c.TracingHeaders }},
 	{"log.level", "Minimum level of log messages: debug, info, warn or error.", func(c *Config) any { return &c.LogLevel }},
 	{"log.format", "Format of log messages: text or json.", func(c *Config) any { return &c.LogFormat }},
 }

@@ -84,6 +84,7 @@ var accessRules = map[string]rule{
 	"Tracker.Scrub":       {roles: members, doc: "reports, starts or pauses the peer's scrub"},
 	"Tracker.Prove": {roles: members, doc: "answers a storage challenge with a signed hash of blocks chosen by its nonce; " +
 		"reads at most 8 MiB and serves two callers at a time"},
+	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},
 	"Node.DrainWarnings":        {roles: members, doc: "lists what a drain would leave behind on the peer's IPFS node"},
 	"Node.Connected":            {roles: members, doc: "lists the IPFS nodes that the peer's node is connected to"},

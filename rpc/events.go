@@ -44,11 +44,7 @@ func (o observed) Call(ctx context.Context, to peer.ID, service, method string, 
 	o.events.Calls()
 	start := time.Now()
 	err := o.transport.Call(ctx, to, service, method, in, out)
-	code := codeOf(err)
-	if reply, ok := out.(interface{ failure() *api.Error }); ok && err == nil && reply.failure() != nil {
-		code = reply.failure().Code
-	}
-	o.events.Called(methodLabel(service+"."+method), code, time.Since(start))
+	o.events.Called(methodLabel(service+"."+method), CodeOfCall(err, out), time.Since(start))
 	return err
 }
 
@@ -58,6 +54,15 @@ func (o observed) Stream(ctx context.Context, to peer.ID, service, method string
 	err := o.transport.Stream(ctx, to, service, method, in, out)
 	o.events.Called(methodLabel(service+"."+method), codeOf(err), time.Since(start))
 	return err
+}
+
+// CodeOfCall returns the error code of a Transport.Call that returned err and stored its reply in
+// out, or "" if the call succeeded.
+func CodeOfCall(err error, out any) api.Code {
+	if reply, ok := out.(interface{ failure() *api.Error }); ok && err == nil && reply.failure() != nil {
+		return reply.failure().Code
+	}
+	return codeOf(err)
 }
 
 func codeOf(err error) api.Code {

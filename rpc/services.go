@@ -114,6 +114,7 @@ type Services struct {
 	Monitor Monitor
 	Node    Node
 	Events  Events
+	Tracing Tracing // nil if tracing is off
 }
 
 // Reply carries a result or a coded error.
@@ -133,18 +134,19 @@ type Nothing struct{}
 type clusterService struct {
 	handler Cluster
 	joiner  Joiner
+	tracing Tracing
 }
 
 func (s *clusterService) Pin(ctx context.Context, in api.PinRequest, out *Reply[api.PinResult]) error {
-	return out.set(s.handler.Pin(ctx, in))
+	return out.set(traced(ctx, s.tracing, "Cluster.Pin", in.TraceParent, in, s.handler.Pin))
 }
 
 func (s *clusterService) Unpin(ctx context.Context, in api.UnpinRequest, out *Reply[api.PinResult]) error {
-	return out.set(s.handler.Unpin(ctx, in))
+	return out.set(traced(ctx, s.tracing, "Cluster.Unpin", in.TraceParent, in, s.handler.Unpin))
 }
 
 func (s *clusterService) Bulk(ctx context.Context, in []api.BulkLine, out *Reply[[]api.BulkResult]) error {
-	return out.set(s.handler.Bulk(ctx, in))
+	return out.set(traced(ctx, s.tracing, "Cluster.Bulk", traceParentOf(in), in, s.handler.Bulk))
 }
 
 func (s *clusterService) Allocate(ctx context.Context, in api.PinOptions, out *Reply[api.Placement]) error {

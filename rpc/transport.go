@@ -122,11 +122,12 @@ func isUnknownMethod(err error) bool {
 // objects returns the service implementations by wire name.
 func (s Services) objects() map[string]any {
 	return map[string]any{
-		serviceCluster: &clusterService{handler: s.Cluster, joiner: s.Joiner},
+		serviceCluster: &clusterService{handler: s.Cluster, joiner: s.Joiner, tracing: s.Tracing},
 		serviceJoiner:  &joinerService{joiner: s.Joiner},
 		serviceTracker: &trackerService{handler: s.Tracker},
 		serviceMonitor: &monitorService{handler: s.Monitor},
 		serviceNode:    &nodeService{handler: s.Node},
+		serviceTracing: &tracingService{handler: s.Tracing},
 	}
 }
 

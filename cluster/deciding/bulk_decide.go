@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/tracing/span"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -20,6 +21,7 @@ import (
 // commands together. Lines whose pin changed in the meantime are decided again.
 type bulkDecision struct {
 	c             *Decider
+	span          span.Span
 	lines         []api.BulkLine
 	results       []api.BulkResult
 	place         placer
@@ -30,11 +32,13 @@ type bulkDecision struct {
 }
 
 // decideBulk applies one chunk of a bulk write on the leader and returns a result per line.
-func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.BulkResult, error) {
+func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api.BulkResult, err error) {
+	ctx, decision := span.Start(ctx, "decide bulk")
+	defer func() { decision.End(err) }()
 	if !c.deps.Log.IsLeader() {
 		return nil, agreement.NotLeader()
 	}
-	d := &bulkDecision{c: c, lines: lines, results: make([]api.BulkResult, len(lines)),
+	d := &bulkDecision{c: c, span: decision, lines: lines, results: make([]api.BulkResult, len(lines)),
 		throttleUntil: time.Now().Add(maxThrottleTime), counted: make([]bool, len(lines))}
 	if len(lines) > 0 && lines[0].By != nil {
 		d.by = *lines[0].By
@@ -49,7 +53,6 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) ([]api.B
 	if namespace, _ := c.deps.State.Namespace(d.by.In()); namespace.Quota == (api.Quota{}) {
 		slices.SortFunc(open, func(a, b int) int { return strings.Compare(lines[a].Cid.KeyString(), lines[b].Cid.KeyString()) })
 	}
-	var err error
 	for round := 0; round < bulkRounds && len(open) > 0 && err == nil; round++ {
 		open, err = d.decideThrottled(ctx, open)
 	}
@@ -266,6 +269,9 @@ func (d *bulkDecision) propose(ctx context.Context, lines []int, commands [][]by
 				return nil, err
 			}
 			d.results[i].Index = result.Index
+			if !d.lines[i].Unpin {
+				d.span.Committed(d.results[i].Pin, result.Index)
+			}
 			d.c.overReplicated.track(d.results[i].Pin)
 		}
 	}

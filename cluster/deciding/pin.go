@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/tracing/span"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -21,7 +22,10 @@ import (
 const maxRedecisions = 1000
 
 // decidePin chooses the holders of a pin and commits it. It runs on the leader.
-func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
+func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinResult, err error) {
+	ctx, decision := span.Start(ctx, "decide pin")
+	defer func() { decision.End(err) }()
+	decision.SetCid(req.Cid)
 	defer c.bulkThrottle.beginSingle()()
 	isNew := false
 	result, err := c.Decide(ctx, req.Cid, func(ctx context.Context) (agreement.Command, error) {
@@ -38,6 +42,7 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (api.PinRes
 	if err != nil {
 		return api.PinResult{}, err
 	}
+	decision.Committed(result.Pin, result.Index)
 	c.overReplicated.track(result.Pin)
 	if isNew {
 		c.Unpins.credit(req.By, 1, c.deps.Wall())

@@ -9,11 +9,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/tracing/span"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Unpin removes the caller's claims (pin requests) on a CID, and the pin if no other claim remains.
-func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
+func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinResult, err error) {
+	ctx, decision := span.Start(ctx, "decide unpin")
+	defer func() { decision.End(err) }()
+	decision.SetCid(req.Cid)
 	defer c.bulkThrottle.beginSingle()()
 	counted := false
 	defer func() {

@@ -32,6 +32,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
+	"github.com/holdfast-ipfs/holdfast/internal/tracing"
 	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -89,6 +90,7 @@ type Daemon struct {
 	gc            gc.Coordinator
 	alerts        *alertlog.History
 	alertSources  []func() []api.Condition // all are added before the cluster runs
+	tracer        *tracing.Tracer          // nil unless configured
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	issuer        join.Issuer

@@ -171,7 +171,7 @@ func (d *Daemon) openHandlers() {
 	}
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.seams.Wall})
 	adder := measuredAdder{d.adder, d.metrics}
-	d.rest.SetHandler(restapi.New(service, adder, restapi.Config{
+	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Tenancy:  service,
 		Uploads:  d.uploads,
 		Auditor:  d.cluster,
@@ -189,7 +189,7 @@ func (d *Daemon) openHandlers() {
 		}),
 		AlertHistory: d.alerts.Records,
 	}))
-	d.proxy.SetHandler(ipfsproxy.New(ipfsproxy.Deps{
+	d.setTraced(d.proxy, "ipfsproxy", ipfsproxy.New(ipfsproxy.Deps{
 		Service:      service,
 		Adder:        adder,
 		Namespace:    d.state.Namespace,
@@ -201,6 +201,6 @@ func (d *Daemon) openHandlers() {
 		Spools:       d.spools,
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.pinsvc.SetHandler(pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
+	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
 	d.gateway.SetHandler(d.node.Gateway(d.blockSources().NewSession))
 }

@@ -163,7 +163,7 @@ func (d *Daemon) openTracker(g *group) (err error) {
 	dir := filepath.Join(d.opts.Dir, "tracker")
 	orphans, _ := d.node.(pintracker.Strays)  // nil for an external node, whose pins may belong to others
 	updater, _ := d.node.(pintracker.Updater) // nil for an external node, which walks the complete DAG
-	d.tracker, err = pintracker.New(d.trackerConfig(), pintracker.Deps{
+	d.tracker, err = pintracker.New(d.trackerConfig(), d.tracedFetches(pintracker.Deps{
 		Source:  d.state,
 		Node:    d.node,
 		Updater: updater,
@@ -181,7 +181,7 @@ func (d *Daemon) openTracker(g *group) (err error) {
 		Logger:   d.loggerFor("tracker"),
 		Wall:     d.seams.Wall,
 		Events:   pintracker.Events{Failed: d.declines.Note},
-	})
+	}))
 	if err != nil {
 		return fmt.Errorf("%w; if the disk is readable, remove %s: every pin is then checked again", err, dir)
 	}
@@ -281,12 +281,12 @@ func (d *Daemon) openMonitor() {
 // openCluster builds the cluster and starts serving RPC.
 func (d *Daemon) openCluster() (err error) {
 	transport, events := &lateTransport{}, rpcEvents(d.metrics)
-	d.remote = rpc.NewClient(rpc.Observed(transport, events))
+	d.remote = rpc.NewClient(d.tracedTransport(rpc.Observed(transport, events)))
 	d.openMonitor()
 	warnings := drainwarning.Checker{Self: d.ID(), Node: d.node, GetPin: d.state.Get, Remote: d.remote.DrainWarnings}
 	deps := cluster.Deps{
 		State:         d.state,
-		Log:           d.log,
+		Log:           d.tracedLog(),
 		Membership:    d.log,
 		Peers:         d.monitor,
 		Tracker:       d.tracker,
@@ -323,6 +323,7 @@ func (d *Daemon) openCluster() (err error) {
 		Monitor: d.monitor,
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},
 		Events:  events,
+		Tracing: d.rpcTracing(),
 	}, d.roleOf)
 	return err
 }

@@ -20,6 +20,9 @@ import (
 
 // startComponents builds and starts the peer. The caller must stop g, even after an error.
 func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
+	if err := d.openTracing(g); err != nil {
+		return err
+	}
 	d.setStage("opening the cluster swarm")
 	if err := d.openSwarm(g); err != nil {
 		return err

@@ -61,7 +61,7 @@ var layers = []layer{
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
 	{pkg: "cluster/asking", may: useCase, why: whyUseCase},
 	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
-	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
+	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "internal/tracing/span"), why: whyUseCase},
 	{pkg: "cluster/files", may: useCase, why: whyUseCase},
 	{pkg: "cluster/handover", may: useCase, why: whyUseCase},
 	{pkg: "cluster/health", may: useCase, why: whyUseCase},
@@ -98,6 +98,8 @@ var layers = []layer{
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
 	{pkg: "internal/telemetry", why: whyFeature},
 	{pkg: "internal/tenancy", may: []string{"cluster", "state", "internal/auth"}, why: "it only narrows the cluster to one namespace"},
+	{pkg: "internal/tracing", may: []string{"rpc", "internal/auth", "internal/httpx", "internal/tracing/span"}, why: whyFeature},
+	{pkg: "internal/tracing/span", why: "the core packages import it"},
 	{pkg: "internal/upload", may: with(storage, "internal/auth", "internal/httpx"), why: whyFeature},
 	{pkg: "internal/writeack", why: whyFeature},
 
@@ -164,6 +166,7 @@ var confinements = []confinement{
 	{path: "github.com/urfave/cli/v2", why: "only programs have flags",
 		to: []string{"cluster-service", "cluster-ctl", "internal/util/cliutil", "internal/testing/refdoc"}},
 	{path: "github.com/tus/tusd", to: []string{"internal/upload"}, why: "clients should not depend on the server"},
+	{path: "go.opentelemetry.io", to: []string{"internal/tracing", "internal/testing/collector"}, why: "one package exports the traces"},
 	{path: "github.com/gorilla/mux", to: []string{"restapi", "ipfsproxy"}, why: "only handlers have routes"},
 	{path: "github.com/prometheus/client_golang", to: []string{"internal/telemetry", "internal/daemon"}, why: "one package exports the metrics"},
 }
