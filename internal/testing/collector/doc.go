@@ -1,0 +1,2 @@
+// Package collector is an OTLP/HTTP trace collector that runs inside a test.
+package collector
