@@ -79,10 +79,10 @@ func TestBenchmarkLeavesNothing(t *testing.T) {
 	defer cases.Wait()
 	for _, kind := range []string{"pins", "bulk"} {
 		for _, keep := range []bool{false, true} {
+			ctx, kill := context.WithCancel(t.Context())
 			cases.Go(func() {
 				fake := newFakeCluster()
 				server := httptest.NewServer(restapi.New(fake, fake, restapi.Config{}))
-				ctx, kill := context.WithCancel(t.Context())
 				out := writerFunc(func([]byte) { server.CloseClientConnections(); server.Close(); kill() })
 				p := &program{in: strings.NewReader(""), Screen: show.Screen{Out: out, Err: io.Discard}}
 				p.run(ctx, []string{"cluster-ctl", "--host", server.URL, "bench", kind, "--count", "3", fmt.Sprintf("--keep=%t", keep)})
@@ -97,6 +97,7 @@ func TestBenchmarkLeavesNothing(t *testing.T) {
 					}
 				}
 			})
+			<-ctx.Done() // urfave/cli modifies package variables while it parses, so only the cleanups may overlap
 		}
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// runWith runs a command line and returns what it printed.
+// runWith runs a command line and returns what it printed. Its callers cannot be parallel, because
+// urfave/cli modifies its package-level help command on every run.
 func runWith(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer

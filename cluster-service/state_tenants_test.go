@@ -108,7 +108,6 @@ func withoutHolders(t *testing.T, export string) (lines []string) {
 }
 
 func TestTenantsAreRebuiltOnANewPeer(t *testing.T) {
-	t.Parallel()
 	first, second := newStoppedPeer(t), newStoppedPeer(t)
 	first.mustImport(twoTenants(t), "9 stored") // more than the quotas allow
 	export := first.export()
@@ -141,7 +140,6 @@ func TestTenantsAreRebuiltOnANewPeer(t *testing.T) {
 
 func TestReplaceStaysInItsNamespaces(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	p := newStoppedPeer(t)
 	p.mustImport(twoTenants(t), "")
 	if out, err := p.tryImport(claimLine(t, "a", 1, "k"), "--replace"); err == nil || !strings.Contains(out, "2 pins that are not in the file will be removed (namespaces: a)") {
@@ -166,7 +164,6 @@ func TestReplaceStaysInItsNamespaces(t *testing.T) {
 
 func TestImportIntoOneNamespace(t *testing.T) {
 	slow.Test(t)
-	t.Parallel()
 	p := newStoppedPeer(t)
 	p.mustImport(twoTenants(t), "added 1 tokens", "--namespace", "b")
 	p.wantNames("b/1 b/4k")
@@ -182,7 +179,6 @@ func TestImportIntoOneNamespace(t *testing.T) {
 }
 
 func TestRefusedImportsChangeNothing(t *testing.T) {
-	t.Parallel()
 	p := newStoppedPeer(t)
 	plain, deep := plainLine(t, 1), strings.Replace(plainLine(t, 2), "{", `{"max_depth":2,`, 1)
 	for _, test := range []struct{ text, flags, problem string }{
@@ -212,7 +208,6 @@ func TestRefusedImportsChangeNothing(t *testing.T) {
 
 // A backup from before a namespace existed must not fill it with the default namespace's pins.
 func TestImportOfAnOldExportIntoANamespace(t *testing.T) {
-	t.Parallel()
 	p := newStoppedPeer(t)
 	p.mustImport(plainLine(t, 1), "")
 	export := p.export()
@@ -223,7 +218,6 @@ func TestImportOfAnOldExportIntoANamespace(t *testing.T) {
 }
 
 func TestImportRefusesAReusedNamespaceName(t *testing.T) {
-	t.Parallel()
 	p := newStoppedPeer(t)
 	p.mustImport(strings.Replace(namespaceLine("a"), "2020-01-01", "2021-01-01", 1)+claimLine(t, "a", 1, ""), "")
 	before := p.export()
