@@ -24,10 +24,11 @@ type limits struct {
 	changes  uint64 // maximum number of CIDs in the change feed
 	indexes  uint64 // maximum number of log entries in the change feed
 	tokens   int    // maximum number of join tokens
+	events   uint64 // maximum size of the event log, in bytes
 }
 
 // defaultLimits allows about 15 MB for requests and 10 MB for changes.
-var defaultLimits = limits{requests: 100_000, changes: 250_000, indexes: 100_000, tokens: 1_000}
+var defaultLimits = limits{requests: 100_000, changes: 250_000, indexes: 100_000, tokens: 1_000, events: 32 << 20}
 
 // Apply executes the commands of one log entry in order and returns one *Result for each. Later
 // commands see the effects of earlier ones. An index that was already applied, as when the log is
@@ -139,6 +140,7 @@ type tx struct {
 	records    recordTable
 	namespaces namespaceTable
 	audit      auditLog
+	events     eventLog
 
 	digest digest
 	hasher audit.PinHasher
@@ -211,6 +213,10 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return once(t, op.Audit, "audit", t.addAudit)
 	case *statepb.Command_TrimAudit:
 		return Result{}, t.trimAudit(op.TrimAudit)
+	case *statepb.Command_SettlePins:
+		return t.settlePins(op.SettlePins)
+	case *statepb.Command_RecordEvents:
+		return t.recordEvents(op.RecordEvents)
 	}
 	return Result{}, fmt.Errorf("command has an unknown operation")
 }
@@ -230,6 +236,9 @@ func (t *tx) finish() error {
 		return err
 	}
 	if err := t.writeAudit(); err != nil {
+		return err
+	}
+	if err := t.writeEvents(); err != nil {
 		return err
 	}
 	t.digest.tenancy = tenancySum(t.meta)

@@ -172,6 +172,7 @@ func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan c
 		}
 	}
 	for _, change := range plan.changes {
+		t.claimChanged(s.cidBytes(), change, op, change.next == subject && !plan.unpin)
 		differs, err := t.writeClaim(s.cidBytes(), change, op.At)
 		if err != nil {
 			return Result{}, err

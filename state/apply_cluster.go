@@ -64,7 +64,11 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 		return Result{}, api.Errorf(api.CodeInvalid, "the cluster now uses command version %d, but this release only supports "+
 			"versions up to %d; upgrade this peer", op.Version, t.maxVersion)
 	}
+	recorded := t.recordsEvents()
 	t.meta.CommandVersion = max(t.meta.CommandVersion, op.Version)
+	if !recorded && t.recordsEvents() {
+		return Result{}, t.recordExistingMembers()
+	}
 	return Result{}, nil
 }
 

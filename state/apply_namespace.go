@@ -116,8 +116,12 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 		return Result{Err: unknownNamespace(name)}, nil
 	case !exists:
 		t.namespaces.set(name, &statepb.Namespace{Created: op.At, AccruedAt: clampTime(op.At)})
+		if t.recordsEvents() {
+			t.namespaces.edit(name).CreatedIndex = t.index
+		}
 	}
 	namespace := t.namespaces.edit(name)
+	before := quotasOf(namespace)
 	setIfPresent(&namespace.Created, op.Created)
 	setIfPresent(&namespace.MaxBytes, op.MaxBytes)
 	setIfPresent(&namespace.MaxPins, op.MaxPins)
@@ -126,6 +130,7 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	setIfPresent(&namespace.MaxReplication, op.MaxReplication)
 	setIfPresent(&namespace.UnpinGuard, op.UnpinGuard)
 	t.audit.add(op.By, name, op.At, nil, op.Detail)
+	t.quotasChanged(name, before, quotasOf(namespace), op.At)
 	return Result{}, t.importUsage(name, op.Days, op.At)
 }
 

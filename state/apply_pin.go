@@ -45,6 +45,9 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	}
 	t.requests.record(op.Request, s, s.value, nil, false)
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
+	if len(claims) == 0 && (op.By != nil || isCreatedAnew(old, op.Pin)) {
+		t.pinAccepted(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, op.Pin, old != nil, op.At)
+	}
 	return t.success(c, op.Pin), nil
 }
 
@@ -113,6 +116,7 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 	s.changedForDefault = true
 	t.requests.record(op.Request, s, s.value, nil, true)
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
+	t.pinRemoved(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, old, op.By, op.At)
 	return t.success(c, old), t.pins.remove(s)
 }
 

@@ -75,9 +75,11 @@ func (t *tx) countClaim(name string, change claimChange, at int64) error {
 	if err := t.addUsage(name, accrue(namespace, at)); err != nil {
 		return err
 	}
+	before := quotasOf(namespace)
 	namespace.Claims += added.Pins - removed.Pins
 	namespace.Pending += added.Pending - removed.Pending
 	namespace.Bytes += added.Bytes - removed.Bytes
+	t.quotasChanged(name, before, quotasOf(namespace), at)
 	return nil
 }
 

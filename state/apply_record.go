@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// recordTable is a transaction's view of the claims, usage records and API tokens, which are not kept in
-// memory. It maintains Meta.RecordSum.
+// recordTable is a transaction's view of the claims, usage records, API tokens and events, which are not
+// kept in memory. It maintains Meta.RecordSum.
 type recordTable struct {
 	db      *pebble.DB
 	batch   *pebble.Batch

@@ -35,8 +35,8 @@ func (r *reader) Check(ctx context.Context, report func(problem string)) (checke
 // It covers the cluster ID, the enabled command version, pins, members, tokens and recorded
 // requests field by field, so it does not depend on their encoding. It omits derived data: indexes,
 // counters, peer numbers and the change feed. Fields of later command versions are hashed only when
-// set, so peers on different releases agree. Claims, namespaces, usage, API tokens and the audit log
-// are hashed as stored; golden files fix their encoding.
+// set, so peers on different releases agree. Claims, namespaces, usage, API tokens, events and the audit
+// log are hashed as stored; golden files fix their encoding.
 func (r *reader) Hash() (string, uint64, error) {
 	g, err := r.databases.acquire()
 	if err != nil {

@@ -72,6 +72,13 @@ func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 		}
 	case *statepb.Command_SetPolicy:
 		parts = append(parts, op.SetPolicy, op.SetPolicy.GetPolicy())
+	case *statepb.Command_SettlePins:
+		parts = appendEach(append(parts, op.SettlePins), op.SettlePins.Outcomes)
+	case *statepb.Command_RecordEvents:
+		parts = append(parts, op.RecordEvents)
+		for _, event := range op.RecordEvents.Events {
+			parts = append(parts, event, event.Details)
+		}
 	default:
 		return appendNamespaceParts(parts, c)
 	}

@@ -32,7 +32,7 @@ type digest struct {
 	known   bool
 	pins    uint64
 	cluster uint64 // hash of the command version, members and tokens
-	tenancy uint64 // checksum of claims, namespaces, usage, API tokens and audit log
+	tenancy uint64 // checksum of claims, namespaces, usage, API tokens, events and audit log
 	samples [len(sampleSteps)]sample
 }
 

@@ -16,8 +16,11 @@ func (p *Pinset) Flush() error { return p.current().db.Flush() }
 
 // SetLimits lets a test reach the limits sooner.
 func (p *Pinset) SetLimits(requests, changes, indexes uint64, tokens int) {
-	p.limits = limits{requests: requests, changes: changes, indexes: indexes, tokens: tokens}
+	p.limits = limits{requests: requests, changes: changes, indexes: indexes, tokens: tokens, events: p.limits.events}
 }
+
+// SetEventLimit lowers the size of the event log.
+func (p *Pinset) SetEventLimit(bytes uint64) { p.limits.events = bytes }
 
 // ApplyUnpublished commits an entry and returns the function that publishes it.
 func (p *Pinset) ApplyUnpublished(index uint64, commands [][]byte) (show func(), err error) {

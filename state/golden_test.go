@@ -34,7 +34,7 @@ type goldenCommand struct {
 // goldenCommands covers every command field, by command version.
 func goldenCommands(t testing.TB) map[string][]goldenCommand {
 	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t),
-		"v8": goldenCommands8()}
+		"v8": goldenCommands8(), "v9": goldenCommands9()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {
@@ -177,6 +177,27 @@ func goldenCommands8() []goldenCommand {
 		{"remove-api-token", state.RemoveAPITokenCommand{ID: "u1", By: customer, At: later, RequestID: "redeem"}},
 		{"audit", state.AuditCommand{Action: "note", Cid: testCid(1), Detail: "detail", By: customer, At: later, RequestID: "note"}},
 		{"trim-audit", state.TrimAuditCommand{Before: epoch}},
+	}
+}
+
+func goldenCommands9() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 9
+	alert := api.Event{Type: api.EventAlertStarted, Time: epoch, Peer: testPeer(1), PeerName: "one", Alert: "lost", Subject: "s", Message: "m"}
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-version", state.RaiseVersionCommand{Version: 9}},
+		{"create-namespace", state.PutNamespaceCommand{Name: "a", Mode: state.PutCreate, Change: api.NamespaceChange{MaxPins: new(uint64(1))}, At: epoch}},
+		{"pin", state.PinCommand{Pin: testPin(1, testPeer(1)), At: epoch, Action: "pin"}},
+		{"claim-to-quota", putClaim(testClaim("a", 2, "key"), 0)},
+		{"settle-pins", state.SettlePinsCommand{Seen: 5, At: epoch, Outcomes: []state.PinOutcome{
+			{Accepted: api.EventID{Index: 4}, Type: api.EventPinPinned, Bytes: 7},
+			{Accepted: api.EventID{Index: 5}, Type: api.EventPinFailed, Reason: api.ReasonNoProviders, Message: "nobody has it"},
+			{Accepted: api.EventID{Index: 5, Position: 1}}}}},
+		{"expire", state.UnpinCommand{Cid: testCid(1), Expect: 4, At: epoch, Action: "expire"}},
+		{"record-events", state.RecordEventsCommand{Events: []api.Event{alert,
+			{Type: api.EventPeerState, Time: epoch, Peer: testPeer(1), State: api.PeerDown, Previous: api.PeerUp},
+			{Type: api.EventRepairStarted, Time: epoch, Reason: "lost"}, {Type: api.EventRepairFinished, Time: epoch, Reason: "lost", Pins: 3}}}},
 	}
 }
 

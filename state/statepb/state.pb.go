@@ -177,6 +177,94 @@ func (Priority) EnumDescriptor() ([]byte, []int) {
 	return file_state_statepb_state_proto_rawDescGZIP(), []int{2}
 }
 
+type EventType int32
+
+const (
+	EventType_NO_EVENT        EventType = 0
+	EventType_PIN_ACCEPTED    EventType = 1
+	EventType_PIN_PINNED      EventType = 2
+	EventType_PIN_FAILED      EventType = 3
+	EventType_PIN_UNPINNED    EventType = 4
+	EventType_PIN_EXPIRED     EventType = 5
+	EventType_QUOTA_WARNING   EventType = 6
+	EventType_QUOTA_REACHED   EventType = 7
+	EventType_QUOTA_CLEARED   EventType = 8
+	EventType_PEER_JOINED     EventType = 9
+	EventType_PEER_STATE      EventType = 10
+	EventType_PEER_REMOVED    EventType = 11
+	EventType_ALERT_STARTED   EventType = 12
+	EventType_ALERT_ENDED     EventType = 13
+	EventType_REPAIR_STARTED  EventType = 14
+	EventType_REPAIR_FINISHED EventType = 15
+)
+
+// Enum value maps for EventType.
+var (
+	EventType_name = map[int32]string{
+		0:  "NO_EVENT",
+		1:  "PIN_ACCEPTED",
+		2:  "PIN_PINNED",
+		3:  "PIN_FAILED",
+		4:  "PIN_UNPINNED",
+		5:  "PIN_EXPIRED",
+		6:  "QUOTA_WARNING",
+		7:  "QUOTA_REACHED",
+		8:  "QUOTA_CLEARED",
+		9:  "PEER_JOINED",
+		10: "PEER_STATE",
+		11: "PEER_REMOVED",
+		12: "ALERT_STARTED",
+		13: "ALERT_ENDED",
+		14: "REPAIR_STARTED",
+		15: "REPAIR_FINISHED",
+	}
+	EventType_value = map[string]int32{
+		"NO_EVENT":        0,
+		"PIN_ACCEPTED":    1,
+		"PIN_PINNED":      2,
+		"PIN_FAILED":      3,
+		"PIN_UNPINNED":    4,
+		"PIN_EXPIRED":     5,
+		"QUOTA_WARNING":   6,
+		"QUOTA_REACHED":   7,
+		"QUOTA_CLEARED":   8,
+		"PEER_JOINED":     9,
+		"PEER_STATE":      10,
+		"PEER_REMOVED":    11,
+		"ALERT_STARTED":   12,
+		"ALERT_ENDED":     13,
+		"REPAIR_STARTED":  14,
+		"REPAIR_FINISHED": 15,
+	}
+)
+
+func (x EventType) Enum() *EventType {
+	p := new(EventType)
+	*p = x
+	return p
+}
+
+func (x EventType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EventType) Descriptor() protoreflect.EnumDescriptor {
+	return file_state_statepb_state_proto_enumTypes[3].Descriptor()
+}
+
+func (EventType) Type() protoreflect.EnumType {
+	return &file_state_statepb_state_proto_enumTypes[3]
+}
+
+func (x EventType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EventType.Descriptor instead.
+func (EventType) EnumDescriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{3}
+}
+
 // Role is the Raft role that an operator requested for a member.
 type Role int32
 
@@ -211,11 +299,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_state_statepb_state_proto_enumTypes[3].Descriptor()
+	return file_state_statepb_state_proto_enumTypes[4].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_state_statepb_state_proto_enumTypes[3]
+	return &file_state_statepb_state_proto_enumTypes[4]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -224,7 +312,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{3}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{4}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -255,6 +343,8 @@ type Command struct {
 	//	*Command_RemoveApiToken
 	//	*Command_Audit
 	//	*Command_TrimAudit
+	//	*Command_SettlePins
+	//	*Command_RecordEvents
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -493,6 +583,24 @@ func (x *Command) GetTrimAudit() *TrimAuditOp {
 	return nil
 }
 
+func (x *Command) GetSettlePins() *SettlePinsOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SettlePins); ok {
+			return x.SettlePins
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRecordEvents() *RecordEventsOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RecordEvents); ok {
+			return x.RecordEvents
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -581,6 +689,14 @@ type Command_TrimAudit struct {
 	TrimAudit *TrimAuditOp `protobuf:"bytes,22,opt,name=trim_audit,json=trimAudit,proto3,oneof"` // since version 8
 }
 
+type Command_SettlePins struct {
+	SettlePins *SettlePinsOp `protobuf:"bytes,23,opt,name=settle_pins,json=settlePins,proto3,oneof"` // since version 9
+}
+
+type Command_RecordEvents struct {
+	RecordEvents *RecordEventsOp `protobuf:"bytes,24,opt,name=record_events,json=recordEvents,proto3,oneof"` // since version 9
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -622,6 +738,10 @@ func (*Command_RemoveApiToken) isCommand_Op() {}
 func (*Command_Audit) isCommand_Op() {}
 
 func (*Command_TrimAudit) isCommand_Op() {}
+
+func (*Command_SettlePins) isCommand_Op() {}
+
+func (*Command_RecordEvents) isCommand_Op() {}
 
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2090,6 +2210,196 @@ func (x *TrimAuditOp) GetBefore() int64 {
 	return 0
 }
 
+// SettlePinsOp records what became of awaited pins.
+type SettlePinsOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outcomes      []*PinOutcome          `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	Seen          uint64                 `protobuf:"varint,2,opt,name=seen,proto3" json:"seen,omitempty"` // log index that the leader had applied before it read the pins
+	At            int64                  `protobuf:"zigzag64,3,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettlePinsOp) Reset() {
+	*x = SettlePinsOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettlePinsOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettlePinsOp) ProtoMessage() {}
+
+func (x *SettlePinsOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettlePinsOp.ProtoReflect.Descriptor instead.
+func (*SettlePinsOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *SettlePinsOp) GetOutcomes() []*PinOutcome {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+func (x *SettlePinsOp) GetSeen() uint64 {
+	if x != nil {
+		return x.Seen
+	}
+	return 0
+}
+
+func (x *SettlePinsOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+type PinOutcome struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // with position, the ID of the pin's PIN_ACCEPTED event
+	Position      uint32                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	Type          EventType              `protobuf:"varint,3,opt,name=type,proto3,enum=holdfast.state.EventType" json:"type,omitempty"` // PIN_PINNED, PIN_FAILED, or NO_EVENT to stop waiting
+	Bytes         uint64                 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Reason        []byte                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message       []byte                 `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PinOutcome) Reset() {
+	*x = PinOutcome{}
+	mi := &file_state_statepb_state_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PinOutcome) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PinOutcome) ProtoMessage() {}
+
+func (x *PinOutcome) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PinOutcome.ProtoReflect.Descriptor instead.
+func (*PinOutcome) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *PinOutcome) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *PinOutcome) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *PinOutcome) GetType() EventType {
+	if x != nil {
+		return x.Type
+	}
+	return EventType_NO_EVENT
+}
+
+func (x *PinOutcome) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *PinOutcome) GetReason() []byte {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *PinOutcome) GetMessage() []byte {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+// RecordEventsOp records peer, alert and repair events that the leader observed.
+type RecordEventsOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Events        []*Event               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordEventsOp) Reset() {
+	*x = RecordEventsOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordEventsOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordEventsOp) ProtoMessage() {}
+
+func (x *RecordEventsOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordEventsOp.ProtoReflect.Descriptor instead.
+func (*RecordEventsOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RecordEventsOp) GetEvents() []*Event {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
 // Actor tells the audit log who caused a command, and what to call it.
 type Actor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2103,7 +2413,7 @@ type Actor struct {
 
 func (x *Actor) Reset() {
 	*x = Actor{}
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2425,7 @@ func (x *Actor) String() string {
 func (*Actor) ProtoMessage() {}
 
 func (x *Actor) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2438,7 @@ func (x *Actor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Actor.ProtoReflect.Descriptor instead.
 func (*Actor) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Actor) GetAction() []byte {
@@ -2169,7 +2479,7 @@ type KeyValue struct {
 
 func (x *KeyValue) Reset() {
 	*x = KeyValue{}
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2181,7 +2491,7 @@ func (x *KeyValue) String() string {
 func (*KeyValue) ProtoMessage() {}
 
 func (x *KeyValue) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2194,7 +2504,7 @@ func (x *KeyValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyValue.ProtoReflect.Descriptor instead.
 func (*KeyValue) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *KeyValue) GetKey() []byte {
@@ -2246,7 +2556,7 @@ type Pin struct {
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2568,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2581,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Pin) GetCid() []byte {
@@ -2467,7 +2777,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_state_statepb_state_proto_msgTypes[26]
+	mi := &file_state_statepb_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2479,7 +2789,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[26]
+	mi := &file_state_statepb_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2492,7 +2802,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{26}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Claim) GetNamespace() []byte {
@@ -2571,18 +2881,19 @@ type Namespace struct {
 	Claims         uint64                 `protobuf:"varint,8,opt,name=claims,proto3" json:"claims,omitempty"`
 	Pending        uint64                 `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
 	Bytes          uint64                 `protobuf:"varint,10,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Cids           uint64                 `protobuf:"varint,11,opt,name=cids,proto3" json:"cids,omitempty"`                                  // distinct CIDs among the claims
-	AccruedAt      int64                  `protobuf:"zigzag64,12,opt,name=accrued_at,json=accruedAt,proto3" json:"accrued_at,omitempty"`     // unix seconds; usage is accounted for up to this time
-	AccruedHigh    uint64                 `protobuf:"varint,13,opt,name=accrued_high,json=accruedHigh,proto3" json:"accrued_high,omitempty"` // byte-seconds of that day that are not in UsageDays yet: upper 64 bits
-	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`    // lower 64 bits
-	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"` // the namespace's feed holds every change after this index
+	Cids           uint64                 `protobuf:"varint,11,opt,name=cids,proto3" json:"cids,omitempty"`                                     // distinct CIDs among the claims
+	AccruedAt      int64                  `protobuf:"zigzag64,12,opt,name=accrued_at,json=accruedAt,proto3" json:"accrued_at,omitempty"`        // unix seconds; usage is accounted for up to this time
+	AccruedHigh    uint64                 `protobuf:"varint,13,opt,name=accrued_high,json=accruedHigh,proto3" json:"accrued_high,omitempty"`    // byte-seconds of that day that are not in UsageDays yet: upper 64 bits
+	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`       // lower 64 bits
+	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"`    // the namespace's feed holds every change after this index
+	CreatedIndex   uint64                 `protobuf:"varint,16,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"` // since version 9; events up to this log index are those of an earlier namespace with this name
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_state_statepb_state_proto_msgTypes[27]
+	mi := &file_state_statepb_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2905,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[27]
+	mi := &file_state_statepb_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2918,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{27}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Namespace) GetCreated() int64 {
@@ -2715,6 +3026,13 @@ func (x *Namespace) GetChangeFloor() uint64 {
 	return 0
 }
 
+func (x *Namespace) GetCreatedIndex() uint64 {
+	if x != nil {
+		return x.CreatedIndex
+	}
+	return 0
+}
+
 // UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
 type UsageDays struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2725,7 +3043,7 @@ type UsageDays struct {
 
 func (x *UsageDays) Reset() {
 	*x = UsageDays{}
-	mi := &file_state_statepb_state_proto_msgTypes[28]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +3055,7 @@ func (x *UsageDays) String() string {
 func (*UsageDays) ProtoMessage() {}
 
 func (x *UsageDays) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[28]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +3068,7 @@ func (x *UsageDays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDays.ProtoReflect.Descriptor instead.
 func (*UsageDays) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{28}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UsageDays) GetDays() []*UsageDay {
@@ -2771,7 +3089,7 @@ type UsageDay struct {
 
 func (x *UsageDay) Reset() {
 	*x = UsageDay{}
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2783,7 +3101,7 @@ func (x *UsageDay) String() string {
 func (*UsageDay) ProtoMessage() {}
 
 func (x *UsageDay) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2796,7 +3114,7 @@ func (x *UsageDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDay.ProtoReflect.Descriptor instead.
 func (*UsageDay) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UsageDay) GetDay() int64 {
@@ -2837,7 +3155,7 @@ type APIToken struct {
 
 func (x *APIToken) Reset() {
 	*x = APIToken{}
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2849,7 +3167,7 @@ func (x *APIToken) String() string {
 func (*APIToken) ProtoMessage() {}
 
 func (x *APIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2862,7 +3180,7 @@ func (x *APIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
 func (*APIToken) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *APIToken) GetNamespace() []byte {
@@ -2932,7 +3250,7 @@ type UploadGrant struct {
 
 func (x *UploadGrant) Reset() {
 	*x = UploadGrant{}
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2944,7 +3262,7 @@ func (x *UploadGrant) String() string {
 func (*UploadGrant) ProtoMessage() {}
 
 func (x *UploadGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2957,7 +3275,7 @@ func (x *UploadGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadGrant.ProtoReflect.Descriptor instead.
 func (*UploadGrant) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UploadGrant) GetMaxBytes() uint64 {
@@ -2993,7 +3311,7 @@ type AuditEntry struct {
 
 func (x *AuditEntry) Reset() {
 	*x = AuditEntry{}
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3323,7 @@ func (x *AuditEntry) String() string {
 func (*AuditEntry) ProtoMessage() {}
 
 func (x *AuditEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3336,7 @@ func (x *AuditEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
 func (*AuditEntry) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AuditEntry) GetLatest() int64 {
@@ -3054,7 +3372,7 @@ type AuditGroup struct {
 
 func (x *AuditGroup) Reset() {
 	*x = AuditGroup{}
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3066,7 +3384,7 @@ func (x *AuditGroup) String() string {
 func (*AuditGroup) ProtoMessage() {}
 
 func (x *AuditGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3079,7 +3397,7 @@ func (x *AuditGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGroup.ProtoReflect.Descriptor instead.
 func (*AuditGroup) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AuditGroup) GetBy() *Actor {
@@ -3114,7 +3432,7 @@ type AuditItem struct {
 
 func (x *AuditItem) Reset() {
 	*x = AuditItem{}
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3444,7 @@ func (x *AuditItem) String() string {
 func (*AuditItem) ProtoMessage() {}
 
 func (x *AuditItem) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3457,7 @@ func (x *AuditItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditItem.ProtoReflect.Descriptor instead.
 func (*AuditItem) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AuditItem) GetGroup() uint32 {
@@ -3163,6 +3481,429 @@ func (x *AuditItem) GetDetail() []byte {
 	return nil
 }
 
+// Events holds the events of one log entry, in order.
+type Events struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Events        []*Event               `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Events) Reset() {
+	*x = Events{}
+	mi := &file_state_statepb_state_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Events) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Events) ProtoMessage() {}
+
+func (x *Events) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Events.ProtoReflect.Descriptor instead.
+func (*Events) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *Events) GetEvents() []*Event {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+// Event has the fields of pin events itself, because those are by far the most numerous.
+type Event struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Type          EventType              `protobuf:"varint,1,opt,name=type,proto3,enum=holdfast.state.EventType" json:"type,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"`            // unix seconds
+	Namespace     []byte                 `protobuf:"bytes,3,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty for the default namespace, and in events of the entire cluster
+	Cid           []byte                 `protobuf:"bytes,4,opt,name=cid,proto3" json:"cid,omitempty"`
+	Key           []byte                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"` // of the claim
+	Name          []byte                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Details       *EventDetails          `protobuf:"bytes,8,opt,name=details,proto3" json:"details,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Event) Reset() {
+	*x = Event{}
+	mi := &file_state_statepb_state_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Event) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Event) ProtoMessage() {}
+
+func (x *Event) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Event.ProtoReflect.Descriptor instead.
+func (*Event) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *Event) GetType() EventType {
+	if x != nil {
+		return x.Type
+	}
+	return EventType_NO_EVENT
+}
+
+func (x *Event) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *Event) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *Event) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *Event) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Event) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *Event) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Event) GetDetails() *EventDetails {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+type EventDetails struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        []byte                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Message       []byte                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Quota         []byte                 `protobuf:"bytes,3,opt,name=quota,proto3" json:"quota,omitempty"`
+	Used          uint64                 `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"`
+	Limit         uint64                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	Peer          []byte                 `protobuf:"bytes,6,opt,name=peer,proto3" json:"peer,omitempty"`
+	PeerName      []byte                 `protobuf:"bytes,7,opt,name=peer_name,json=peerName,proto3" json:"peer_name,omitempty"`
+	State         []byte                 `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
+	Previous      []byte                 `protobuf:"bytes,9,opt,name=previous,proto3" json:"previous,omitempty"`
+	Alert         []byte                 `protobuf:"bytes,10,opt,name=alert,proto3" json:"alert,omitempty"`
+	Subject       []byte                 `protobuf:"bytes,11,opt,name=subject,proto3" json:"subject,omitempty"`
+	Pins          uint64                 `protobuf:"varint,12,opt,name=pins,proto3" json:"pins,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EventDetails) Reset() {
+	*x = EventDetails{}
+	mi := &file_state_statepb_state_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EventDetails) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EventDetails) ProtoMessage() {}
+
+func (x *EventDetails) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EventDetails.ProtoReflect.Descriptor instead.
+func (*EventDetails) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *EventDetails) GetReason() []byte {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *EventDetails) GetMessage() []byte {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *EventDetails) GetQuota() []byte {
+	if x != nil {
+		return x.Quota
+	}
+	return nil
+}
+
+func (x *EventDetails) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *EventDetails) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *EventDetails) GetPeer() []byte {
+	if x != nil {
+		return x.Peer
+	}
+	return nil
+}
+
+func (x *EventDetails) GetPeerName() []byte {
+	if x != nil {
+		return x.PeerName
+	}
+	return nil
+}
+
+func (x *EventDetails) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *EventDetails) GetPrevious() []byte {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+func (x *EventDetails) GetAlert() []byte {
+	if x != nil {
+		return x.Alert
+	}
+	return nil
+}
+
+func (x *EventDetails) GetSubject() []byte {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *EventDetails) GetPins() uint64 {
+	if x != nil {
+		return x.Pins
+	}
+	return 0
+}
+
+// AwaitedPins lists accepted pins of one log entry that have no PIN_PINNED event yet, by position.
+type AwaitedPins struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pins          []*AwaitedPin          `protobuf:"bytes,1,rep,name=pins,proto3" json:"pins,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedPins) Reset() {
+	*x = AwaitedPins{}
+	mi := &file_state_statepb_state_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedPins) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedPins) ProtoMessage() {}
+
+func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedPins.ProtoReflect.Descriptor instead.
+func (*AwaitedPins) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *AwaitedPins) GetPins() []*AwaitedPin {
+	if x != nil {
+		return x.Pins
+	}
+	return nil
+}
+
+type AwaitedPin struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Position      uint32                 `protobuf:"varint,1,opt,name=position,proto3" json:"position,omitempty"`  // of its PIN_ACCEPTED event
+	Namespace     []byte                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty for the default namespace
+	Cid           []byte                 `protobuf:"bytes,3,opt,name=cid,proto3" json:"cid,omitempty"`
+	Key           []byte                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	Name          []byte                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Created       int64                  `protobuf:"zigzag64,6,opt,name=created,proto3" json:"created,omitempty"` // creation time of the claim, in unix seconds
+	Micros        uint32                 `protobuf:"varint,7,opt,name=micros,proto3" json:"micros,omitempty"`     // fraction of created
+	Failed        bool                   `protobuf:"varint,8,opt,name=failed,proto3" json:"failed,omitempty"`     // it has a PIN_FAILED event
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedPin) Reset() {
+	*x = AwaitedPin{}
+	mi := &file_state_statepb_state_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedPin) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedPin) ProtoMessage() {}
+
+func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedPin.ProtoReflect.Descriptor instead.
+func (*AwaitedPin) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *AwaitedPin) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *AwaitedPin) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *AwaitedPin) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *AwaitedPin) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *AwaitedPin) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *AwaitedPin) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *AwaitedPin) GetMicros() uint32 {
+	if x != nil {
+		return x.Micros
+	}
+	return 0
+}
+
+func (x *AwaitedPin) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
 // Member is a peer that has joined the cluster.
 type Member struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -3180,7 +3921,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3933,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3946,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Member) GetId() []byte {
@@ -3275,7 +4016,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +4028,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +4041,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Span) GetSince() int64 {
@@ -3329,7 +4070,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3341,7 +4082,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3354,7 +4095,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -3389,7 +4130,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3401,7 +4142,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3414,7 +4155,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Share) GetId() []byte {
@@ -3449,7 +4190,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +4202,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +4215,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -3552,7 +4293,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +4305,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +4318,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -3613,7 +4354,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3625,7 +4366,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3638,7 +4379,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -3674,7 +4415,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3686,7 +4427,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3699,7 +4440,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Changes) GetCids() [][]byte {
@@ -3733,7 +4474,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +4486,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +4499,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -3783,7 +4524,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3795,7 +4536,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3808,7 +4549,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -3877,13 +4618,21 @@ type Meta struct {
 	AuditSum       uint64   `protobuf:"fixed64,18,opt,name=audit_sum,json=auditSum,proto3" json:"audit_sum,omitempty"`                         // sum of the hashes of all audit entries ever written
 	AuditLatest    int64    `protobuf:"zigzag64,19,opt,name=audit_latest,json=auditLatest,proto3" json:"audit_latest,omitempty"`               // AuditEntry.latest of the last entry
 	AuditFloor     uint64   `protobuf:"varint,20,opt,name=audit_floor,json=auditFloor,proto3" json:"audit_floor,omitempty"`                    // audit entries up to this index have been trimmed
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Since version 9. record_sum also covers the events, the awaited pins and the ongoing conditions.
+	EventBytes         uint64 `protobuf:"varint,21,opt,name=event_bytes,json=eventBytes,proto3" json:"event_bytes,omitempty"` // size of the event log's keys and values
+	EventFloor         uint64 `protobuf:"varint,22,opt,name=event_floor,json=eventFloor,proto3" json:"event_floor,omitempty"` // with event_floor_position, the ID of the last trimmed event
+	EventFloorPosition uint32 `protobuf:"varint,23,opt,name=event_floor_position,json=eventFloorPosition,proto3" json:"event_floor_position,omitempty"`
+	LastEvent          uint64 `protobuf:"varint,24,opt,name=last_event,json=lastEvent,proto3" json:"last_event,omitempty"` // with last_event_position, the ID of the last event
+	LastEventPosition  uint32 `protobuf:"varint,25,opt,name=last_event_position,json=lastEventPosition,proto3" json:"last_event_position,omitempty"`
+	AwaitedPins        uint64 `protobuf:"varint,26,opt,name=awaited_pins,json=awaitedPins,proto3" json:"awaited_pins,omitempty"`
+	LastSuperseding    uint64 `protobuf:"varint,27,opt,name=last_superseding,json=lastSuperseding,proto3" json:"last_superseding,omitempty"` // last log index that removed a claim or accepted an existing one again
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3895,7 +4644,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3908,7 +4657,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -4051,12 +4800,60 @@ func (x *Meta) GetAuditFloor() uint64 {
 	return 0
 }
 
+func (x *Meta) GetEventBytes() uint64 {
+	if x != nil {
+		return x.EventBytes
+	}
+	return 0
+}
+
+func (x *Meta) GetEventFloor() uint64 {
+	if x != nil {
+		return x.EventFloor
+	}
+	return 0
+}
+
+func (x *Meta) GetEventFloorPosition() uint32 {
+	if x != nil {
+		return x.EventFloorPosition
+	}
+	return 0
+}
+
+func (x *Meta) GetLastEvent() uint64 {
+	if x != nil {
+		return x.LastEvent
+	}
+	return 0
+}
+
+func (x *Meta) GetLastEventPosition() uint32 {
+	if x != nil {
+		return x.LastEventPosition
+	}
+	return 0
+}
+
+func (x *Meta) GetAwaitedPins() uint64 {
+	if x != nil {
+		return x.AwaitedPins
+	}
+	return 0
+}
+
+func (x *Meta) GetLastSuperseding() uint64 {
+	if x != nil {
+		return x.LastSuperseding
+	}
+	return 0
+}
+
 var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xd5\n" +
-	"\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xdd\v\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -4083,7 +4880,10 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x10remove_api_token\x18\x14 \x01(\v2 .holdfast.state.RemoveAPITokenOpH\x00R\x0eremoveApiToken\x12/\n" +
 	"\x05audit\x18\x15 \x01(\v2\x17.holdfast.state.AuditOpH\x00R\x05audit\x12<\n" +
 	"\n" +
-	"trim_audit\x18\x16 \x01(\v2\x1b.holdfast.state.TrimAuditOpH\x00R\ttrimAuditB\x04\n" +
+	"trim_audit\x18\x16 \x01(\v2\x1b.holdfast.state.TrimAuditOpH\x00R\ttrimAudit\x12?\n" +
+	"\vsettle_pins\x18\x17 \x01(\v2\x1c.holdfast.state.SettlePinsOpH\x00R\n" +
+	"settlePins\x12E\n" +
+	"\rrecord_events\x18\x18 \x01(\v2\x1e.holdfast.state.RecordEventsOpH\x00R\frecordEventsB\x04\n" +
 	"\x02op\"\x97\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -4206,7 +5006,21 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
 	"\arequest\x18\x06 \x01(\fR\arequest\"%\n" +
 	"\vTrimAuditOp\x12\x16\n" +
-	"\x06before\x18\x01 \x01(\x12R\x06before\"]\n" +
+	"\x06before\x18\x01 \x01(\x12R\x06before\"j\n" +
+	"\fSettlePinsOp\x126\n" +
+	"\boutcomes\x18\x01 \x03(\v2\x1a.holdfast.state.PinOutcomeR\boutcomes\x12\x12\n" +
+	"\x04seen\x18\x02 \x01(\x04R\x04seen\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x12R\x02at\"\xb5\x01\n" +
+	"\n" +
+	"PinOutcome\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\rR\bposition\x12-\n" +
+	"\x04type\x18\x03 \x01(\x0e2\x19.holdfast.state.EventTypeR\x04type\x12\x14\n" +
+	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\fR\x06reason\x12\x18\n" +
+	"\amessage\x18\x06 \x01(\fR\amessage\"?\n" +
+	"\x0eRecordEventsOp\x12-\n" +
+	"\x06events\x18\x01 \x03(\v2\x15.holdfast.state.EventR\x06events\"]\n" +
 	"\x05Actor\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\fR\x06action\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\fR\x04user\x12\x14\n" +
@@ -4258,7 +5072,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x1f\n" +
 	"\vreplaced_by\x18\b \x01(\fR\n" +
 	"replacedBy\x12\x1a\n" +
-	"\bmeasured\x18\t \x01(\bR\bmeasured\"\xc5\x03\n" +
+	"\bmeasured\x18\t \x01(\bR\bmeasured\"\xea\x03\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -4279,7 +5093,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\faccrued_high\x18\r \x01(\x04R\vaccruedHigh\x12\x1f\n" +
 	"\vaccrued_low\x18\x0e \x01(\x04R\n" +
 	"accruedLow\x12!\n" +
-	"\fchange_floor\x18\x0f \x01(\x04R\vchangeFloor\"9\n" +
+	"\fchange_floor\x18\x0f \x01(\x04R\vchangeFloor\x12#\n" +
+	"\rcreated_index\x18\x10 \x01(\x04R\fcreatedIndex\"9\n" +
 	"\tUsageDays\x12,\n" +
 	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
 	"\bUsageDay\x12\x10\n" +
@@ -4316,7 +5131,44 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tAuditItem\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x10\n" +
 	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x16\n" +
-	"\x06detail\x18\x03 \x01(\fR\x06detail\"\xa1\x02\n" +
+	"\x06detail\x18\x03 \x01(\fR\x06detail\"7\n" +
+	"\x06Events\x12-\n" +
+	"\x06events\x18\x01 \x03(\v2\x15.holdfast.state.EventR\x06events\"\xea\x01\n" +
+	"\x05Event\x12-\n" +
+	"\x04type\x18\x01 \x01(\x0e2\x19.holdfast.state.EventTypeR\x04type\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\x12\x1c\n" +
+	"\tnamespace\x18\x03 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03cid\x18\x04 \x01(\fR\x03cid\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\x12\x12\n" +
+	"\x04name\x18\x06 \x01(\fR\x04name\x12\x14\n" +
+	"\x05bytes\x18\a \x01(\x04R\x05bytes\x126\n" +
+	"\adetails\x18\b \x01(\v2\x1c.holdfast.state.EventDetailsR\adetails\"\xa7\x02\n" +
+	"\fEventDetails\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\fR\x06reason\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\fR\amessage\x12\x14\n" +
+	"\x05quota\x18\x03 \x01(\fR\x05quota\x12\x12\n" +
+	"\x04used\x18\x04 \x01(\x04R\x04used\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\x04R\x05limit\x12\x12\n" +
+	"\x04peer\x18\x06 \x01(\fR\x04peer\x12\x1b\n" +
+	"\tpeer_name\x18\a \x01(\fR\bpeerName\x12\x14\n" +
+	"\x05state\x18\b \x01(\fR\x05state\x12\x1a\n" +
+	"\bprevious\x18\t \x01(\fR\bprevious\x12\x14\n" +
+	"\x05alert\x18\n" +
+	" \x01(\fR\x05alert\x12\x18\n" +
+	"\asubject\x18\v \x01(\fR\asubject\x12\x12\n" +
+	"\x04pins\x18\f \x01(\x04R\x04pins\"=\n" +
+	"\vAwaitedPins\x12.\n" +
+	"\x04pins\x18\x01 \x03(\v2\x1a.holdfast.state.AwaitedPinR\x04pins\"\xc8\x01\n" +
+	"\n" +
+	"AwaitedPin\x12\x1a\n" +
+	"\bposition\x18\x01 \x01(\rR\bposition\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\fR\tnamespace\x12\x10\n" +
+	"\x03cid\x18\x03 \x01(\fR\x03cid\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\fR\x03key\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\fR\x04name\x12\x18\n" +
+	"\acreated\x18\x06 \x01(\x12R\acreated\x12\x16\n" +
+	"\x06micros\x18\a \x01(\rR\x06micros\x12\x16\n" +
+	"\x06failed\x18\b \x01(\bR\x06failed\"\xa1\x02\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12\x1c\n" +
@@ -4371,7 +5223,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\xfe\x04\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\x8f\a\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -4397,7 +5249,17 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\taudit_sum\x18\x12 \x01(\x06R\bauditSum\x12!\n" +
 	"\faudit_latest\x18\x13 \x01(\x12R\vauditLatest\x12\x1f\n" +
 	"\vaudit_floor\x18\x14 \x01(\x04R\n" +
-	"auditFloor*6\n" +
+	"auditFloor\x12\x1f\n" +
+	"\vevent_bytes\x18\x15 \x01(\x04R\n" +
+	"eventBytes\x12\x1f\n" +
+	"\vevent_floor\x18\x16 \x01(\x04R\n" +
+	"eventFloor\x120\n" +
+	"\x14event_floor_position\x18\x17 \x01(\rR\x12eventFloorPosition\x12\x1d\n" +
+	"\n" +
+	"last_event\x18\x18 \x01(\x04R\tlastEvent\x12.\n" +
+	"\x13last_event_position\x18\x19 \x01(\rR\x11lastEventPosition\x12!\n" +
+	"\fawaited_pins\x18\x1a \x01(\x04R\vawaitedPins\x12)\n" +
+	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding*6\n" +
 	"\x04Type\x12\b\n" +
 	"\x04DATA\x10\x00\x12\b\n" +
 	"\x04META\x10\x01\x12\x0f\n" +
@@ -4411,7 +5273,28 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"\x06NORMAL\x10\x00\x12\a\n" +
 	"\x03LOW\x10\x01\x12\b\n" +
-	"\x04HIGH\x10\x02*(\n" +
+	"\x04HIGH\x10\x02*\xa7\x02\n" +
+	"\tEventType\x12\f\n" +
+	"\bNO_EVENT\x10\x00\x12\x10\n" +
+	"\fPIN_ACCEPTED\x10\x01\x12\x0e\n" +
+	"\n" +
+	"PIN_PINNED\x10\x02\x12\x0e\n" +
+	"\n" +
+	"PIN_FAILED\x10\x03\x12\x10\n" +
+	"\fPIN_UNPINNED\x10\x04\x12\x0f\n" +
+	"\vPIN_EXPIRED\x10\x05\x12\x11\n" +
+	"\rQUOTA_WARNING\x10\x06\x12\x11\n" +
+	"\rQUOTA_REACHED\x10\a\x12\x11\n" +
+	"\rQUOTA_CLEARED\x10\b\x12\x0f\n" +
+	"\vPEER_JOINED\x10\t\x12\x0e\n" +
+	"\n" +
+	"PEER_STATE\x10\n" +
+	"\x12\x10\n" +
+	"\fPEER_REMOVED\x10\v\x12\x11\n" +
+	"\rALERT_STARTED\x10\f\x12\x0f\n" +
+	"\vALERT_ENDED\x10\r\x12\x12\n" +
+	"\x0eREPAIR_STARTED\x10\x0e\x12\x13\n" +
+	"\x0fREPAIR_FINISHED\x10\x0f*(\n" +
 	"\x04Role\x12\b\n" +
 	"\x04AUTO\x10\x00\x12\t\n" +
 	"\x05VOTER\x10\x01\x12\v\n" +
@@ -4429,126 +5312,144 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 	return file_state_statepb_state_proto_rawDescData
 }
 
-var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                 // 0: holdfast.state.Type
 	(Mode)(0),                 // 1: holdfast.state.Mode
 	(Priority)(0),             // 2: holdfast.state.Priority
-	(Role)(0),                 // 3: holdfast.state.Role
-	(*Command)(nil),           // 4: holdfast.state.Command
-	(*PinOp)(nil),             // 5: holdfast.state.PinOp
-	(*UnpinOp)(nil),           // 6: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),    // 7: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),     // 8: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),            // 9: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),     // 10: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),         // 11: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),     // 12: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil),  // 13: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),    // 14: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),       // 15: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),    // 16: holdfast.state.RaiseVersionOp
-	(*ClaimOp)(nil),           // 17: holdfast.state.ClaimOp
-	(*ClaimRef)(nil),          // 18: holdfast.state.ClaimRef
-	(*SetSizesOp)(nil),        // 19: holdfast.state.SetSizesOp
-	(*ClaimSize)(nil),         // 20: holdfast.state.ClaimSize
-	(*PutNamespaceOp)(nil),    // 21: holdfast.state.PutNamespaceOp
-	(*RemoveNamespaceOp)(nil), // 22: holdfast.state.RemoveNamespaceOp
-	(*PutAPITokenOp)(nil),     // 23: holdfast.state.PutAPITokenOp
-	(*RemoveAPITokenOp)(nil),  // 24: holdfast.state.RemoveAPITokenOp
-	(*AuditOp)(nil),           // 25: holdfast.state.AuditOp
-	(*TrimAuditOp)(nil),       // 26: holdfast.state.TrimAuditOp
-	(*Actor)(nil),             // 27: holdfast.state.Actor
-	(*KeyValue)(nil),          // 28: holdfast.state.KeyValue
-	(*Pin)(nil),               // 29: holdfast.state.Pin
-	(*Claim)(nil),             // 30: holdfast.state.Claim
-	(*Namespace)(nil),         // 31: holdfast.state.Namespace
-	(*UsageDays)(nil),         // 32: holdfast.state.UsageDays
-	(*UsageDay)(nil),          // 33: holdfast.state.UsageDay
-	(*APIToken)(nil),          // 34: holdfast.state.APIToken
-	(*UploadGrant)(nil),       // 35: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),        // 36: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),        // 37: holdfast.state.AuditGroup
-	(*AuditItem)(nil),         // 38: holdfast.state.AuditItem
-	(*Member)(nil),            // 39: holdfast.state.Member
-	(*Span)(nil),              // 40: holdfast.state.Span
-	(*Rebalance)(nil),         // 41: holdfast.state.Rebalance
-	(*Share)(nil),             // 42: holdfast.state.Share
-	(*Policy)(nil),            // 43: holdfast.state.Policy
-	(*Orders)(nil),            // 44: holdfast.state.Orders
-	(*Token)(nil),             // 45: holdfast.state.Token
-	(*Changes)(nil),           // 46: holdfast.state.Changes
-	(*Outcomes)(nil),          // 47: holdfast.state.Outcomes
-	(*Outcome)(nil),           // 48: holdfast.state.Outcome
-	(*Meta)(nil),              // 49: holdfast.state.Meta
+	(EventType)(0),            // 3: holdfast.state.EventType
+	(Role)(0),                 // 4: holdfast.state.Role
+	(*Command)(nil),           // 5: holdfast.state.Command
+	(*PinOp)(nil),             // 6: holdfast.state.PinOp
+	(*UnpinOp)(nil),           // 7: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),    // 8: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),     // 9: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),            // 10: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),     // 11: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),         // 12: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),     // 13: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),  // 14: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),    // 15: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),       // 16: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),    // 17: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),           // 18: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),          // 19: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),        // 20: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),         // 21: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),    // 22: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil), // 23: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),     // 24: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),  // 25: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),           // 26: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),       // 27: holdfast.state.TrimAuditOp
+	(*SettlePinsOp)(nil),      // 28: holdfast.state.SettlePinsOp
+	(*PinOutcome)(nil),        // 29: holdfast.state.PinOutcome
+	(*RecordEventsOp)(nil),    // 30: holdfast.state.RecordEventsOp
+	(*Actor)(nil),             // 31: holdfast.state.Actor
+	(*KeyValue)(nil),          // 32: holdfast.state.KeyValue
+	(*Pin)(nil),               // 33: holdfast.state.Pin
+	(*Claim)(nil),             // 34: holdfast.state.Claim
+	(*Namespace)(nil),         // 35: holdfast.state.Namespace
+	(*UsageDays)(nil),         // 36: holdfast.state.UsageDays
+	(*UsageDay)(nil),          // 37: holdfast.state.UsageDay
+	(*APIToken)(nil),          // 38: holdfast.state.APIToken
+	(*UploadGrant)(nil),       // 39: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),        // 40: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),        // 41: holdfast.state.AuditGroup
+	(*AuditItem)(nil),         // 42: holdfast.state.AuditItem
+	(*Events)(nil),            // 43: holdfast.state.Events
+	(*Event)(nil),             // 44: holdfast.state.Event
+	(*EventDetails)(nil),      // 45: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),       // 46: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),        // 47: holdfast.state.AwaitedPin
+	(*Member)(nil),            // 48: holdfast.state.Member
+	(*Span)(nil),              // 49: holdfast.state.Span
+	(*Rebalance)(nil),         // 50: holdfast.state.Rebalance
+	(*Share)(nil),             // 51: holdfast.state.Share
+	(*Policy)(nil),            // 52: holdfast.state.Policy
+	(*Orders)(nil),            // 53: holdfast.state.Orders
+	(*Token)(nil),             // 54: holdfast.state.Token
+	(*Changes)(nil),           // 55: holdfast.state.Changes
+	(*Outcomes)(nil),          // 56: holdfast.state.Outcomes
+	(*Outcome)(nil),           // 57: holdfast.state.Outcome
+	(*Meta)(nil),              // 58: holdfast.state.Meta
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
-	5,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
-	6,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	39, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
-	7,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
-	8,  // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
-	9,  // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
-	10, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
-	11, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
-	16, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
-	12, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
-	13, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
-	14, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
-	15, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
-	17, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
-	19, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
-	21, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
-	22, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
-	23, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
-	24, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
-	25, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
-	26, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
-	29, // 21: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	27, // 22: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	27, // 23: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	39, // 24: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	39, // 25: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	3,  // 26: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	40, // 27: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	41, // 28: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	43, // 29: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	29, // 30: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	30, // 31: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	18, // 32: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	27, // 33: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	20, // 34: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 35: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	33, // 36: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	27, // 37: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	27, // 38: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	34, // 39: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	27, // 40: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	27, // 41: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	27, // 42: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	0,  // 43: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 44: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	28, // 45: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 46: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	29, // 47: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	33, // 48: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	35, // 49: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	37, // 50: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	38, // 51: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	27, // 52: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	3,  // 53: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	40, // 54: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	42, // 55: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	40, // 56: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	41, // 57: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	43, // 58: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	48, // 59: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	6,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
+	7,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
+	48, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	8,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
+	9,  // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
+	10, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
+	11, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
+	12, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
+	17, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
+	13, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
+	14, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
+	15, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
+	16, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
+	18, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
+	20, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
+	22, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
+	23, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
+	24, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
+	25, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
+	26, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
+	27, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
+	28, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
+	30, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
+	33, // 23: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	31, // 24: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	31, // 25: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	48, // 26: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	48, // 27: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 28: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	49, // 29: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	50, // 30: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	52, // 31: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	33, // 32: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	34, // 33: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	19, // 34: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	31, // 35: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	21, // 36: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 37: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	37, // 38: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	31, // 39: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	31, // 40: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	38, // 41: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	31, // 42: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	31, // 43: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	31, // 44: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	29, // 45: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 46: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	44, // 47: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 48: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 49: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	32, // 50: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 51: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	33, // 52: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	37, // 53: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	39, // 54: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	41, // 55: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	42, // 56: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	31, // 57: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	44, // 58: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 59: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	45, // 60: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	47, // 61: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 62: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	49, // 63: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	51, // 64: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	49, // 65: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	50, // 66: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	52, // 67: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	57, // 68: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -4578,18 +5479,20 @@ func file_state_statepb_state_proto_init() {
 		(*Command_RemoveApiToken)(nil),
 		(*Command_Audit)(nil),
 		(*Command_TrimAudit)(nil),
+		(*Command_SettlePins)(nil),
+		(*Command_RecordEvents)(nil),
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[25].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[30].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[35].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[33].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
-			NumEnums:      4,
-			NumMessages:   46,
+			NumEnums:      5,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -56,6 +56,9 @@ func (h *hasher) all(r pebble.Reader, stop func() error) error {
 		{layout.PrefixClaim, h.verbatim},
 		{layout.PrefixNamespace, h.verbatim},
 		{layout.PrefixUsage, h.verbatim},
+		{layout.PrefixEvents, h.verbatim},
+		{layout.PrefixAwaited, h.verbatim},
+		{layout.PrefixOngoing, h.verbatim},
 	} {
 		h.buf = append(h.buf[:0], part.prefix)
 		err := layout.Scan(r, []byte{part.prefix}, func(key, value []byte) error {

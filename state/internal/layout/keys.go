@@ -53,6 +53,13 @@ const (
 	PrefixUsage           = 'U' // name → statepb.UsageDays
 )
 
+// The kinds of keys since command version 9.
+const (
+	PrefixEvents  = 'V' // log index → statepb.Events
+	PrefixAwaited = 'W' // log index, position divided by AwaitedPerKey (4) → statepb.AwaitedPins
+	PrefixOngoing = 'X' // see OngoingKey → the last statepb.Event of a member, an active alert or a running repair
+)
+
 // RequestIDBytes is the length of a hashed request ID.
 const RequestIDBytes = 16
 
