@@ -61,7 +61,12 @@ func (c *Client) ReadFile(ctx context.Context, path string, offset, length uint6
 	case offset > 0:
 		k.byteRange = fmt.Sprintf("bytes=%d-", offset)
 	}
-	return c.download(ctx, k, true)
+	file, err := c.download(ctx, k, true)
+	if err == nil && file.Size == 0 && offset > 0 { // HTTP ignores the range of an empty file
+		file.Close()
+		return api.Download{}, api.Errorf(api.CodeInvalid, "the offset %d is not within the file, which is empty", offset)
+	}
+	return file, err
 }
 
 // ReadArchive downloads the content at path as a tar or CAR stream.

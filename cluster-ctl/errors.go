@@ -74,7 +74,7 @@ type errorJSON struct {
 // report prints err to stderr in the selected encoding. In compat mode, errors from a peer go to
 // stdout, as with ipfs-cluster-ctl.
 func (p *program) report(err error) {
-	if err == nil {
+	if err == nil || err == errUnhealthy {
 		return
 	}
 	out := errorJSON{Message: hidePassword(p.args, err.Error()), Reason: reasonOf(err)}

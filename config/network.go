@@ -169,6 +169,6 @@ func (c Config) networkWarnings() []string {
 	ignored(len(c.IPFSDelegatedRouters) > len(used.DelegatedRouters), "ipfs.delegated_routers", service)
 	ignored(c.IPFSHTTPRetrieval != used.HTTPRetrieval, "ipfs.http_retrieval", service)
 	ignored(len(c.IPFSDNSResolvers) > len(used.DNSResolvers), "ipfs.dns_resolvers", service)
-	ignored(len(c.GatewayDenylists) > 0 && c.IPFSNode != "", "ipfs.gateway_denylists", service)
+	ignored(len(c.GatewayDenylists) > 0 && c.IPFSNode != "", "ipfs.gateway_denylists, except for downloads through the REST API,", service)
 	return out
 }

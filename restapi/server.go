@@ -31,6 +31,10 @@ type Config struct {
 	AlertHistory func() []api.AlertRecord
 	// Observer, if not nil, enables the connection graph, bandwidth and /monitor routes.
 	Observer Observer
+	// Overview, if not nil, enables GET /health/check and GET /overview.
+	Overview Overview
+	// Content, if not nil, enables the routes that list and download content.
+	Content Content
 	// Tenancy, if not nil, enables the routes for namespaces, API tokens and the audit log.
 	Tenancy Tenancy
 	// Webhooks, if not nil, enables the routes for webhooks.

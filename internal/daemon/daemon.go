@@ -20,10 +20,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/overview"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
@@ -93,6 +95,10 @@ type Daemon struct {
 	tracer        *tracing.Tracer          // nil unless configured
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
+	httpTraffic   overview.Traffic
+	overview      *overview.Service
+	denied        *denylist.Lists // nil without denylists
+	deniedErr     error           // why the denylists of a peer with an external node could not be loaded
 	issuer        join.Issuer
 
 	rest, proxy, pinsvc, gateway *httpserver.Server

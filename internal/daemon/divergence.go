@@ -65,6 +65,8 @@ func (d *Daemon) readIndex(ctx context.Context) (uint64, error) {
 func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
+	tracked := d.tracker.Stats()
+	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)
 	return report
 }
 

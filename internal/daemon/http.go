@@ -174,6 +174,8 @@ func (d *Daemon) openHandlers() {
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Tenancy:  service,
 		Uploads:  d.uploads,
+		Overview: d.overview,
+		Content:  d.contentReader(service),
 		Auditor:  d.cluster,
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),
@@ -202,5 +204,5 @@ func (d *Daemon) openHandlers() {
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
-	d.gateway.SetHandler(d.node.Gateway(d.blockSources().NewSession))
+	d.gateway.SetHandler(d.httpTraffic.Count(d.node.Gateway(d.blockSources().NewSession)))
 }

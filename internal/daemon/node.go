@@ -37,6 +37,7 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 	}
 	c.Elsewhere = func() contract.Reading { return d.blockSources().NewSession() }
 	c.Current = d.gc.CheckExternal
+	d.openDownloadDenylists()
 	return remote.New(c, d.opts.Logger.With("part", "node"))
 }
 
@@ -58,6 +59,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	if err != nil {
 		return nil, err
 	}
+	d.denied = denied
 	network := c.Network()
 	return node.New(node.Config{
 		Dir:             repository,

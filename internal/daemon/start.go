@@ -131,6 +131,7 @@ func (d *Daemon) startPinsetUsers(g *group) {
 		Logger: d.loggerFor("alerts"),
 	})
 	g.start("alerts", d.alerts.Run)
+	d.startOverview(g)
 	d.updates = pinupdate.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
 	g.start("pin updates", d.updates.Run)
 	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}

@@ -43,12 +43,12 @@ func (d *Daemon) openTracing(g *group) error {
 	return nil
 }
 
-// setTraced sets the handler of the API named listener, with tracing.
+// setTraced sets the handler of the API named listener, with tracing and a count of its traffic.
 func (d *Daemon) setTraced(server *httpserver.Server, listener string, handler http.Handler) {
 	if d.tracer != nil {
 		handler = d.tracer.Handler(listener, handler)
 	}
-	server.SetHandler(handler)
+	server.SetHandler(d.httpTraffic.Count(handler))
 }
 
 func (d *Daemon) tracedTransport(t rpc.Transport) rpc.Transport {

@@ -91,9 +91,11 @@ var layers = []layer{
 	{pkg: "internal/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/capacity", may: []string{"allocator"}, why: whyFeature},
+	{pkg: "internal/content", may: []string{"node/contract", "internal/dag", "internal/denylist"}, why: whyFeature},
 	{pkg: "internal/divergence", may: with(storage, "internal/backup"), why: whyFeature},
 	{pkg: "internal/drainwarning", why: whyFeature},
 	{pkg: "internal/gc", may: []string{"node/contract"}, why: whyFeature},
+	{pkg: "internal/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
 	{pkg: "internal/telemetry", why: whyFeature},
@@ -139,6 +141,7 @@ var layers = []layer{
 		"internal/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
 		"allocator", "client", "cluster-ctl", "internal/parse", "internal/proof", "internal/util", "internal/version"}},
+	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
 	{pkg: "cluster-ctl/show", why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},
 }
@@ -153,7 +156,7 @@ type confinement struct {
 
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/ipfs/boxo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
+	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",

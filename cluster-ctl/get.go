@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/extract"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+func getCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "get",
+		Usage:     "Download a stored file or directory",
+		ArgsUsage: "PATH",
+		Description: contentPathHelp + "\n\nThe download appears under its name only when it is complete, and is removed after an error " +
+			"or an interrupt. Nothing is written outside the target, and symlinks are created but never followed.\n\n" +
+			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH",
+				Usage: "save as `TARGET`; a single file goes inside an existing directory, and - writes an archive to stdout"},
+			&cli.StringFlag{Name: "format", Value: "files", Usage: "`FORMAT` to save: files, tar, or car for the blocks of any DAG"},
+			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files; other files in an existing directory are kept"},
+		},
+		Action: p.get,
+	}
+}
+
+func (p *program) get(c *cli.Context) error {
+	path, err := p.contentPath(c)
+	if err != nil {
+		return err
+	}
+	format := api.ArchiveFormat(c.String("format"))
+	archive := format == api.ArchiveTar || format == api.ArchiveCAR
+	target := extract.Target{Path: c.String("output"), Name: path.Base(), Overwrite: c.Bool("force")}
+	switch {
+	case !archive && format != "files":
+		return usagef("unknown format %q; use files, tar or car", format)
+	case c.IsSet("output") && target.Path == "":
+		return usagef("--output is empty; name a file or directory, or omit the flag")
+	case target.Path == "-" && !archive:
+		return usagef("--output - needs --format tar or car; 'cluster-ctl cat' writes a file to stdout")
+	case target.Path == "-" && p.stdoutIsTerminal():
+		return usagef("refusing to write an archive to a terminal; redirect the output, or name a file with --output")
+	case target.Path == "-":
+		download, err := p.cluster.ReadArchive(c.Context, string(path), format)
+		if err != nil {
+			return err
+		}
+		return p.writeToStdout(download)
+	}
+	save := extract.Tar
+	if archive {
+		save, target.Name = extract.File, target.Name+"."+string(format)
+	} else {
+		format = api.ArchiveTar
+	}
+	saved, err := p.saveDownload(c.Context, path, format, func(r io.Reader) (extract.Result, error) { return save(c.Context, r, target) })
+	if errors.Is(err, extract.ErrExists) {
+		return usagef("%v; choose another --output, or overwrite with --force", err)
+	}
+	return printResult(&p.Screen, saved, err, func(w io.Writer, r extract.Result) {
+		fmt.Fprintf(w, "saved %s (%s, %s)\n", show.Name(r.Path), english.Plural(r.Files, "file", ""), humanize.IBytes(r.Bytes))
+	})
+}
+
+func (p *program) saveDownload(ctx context.Context, path api.Path, format api.ArchiveFormat,
+	save func(io.Reader) (extract.Result, error)) (extract.Result, error) {
+	download, err := p.cluster.ReadArchive(ctx, string(path), format)
+	if err != nil {
+		return extract.Result{}, err
+	}
+	download = p.withProgress(download)
+	defer download.Close()
+	return save(download)
+}

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+func checkCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "check",
+		Usage: "Give one verdict on the entire cluster, with reasons and remedies",
+		Description: "The contacted peer calls all others and answers within three seconds, also without a leader. The verdict is " +
+			"healthy, degraded, critical or unknown. It is followed by each problem with its remedy, and by what the cluster is doing.\n\n" +
+			"Exit codes: 0 healthy; 1 unreachable; 2 not healthy, or the request was refused.",
+		Action: func(c *cli.Context) error {
+			verdict, err := p.cluster.CheckHealth(c.Context)
+			if err := printResult(&p.Screen, verdict, err, writeVerdict); err != nil || verdict.Healthy() {
+				return err
+			}
+			return errUnhealthy
+		},
+	}
+}
+
+// errUnhealthy sets the exit code of a health check whose verdict has been printed. It is not reported.
+var errUnhealthy = api.Errorf(api.CodeUnavailable, "the cluster is not healthy")
+
+func writeVerdict(w io.Writer, verdict api.Verdict) {
+	fmt.Fprintln(w, show.Sentence(verdict.Summary))
+	for _, problem := range verdict.Problems {
+		fmt.Fprintf(w, "\n%s: %s\n", show.Sentence(string(problem.Status)), show.Sentence(problem.Summary))
+		fmt.Fprintf(w, "  Reason: %s\n", show.Sentence(problem.Message))
+		fmt.Fprintf(w, "  Remedy: %s\n", show.Sentence(problem.Remedy))
+	}
+	if len(verdict.Activities) > 0 {
+		fmt.Fprintln(w, "\nIn progress:")
+	}
+	for _, activity := range verdict.Activities {
+		fmt.Fprintf(w, "  %s\n", show.Sentence(activity.Summary))
+		for _, note := range activity.Waiting {
+			fmt.Fprintf(w, "    > %s\n", show.Sentence(note))
+		}
+	}
+}

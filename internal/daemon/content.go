@@ -1,0 +1,53 @@
+package daemon
+
+import (
+	"context"
+	"runtime/debug"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/overview"
+	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
+	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/node/remote"
+)
+
+// The content reader finds out at run time whether its node resolves names.
+var _, _ content.NameResolver = (*node.Node)(nil), (*remote.Node)(nil)
+
+// openDownloadDenylists loads the denylists of a peer with an external node, where they cover only
+// downloads. Such a peer starts even if they are unusable, but then refuses downloads.
+func (d *Daemon) openDownloadDenylists() {
+	paths := d.opts.Config.GatewayDenylists
+	if len(paths) == 0 {
+		return
+	}
+	if d.denied, d.deniedErr = denylist.Open(paths, d.loggerFor("denylists")); d.deniedErr != nil {
+		d.logger.Error("cannot load ipfs.gateway_denylists, so downloads are refused; correct the setting and restart", "err", d.deniedErr)
+	}
+	d.alertSources = append(d.alertSources, d.denied.Conditions)
+}
+
+// contentReader returns the reader of the download routes, which follows the gateway's restrictions.
+func (d *Daemon) contentReader(service *tenancy.Service) *content.Reader {
+	permit := service.PermitRead
+	if d.deniedErr != nil {
+		permit = func(context.Context, api.Cid) (api.PinMode, error) {
+			return "", api.Errorf(api.CodeForbidden, "forbidden: this peer serves no content, because it cannot load ipfs.gateway_denylists; see its log")
+		}
+	}
+	return content.New(content.Deps{
+		Node:          d.node,
+		Peers:         d.blockSources().NewSession,
+		Permit:        permit,
+		Denied:        d.denied,
+		Network:       d.opts.Config.GatewayFetch,
+		MaxConcurrent: gatewayConcurrency(debug.SetMemoryLimit(-1)),
+	})
+}
+
+func (d *Daemon) startOverview(g *group) {
+	d.overview = overview.New(overview.Deps{Self: d.ID(), Cluster: d.cluster, Pinset: d.state, Raft: d.log, View: d.monitor.View, Wall: d.seams.Wall})
+	g.start("overview", d.overview.Run)
+}

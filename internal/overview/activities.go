@@ -1,0 +1,103 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// activities describes the work in progress, most urgent first.
+func (s *snapshot) activities() []api.Activity {
+	out := append([]api.Activity{}, s.repairs()...)
+	out = append(out, s.drains()...)
+	if s.rebalancing {
+		out = append(out, s.moves(api.ActivityRebalance, api.RepairBalance, "Rebalancing the peers"))
+	}
+	if s.applyingPolicy {
+		out = append(out, s.moves(api.ActivityPolicy, api.RepairPolicy, "Applying the default pin options to existing pins"))
+	}
+	if left := s.Replicas.Pinning + s.Replicas.Queued; left > 0 {
+		out = append(out, api.Activity{Kind: api.ActivityFetch, Summary: "Fetching " + count(left, "replica", "replicas") + "."})
+	}
+	return append(out, s.maintenanceWindows()...)
+}
+
+// source returns the leader's progress with one kind of move. It is zero if that is unknown.
+func (s *snapshot) source(reason api.RepairReason) api.RepairSource {
+	if s.Repair != nil {
+		if at := slices.IndexFunc(s.Repair.Sources, func(r api.RepairSource) bool { return r.Reason == reason }); at >= 0 {
+			return s.Repair.Sources[at]
+		}
+	}
+	return api.RepairSource{}
+}
+
+func hasWork(source api.RepairSource) bool {
+	return source.UnderWay > 0 || source.PinsLeft != nil && *source.PinsLeft > 0
+}
+
+// moves describes one kind of move as doing, followed by its progress.
+func (s *snapshot) moves(kind api.ActivityKind, reason api.RepairReason, doing string) api.Activity {
+	source := s.source(reason)
+	if source.PinsLeft != nil {
+		doing += ": " + count(*source.PinsLeft, "pin", "pins") + " left"
+	}
+	if source.SecondsLeft != nil {
+		doing += fmt.Sprintf(", about %s", time.Duration(*source.SecondsLeft)*time.Second)
+	}
+	return api.Activity{Kind: kind, Summary: doing + ".", Waiting: source.Blocked}
+}
+
+func (s *snapshot) repairs() (out []api.Activity) {
+	lost := s.source(api.RepairLost)
+	holderLost := slices.ContainsFunc(s.Peers, func(p api.PeerOverview) bool { return p.State.Lost() && p.Replicas.Allocated > 0 })
+	if !hasWork(lost) && holderLost && s.hasLeader {
+		out = append(out, api.Activity{Kind: api.ActivityRepair, Waiting: lost.Blocked, Summary: "Waiting for the lost peers to return before replacing their replicas."})
+	}
+	for _, repair := range []struct {
+		reason api.RepairReason
+		doing  string
+	}{
+		{api.RepairLost, "Replacing the replicas of lost peers"},
+		{api.RepairShort, "Adding replicas to pins that are below their maximum"},
+		{api.RepairDoubt, "Replacing replicas that failed a storage proof"},
+		{api.RepairWishes, "Moving replicas that violate their placement constraints"},
+		{api.RepairSpare, "Removing surplus replicas"},
+	} {
+		if hasWork(s.source(repair.reason)) {
+			out = append(out, s.moves(api.ActivityRepair, repair.reason, repair.doing))
+		}
+	}
+	return out
+}
+
+func (s *snapshot) drains() (out []api.Activity) {
+	waiting := s.source(api.RepairDrain).Blocked // of all drains together, so it is shown once
+	for _, member := range s.Peers {
+		if member.DrainPinsLeft == nil {
+			continue
+		}
+		out = append(out, api.Activity{Kind: api.ActivityDrain, Waiting: waiting,
+			Summary: fmt.Sprintf("Draining %s: %s left.", displayName(member.Name, member.ID), count(*member.DrainPinsLeft, "pin", "pins"))})
+		waiting = nil
+	}
+	return out
+}
+
+func (s *snapshot) maintenanceWindows() (out []api.Activity) {
+	add := func(of string, until time.Time) {
+		out = append(out, api.Activity{Kind: api.ActivityMaintenance,
+			Summary: fmt.Sprintf("Maintenance of %s until %s.", of, until.UTC().Format(time.RFC3339))})
+	}
+	if s.maintenance.Holds(s.Time) {
+		add("the cluster", s.maintenance.Until)
+	}
+	for _, member := range s.Peers {
+		if member.MaintenanceUntil.After(s.maintenance.Until) {
+			add(displayName(member.Name, member.ID), member.MaintenanceUntil)
+		}
+	}
+	return out
+}

@@ -1,0 +1,96 @@
+package overview
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+const (
+	// repairReuse is the least time between two requests to the leader. The leader counts the
+	// under-replicated pins for each, so a slow answer is reused for repairReuseFactor times as long as
+	// it took, up to repairMaxReuse.
+	repairReuse       = time.Second
+	repairReuseFactor = 10
+	repairMaxReuse    = 20 * time.Second
+	// repairMaxAge is the age from which an answer is no longer shown.
+	repairMaxAge  = 30 * time.Second
+	repairTimeout = 5 * time.Second
+)
+
+// repairCache fetches the leader's repair progress on demand and in the background, so that
+// callers choose how long to wait, and many callers cause one request.
+type repairCache struct {
+	fetch  func(context.Context) (api.Repair, error)
+	wanted chan struct{}
+
+	mu      sync.Mutex
+	last    api.Repair
+	lastAt  time.Time     // zero if there is no answer
+	next    time.Time     // earliest time of the next request
+	pending chan struct{} // closed when the current request ends; nil if there is none
+}
+
+func newRepairCache(fetch func(context.Context) (api.Repair, error)) *repairCache {
+	return &repairCache{fetch: fetch, wanted: make(chan struct{}, 1)}
+}
+
+// get returns a copy of the latest progress, or nil if there is no recent one. If a request is
+// due, it waits for the answer until ctx ends.
+func (c *repairCache) get(ctx context.Context) *api.Repair {
+	if pending := c.request(); pending != nil {
+		select {
+		case <-pending:
+		case <-ctx.Done():
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lastAt.IsZero() || time.Since(c.lastAt) >= repairMaxAge {
+		return nil
+	}
+	out := c.last
+	out.Sources = slices.Clone(out.Sources)
+	return &out
+}
+
+// request starts a request if one is due, and returns the channel of the current one, if any.
+func (c *repairCache) request() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pending == nil && !time.Now().Before(c.next) {
+		c.pending = make(chan struct{})
+		c.wanted <- struct{}{} // cannot block: run took the last one before it cleared pending
+	}
+	return c.pending
+}
+
+func (c *repairCache) run(ctx context.Context) {
+	for {
+		select {
+		case <-c.wanted:
+			c.refresh(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *repairCache) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
+	defer cancel()
+	began := time.Now()
+	repair, err := c.fetch(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reuse := repairReuse
+	if err == nil {
+		c.last, c.lastAt = repair, time.Now()
+		reuse = min(max(reuse, repairReuseFactor*time.Since(began)), repairMaxReuse)
+	}
+	close(c.pending)
+	c.pending, c.next = nil, time.Now().Add(reuse)
+}
