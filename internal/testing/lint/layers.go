@@ -82,7 +82,7 @@ var layers = []layer{
 	{pkg: "restapi", may: []string{"internal/httpx", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/httpx", "internal/spool", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
-	{pkg: "client", why: "programs that import it should get few dependencies"},
+	{pkg: "client", may: []string{"internal/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit"}, why: whyHandler},
 	{pkg: "internal/httpserver", may: []string{"internal/auth", "internal/httpx", "internal/p2p/iplimit"}, why: whyHandler},
 
@@ -111,6 +111,7 @@ var layers = []layer{
 	{pkg: "internal/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
+	{pkg: "internal/pinwait", why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
 	{pkg: "internal/spool", why: whySupport},
 	{pkg: "internal/storage", may: storage, why: whySupport},
@@ -140,7 +141,7 @@ var layers = []layer{
 		"client", "config", "internal/admin", "internal/adopt", "internal/backup", "internal/daemon", "internal/dev",
 		"internal/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
-		"allocator", "client", "cluster-ctl", "internal/parse", "internal/proof", "internal/util", "internal/version"}},
+		"allocator", "client", "cluster-ctl", "internal/parse", "internal/pinwait", "internal/proof", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
 	{pkg: "cluster-ctl/show", why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},

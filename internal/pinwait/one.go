@@ -1,0 +1,137 @@
+package pinwait
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+// unreachableGrace is how long a wait tolerates unreachable peers that it needs.
+const unreachableGrace = 15 * time.Second
+
+// Pin is a pin to wait for.
+type Pin struct {
+	Cid api.Cid
+	// Limit is the number of peers that must reach the target. Peers with status remote do not count. A
+	// limit below 1, or above the number of remaining peers, means all of them.
+	Limit int
+
+	failedBefore     bool
+	unreachableSince time.Time
+	missingSince     time.Time
+}
+
+// observe reports whether status has reached target, or returns an error if it cannot. It gives up on a
+// peer after two consecutive errors, because the first may predate the awaited request, or after
+// unreachableGrace.
+func (p *Pin) observe(status api.GlobalPinInfo, target api.TrackerStatus) (reached bool, _ error) {
+	v := evaluateStatus(status, target, p.Limit)
+	if !v.unreachable {
+		p.unreachableSince = time.Time{}
+	} else if p.unreachableSince.IsZero() {
+		p.unreachableSince = time.Now()
+	}
+	if v.failed && p.failedBefore || v.unreachable && time.Since(p.unreachableSince) > unreachableGrace {
+		return false, api.Errorf(api.CodeUnavailable, "%s cannot become %s: %s", p.Cid, target, strings.Join(v.reasons, "; "))
+	}
+	p.failedBefore = v.failed
+	return v.reached, nil
+}
+
+// One calls poll at once and then every interval until the pin reaches target, and returns the last
+// status. It fails when too few peers can still reach the target. If ctx ends first, the error matches
+// ctx.Err().
+func One(ctx context.Context, pin Pin, target api.TrackerStatus, interval time.Duration,
+	poll func() (api.GlobalPinInfo, error)) (api.GlobalPinInfo, error) {
+	var last api.GlobalPinInfo
+	for {
+		status, err := poll()
+		pause := interval
+		switch {
+		case ctx.Err() != nil:
+			return last, waitEnded(ctx, pin.Cid, target, last)
+		case api.CodeOf(err) == api.CodeRateLimited: // polling can exceed the namespace's request rate limit
+			pause = max(interval, time.Second)
+		case err != nil:
+			return last, err
+		default:
+			last = status
+			if reached, err := pin.observe(status, target); reached || err != nil {
+				return status, err
+			}
+		}
+		if !backoff.Sleep(ctx, pause) {
+			return last, waitEnded(ctx, pin.Cid, target, last)
+		}
+	}
+}
+
+func waitEnded(ctx context.Context, id api.Cid, target api.TrackerStatus, last api.GlobalPinInfo) error {
+	var now []string
+	for _, p := range last.PeerMap {
+		if p.Status == api.StatusRemote {
+			continue
+		}
+		now = append(now, p.PeerName+" "+p.Status.String())
+	}
+	slices.Sort(now)
+	return api.Errorf(api.CodeUnavailable, "%s is not %s yet (%s): %w", id, target, strings.Join(now, ", "),
+		contextError{context.Cause(ctx), ctx.Err()})
+}
+
+// contextError prints a context's cause and matches both the cause and its Err.
+type contextError struct{ cause, err error }
+
+func (w contextError) Error() string   { return w.cause.Error() }
+func (w contextError) Unwrap() []error { return []error{w.cause, w.err} }
+
+// waitState is how far a pin's status is from the target that is awaited.
+type waitState struct {
+	reached     bool
+	failed      bool     // too many peers have failed
+	unreachable bool     // too few peers are reachable
+	reasons     []string // one per failed or unreachable peer
+}
+
+func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit int) waitState {
+	var v waitState
+	involved, atTarget, broken, silent := 0, 0, 0, 0
+	for id, p := range status.PeerMap {
+		if p.Status == api.StatusRemote {
+			continue
+		}
+		involved++
+		switch {
+		case p.Status.Match(target):
+			atTarget++
+		case p.Status == api.StatusClusterError:
+			silent++
+		case p.Status == api.StatusPinError || p.Status == api.StatusUnpinError:
+			broken++
+		default:
+			continue
+		}
+		if !p.Status.Match(target) {
+			v.reasons = append(v.reasons, fmt.Sprintf("%s (%s): %s: %s", p.PeerName, id, p.Status, p.Error))
+		}
+	}
+	slices.Sort(v.reasons)
+	need := involved
+	if limit > 0 {
+		need = min(limit, involved)
+	}
+	if involved == 0 {
+		// No peer has a status for the CID. That is success only when waiting for an unpin.
+		v.reached = target.Match(api.StatusUnpinned)
+		return v
+	}
+	v.reached = atTarget >= need
+	v.failed = !v.reached && involved-broken < need
+	v.unreachable = !v.reached && involved-broken-silent < need
+	return v
+}
