@@ -142,7 +142,7 @@ var Options = []*Option{
 	newOption(Option{Key: "user_allocations", Update: OfRequest,
 		Params: []Param{{Name: "user-allocations", Kind: PeerIDs, Means: "peers to prefer as holders",
 			Example: "12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
-			Flag:    "allocations", Short: []string{"allocs"}, Help: "comma-separated IDs of `PEERS` to prefer as holders",
+			Flag:    "allocations", Short: []string{"allocs"}, Help: "comma-separated names or IDs of `PEERS` to prefer as holders",
 			Read: func(o *PinOptions, in Given) error {
 				for text := range strings.SplitSeq(in.Text, ",") {
 					id, err := DecodePeer(text)

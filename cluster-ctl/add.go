@@ -27,7 +27,7 @@ func addCommand(p *program) *cli.Command {
 			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl add -r --name website --replication 3 --wait ./site",
 		Flags: slices.Concat(addFlags(), pinFlags("mode", "r", "max-size"), dagFlags()),
 		Action: func(c *cli.Context) error {
-			params, err := addParams(c)
+			params, err := p.addParams(c)
 			if err != nil {
 				return err
 			}
@@ -87,48 +87,48 @@ func dagFlags() []cli.Flag {
 	}
 }
 
-func addParams(c *cli.Context) (api.AddParams, error) {
+func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 	if c.NArg() == 0 {
 		return api.AddParams{}, usagef("%s needs the path of a file or directory, or - for standard input", c.Command.HelpName)
 	}
 	if c.Bool("nocopy") {
 		return api.AddParams{}, usagef("--nocopy is not supported: peers must store their own copy of the files; remove the flag")
 	}
-	p, err := dagParams(c)
-	p.Local, p.NoPin = c.Bool("local"), c.Bool("no-pin")
-	p.StreamChannels = !c.Bool("no-stream")
-	return p, err
+	params, err := p.dagParams(c)
+	params.Local, params.NoPin = c.Bool("local"), c.Bool("no-pin")
+	params.StreamChannels = !c.Bool("no-stream")
+	return params, err
 }
 
 // dagParams parses the flags of pinFlags and dagFlags.
-func dagParams(c *cli.Context) (p api.AddParams, err error) {
-	p = api.NewAddParams()
-	if p.PinOptions, err = pinOptions(c); err != nil {
-		return p, err
+func (p *program) dagParams(c *cli.Context) (params api.AddParams, err error) {
+	params = api.NewAddParams()
+	if params.PinOptions, err = p.pinOptions(c); err != nil {
+		return params, err
 	}
-	p.ExpireIn = c.Duration("expire-in")
-	p.Format, p.Layout, p.Chunker, p.HashFun = c.String("format"), c.String("layout"), c.String("chunker"), c.String("hash")
-	p.CidVersion, p.RawLeaves = c.Int("cid-version"), c.Bool("raw-leaves")
-	p.Wrap = c.Bool("wrap-with-directory") || c.NArg() > 1
-	if p.HashFun != "sha2-256" && !c.IsSet("cid-version") {
-		p.CidVersion = 1
+	params.ExpireIn = c.Duration("expire-in")
+	params.Format, params.Layout, params.Chunker, params.HashFun = c.String("format"), c.String("layout"), c.String("chunker"), c.String("hash")
+	params.CidVersion, params.RawLeaves = c.Int("cid-version"), c.Bool("raw-leaves")
+	params.Wrap = c.Bool("wrap-with-directory") || c.NArg() > 1
+	if params.HashFun != "sha2-256" && !c.IsSet("cid-version") {
+		params.CidVersion = 1
 	}
-	if p.CidVersion > 0 && !c.IsSet("raw-leaves") {
-		p.RawLeaves = true
+	if params.CidVersion > 0 && !c.IsSet("raw-leaves") {
+		params.RawLeaves = true
 	}
 	switch {
-	case p.Format != "unixfs" && p.Format != "car":
-		return p, usagef("unknown format %q; use unixfs or car", p.Format)
-	case p.Layout != "balanced" && p.Layout != "trickle":
-		return p, usagef("unknown layout %q; use balanced or trickle", p.Layout)
-	case p.CidVersion != 0 && p.CidVersion != 1:
-		return p, usagef("invalid --cid-version %d; use 0 or 1", p.CidVersion)
-	case p.CidVersion == 0 && p.HashFun != "sha2-256":
-		return p, usagef("CID version 0 supports only sha2-256; remove --cid-version 0 or --hash %s", p.HashFun)
-	case p.Format == "car" && p.Wrap:
-		return p, usagef("a CAR archive has its own root: add one archive at a time, without --wrap-with-directory")
+	case params.Format != "unixfs" && params.Format != "car":
+		return params, usagef("unknown format %q; use unixfs or car", params.Format)
+	case params.Layout != "balanced" && params.Layout != "trickle":
+		return params, usagef("unknown layout %q; use balanced or trickle", params.Layout)
+	case params.CidVersion != 0 && params.CidVersion != 1:
+		return params, usagef("invalid --cid-version %d; use 0 or 1", params.CidVersion)
+	case params.CidVersion == 0 && params.HashFun != "sha2-256":
+		return params, usagef("CID version 0 supports only sha2-256; remove --cid-version 0 or --hash %s", params.HashFun)
+	case params.Format == "car" && params.Wrap:
+		return params, usagef("a CAR archive has its own root: add one archive at a time, without --wrap-with-directory")
 	}
-	return p, nil
+	return params, nil
 }
 
 // addRun is one run of the add command.
@@ -244,7 +244,7 @@ func (a *addRun) waitForRoot(ctx context.Context, w waitOptions) error {
 	info, err := a.waitFor(ctx, pin, w)
 	if err != nil {
 		if info.Cid.Defined() && !a.JSON {
-			show.Status(a.Err, info)
+			_ = show.OneStatus(&show.Screen{Out: a.Err, Columns: a.ErrColumns}, info) // the wait's error matters more
 		}
 		return err
 	}

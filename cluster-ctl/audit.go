@@ -12,7 +12,7 @@ import (
 )
 
 func auditCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:  "audit",
 		Usage: "Show who changed what, and when",
 		Description: "Prints one line per change, oldest first: log index, time, namespace, action, subject and caller. Administrators see " +
@@ -24,32 +24,39 @@ func auditCommand(p *program) *cli.Command {
 			"  cluster-ctl --token \"$ADMIN_TOKEN\" audit --token 3f9a1c0b7d2e4856",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "cid", Usage: "only changes to `CID`"},
+			pinSelector{&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "only changes to the CID of the pin that is now named `NAME`"}},
 			&cli.StringFlag{Name: "token", Usage: "only changes made with the token of this `ID`"},
 			&cli.StringFlag{Name: "since", Usage: "only changes from `TIME` on: a date, a time, or a duration before now such as 24h"},
 			&cli.Uint64Flag{Name: "after", Usage: "start after the log `INDEX` of the last line of the previous page"},
 			&cli.UintFlag{Name: "limit", Usage: "stop after `NUMBER` changes and any others with the same log index (0: no limit)"},
 		},
 		Action: func(c *cli.Context) error {
-			query, err := parseAuditQuery(c)
+			query, err := p.parseAuditQuery(c)
 			if err != nil {
 				return err
 			}
-			return show.All(&p.Screen, p.cluster.Audit(c.Context, query), show.AuditRecord)
+			return show.List(&p.Screen, p.cluster.Audit(c.Context, query), show.AuditListing())
 		},
-	}
+	})
 }
 
-func parseAuditQuery(c *cli.Context) (query api.AuditQuery, err error) {
+func (p *program) parseAuditQuery(c *cli.Context) (query api.AuditQuery, err error) {
 	query = api.AuditQuery{Token: c.String("token"), After: c.Uint64("after"), Limit: int(c.Uint("limit"))}
 	if c.IsSet("token") {
 		if err := api.ValidateTokenID(query.Token); err != nil {
 			return query, usagef("--token: %v. To authenticate with a token, put --token before 'audit'", err)
 		}
 	}
-	if c.IsSet("cid") {
-		if query.Cid, err = parseCid(c.String("cid")); err != nil {
-			return query, err
-		}
+	switch {
+	case c.IsSet("cid") && c.IsSet("name"):
+		err = usagef("specify either --cid or --name, not both")
+	case c.IsSet("cid"):
+		query.Cid, err = parseCid(c.String("cid"))
+	case c.IsSet("name"):
+		query.Cid, err = p.resolvePin(c.Context, c.String("name"))
+	}
+	if err != nil {
+		return query, err
 	}
 	query.Since, err = sinceFlag(c)
 	return query, err

@@ -228,7 +228,7 @@ func (p *program) benchAdd(c *cli.Context) error {
 		return usagef("invalid --size %q; use a size such as 1GiB", c.String("size"))
 	}
 	params := api.NewAddParams()
-	if params.PinOptions, err = pinOptions(c); err != nil {
+	if params.PinOptions, err = p.pinOptions(c); err != nil {
 		return err
 	}
 	if params.ExpireIn = c.Duration("expire-in"); params.ExpireIn == 0 && !c.Bool("keep") {

@@ -38,6 +38,7 @@ type bulkRun struct {
 	unpin     bool
 	force     bool            // override pin protection
 	confirmer *unpinConfirmer // set for unpins only
+	waiter    *listWait       // nil without --wait
 	options   api.PinOptions
 	first     int
 	key       string
@@ -51,21 +52,23 @@ type bulkRun struct {
 	failed  int
 }
 
-// newBulkRun parses the flags of fromFlags and opens the input. The caller must close the returned Closer.
-func (p *program) newBulkRun(c *cli.Context) (*bulkRun, io.Closer, error) {
+// newBulkRun parses the flags of fromFlags and waitFlags, and opens the input. The caller must close the returned Closer.
+func (p *program) newBulkRun(c *cli.Context, target api.TrackerStatus) (*bulkRun, io.Closer, error) {
 	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: c.String("key")}
 	switch {
 	case c.NArg() > 0:
 		return nil, nil, usagef("--from cannot be combined with the argument %q", c.Args().First())
 	case c.Int("resume-from") < 0:
 		return nil, nil, usagef("--resume-from %d is not a line number", c.Int("resume-from"))
-	case c.Bool("wait") || c.IsSet("wait-timeout"):
-		return nil, nil, usagef("--from cannot be combined with --wait; use 'cluster-ctl status' to follow the progress")
 	}
+	wait, err := parseWait(c, target)
+	if err != nil {
+		return nil, nil, err
+	}
+	b.waiter = p.newListWait(wait)
 	if b.key == "" {
 		b.key = rand.Text()
 	}
-	var err error
 	if b.in, err = p.openList(c); err != nil {
 		return nil, nil, err
 	}
@@ -89,17 +92,18 @@ func (b *bulkRun) run(c *cli.Context) error {
 		return usagef("--resume-from %d: the input has %d lines", b.first, b.last)
 	}
 	if err != nil {
-		fmt.Fprintf(b.Err, "stopped after line %d: %d done, %d failed; later lines may have been applied too. "+
-			"To continue without repeating them, add --resume-from %d --key %s\n", b.acked, b.done, b.failed, b.acked+1, show.Name(b.key))
+		b.Notef("stopped after line %d: %d done, %d failed; later lines may have been applied too. "+
+			"To continue without repeating them, add --resume-from %d --key %s", b.acked, b.done, b.failed, b.acked+1, show.Name(b.key))
 		return err
 	}
 	if !b.JSON {
 		fmt.Fprintf(b.Out, "%d done, %d failed\n", b.done, b.failed)
 	}
+	err = b.waiter.wait(c.Context)
 	if b.failed > 0 {
-		return api.Errorf(api.CodeInvalid, "%d of %d lines failed in %s", b.failed, b.failed+b.done, b.in.name)
+		return both(api.Errorf(api.CodeInvalid, "%d of %d lines failed in %s", b.failed, b.failed+b.done, b.in.name), err)
 	}
-	return nil
+	return err
 }
 
 // preview prints what run would unpin.
@@ -126,7 +130,7 @@ func (b *bulkRun) send(c *cli.Context, bar *show.Progress, out *bufio.Writer) er
 				})
 			}
 			if err == nil && !again {
-				err = b.show(result, bar, out)
+				err = errors.Join(b.waiter.addResult(result), b.show(result, bar, out))
 			}
 			if err != nil {
 				return err
@@ -163,8 +167,8 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 		return nil
 	}
 	return bar.Aside(func() error {
-		_, err := fmt.Fprintf(b.Err, "line %d: %s\n", result.Line, show.Sentence(result.Err.Message))
-		return err
+		b.Notef("line %d: %s", result.Line, show.Sentence(result.Err.Message))
+		return nil
 	})
 }
 
@@ -205,7 +209,7 @@ func (b *bulkRun) lines() iter.Seq[api.BulkLine] {
 // finishInput prints the reader's warnings and returns the error that ended the input early, if
 // any. Call it after all lines were consumed.
 func (b *bulkRun) finishInput() error {
-	b.in.warn(b.Err)
+	b.in.warn(&b.Screen)
 	return b.readErr
 }
 
@@ -269,8 +273,8 @@ func (f *listFile) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (f *listFile) warn(out io.Writer) {
+func (f *listFile) warn(to *show.Screen) {
 	for _, text := range f.pins.Warnings() {
-		fmt.Fprintf(out, "warning: %s\n", show.Sentence(f.name+": "+text))
+		to.Notef("warning: %s", show.Sentence(f.name+": "+text))
 	}
 }

@@ -46,6 +46,14 @@ func isPeerError(err error) bool {
 	return errors.As(err, &e) && e.Err == nil
 }
 
+// both joins two errors in one line. second may be nil.
+func both(first, second error) error {
+	if second == nil {
+		return first
+	}
+	return fmt.Errorf("%w; %w", first, second)
+}
+
 func exitCode(ctx context.Context, err error) int {
 	var unknown *unknownCommandError
 	var timeout *waitTimeoutError
@@ -90,12 +98,12 @@ func (p *program) report(err error) {
 		// There is nowhere left to report a write error.
 		_ = show.JSON(to, out)
 	case out.Code != 0:
-		fmt.Fprintf(to, "An error occurred:\n  Code: %d\n  Message: %s\n", out.Code, show.Sentence(out.Message))
+		fmt.Fprintf(to, "An error occurred:\n  Code: %d\n%s\n", out.Code, show.Wrap("  Message: "+show.Sentence(out.Message), p.ErrWidth()))
 		if out.Reason == api.CodeUnauthorized && !p.compat {
 			fmt.Fprintln(to, "  Authenticate with --basic-auth USER:PASSWORD, --token TOKEN or --cert FILE.")
 		}
 	default:
-		fmt.Fprintf(p.Err, "cluster-ctl: %s\n", show.Sentences(out.Message))
+		p.Notef("cluster-ctl: %s", show.Sentences(out.Message))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -19,10 +18,10 @@ import (
 // filterFlags returns the flags that filter and page the pinset.
 func filterFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "only pins named `NAME`"},
-		&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name starts with `PREFIX`"},
+		pinSelector{&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "only pins named `NAME`"}},
+		pinSelector{&cli.StringFlag{Name: "name-prefix", Usage: "only pins whose name starts with `PREFIX`"}},
 		&cli.StringSliceFlag{Name: "meta", Usage: "only pins with the metadata `KEY=VALUE`; if repeated, all must match"},
-		&cli.StringFlag{Name: "peer", Usage: "only pins allocated to the peer `PEER-ID`"},
+		&cli.StringFlag{Name: "peer", Usage: "only pins allocated to `PEER`: a name, an ID or the start of an ID"},
 		&cli.StringFlag{Name: "created-after",
 			Usage: "only pins created after `TIME`, such as 2030-01-31 (UTC), 2030-01-31T12:00:00Z or Unix seconds"},
 		&cli.StringFlag{Name: "created-before", Usage: "only pins created before `TIME`"},
@@ -33,7 +32,7 @@ func filterFlags() []cli.Flag {
 }
 
 // parseFilter parses the flags of filterFlags.
-func parseFilter(c *cli.Context) (api.PinFilter, error) {
+func (p *program) parseFilter(c *cli.Context) (api.PinFilter, error) {
 	f := api.PinFilter{Name: c.String("name"), NamePrefix: c.String("name-prefix"), Limit: int(c.Uint("limit"))}
 	pairs, err := keyValues(c.StringSlice("meta"))
 	if err != nil {
@@ -43,10 +42,8 @@ func parseFilter(c *cli.Context) (api.PinFilter, error) {
 	if len(pairs) < len(c.StringSlice("meta")) {
 		return f, usagef("--meta is set twice for the same key; a key has only one value")
 	}
-	if text := c.String("peer"); text != "" {
-		if f.Peer, err = api.DecodePeer(text); err != nil {
-			return f, usagef("%v", err)
-		}
+	if f.Peer, err = p.peerFlag(c); err != nil {
+		return f, err
 	}
 	if f.CreatedAfter, err = timeFlag(c, "created-after"); err != nil {
 		return f, err
@@ -155,32 +152,6 @@ func (s *seconds) Set(text string) error {
 // String implements flag.Value.
 func (s *seconds) String() string { return time.Duration(*s).String() }
 
-// peerFlag parses --peer. It returns "" if the flag is not set.
-func peerFlag(c *cli.Context) (peer.ID, error) {
-	text := c.String("peer")
-	if text == "" {
-		return "", nil
-	}
-	id, err := api.DecodePeer(text)
-	if err != nil {
-		return "", usagef("--peer: %v", err)
-	}
-	return id, nil
-}
-
-// peerArg parses the command's only argument as a peer ID.
-func peerArg(c *cli.Context) (peer.ID, error) {
-	text, err := oneArg(c, "peer ID")
-	if err != nil {
-		return "", err
-	}
-	id, err := api.DecodePeer(text)
-	if err != nil {
-		return "", usagef("%v", err)
-	}
-	return id, nil
-}
-
 func localFlag(usage string) cli.Flag {
 	return &cli.BoolFlag{Name: "local", Usage: usage}
 }
@@ -216,26 +187,18 @@ func optionFlags(which func(*api.Option) bool, taken ...string) []cli.Flag {
 }
 
 // pinOptions parses and validates the flags of pinFlags.
-func pinOptions(c *cli.Context) (api.PinOptions, error) {
+func (p *program) pinOptions(c *cli.Context) (api.PinOptions, error) {
 	if c.IsSet("replication") && (c.IsSet("replication-min") || c.IsSet("replication-max")) {
 		return api.PinOptions{}, usagef("--replication sets both the minimum and the maximum; remove --replication-min and --replication-max")
 	}
 	q := url.Values{}
 	for _, option := range api.Options {
-		for _, p := range option.Params {
-			if p.Flag == "" || !c.IsSet(p.Flag) {
+		for _, param := range option.Params {
+			if param.Flag == "" || !c.IsSet(param.Flag) {
 				continue
 			}
-			if !p.Keyed() {
-				q.Set(p.Name, fmt.Sprint(c.Value(p.Flag)))
-				continue
-			}
-			pairs, err := keyValues(c.StringSlice(p.Flag))
-			if err != nil {
+			if err := p.setParam(c, q, &param); err != nil {
 				return api.PinOptions{}, err
-			}
-			for key, value := range pairs {
-				q.Set(strings.TrimSuffix(p.Name, "KEY")+key, value)
 			}
 		}
 	}
@@ -248,4 +211,25 @@ func pinOptions(c *cli.Context) (api.PinOptions, error) {
 		return o, usagef("%v", err)
 	}
 	return o, nil
+}
+
+// setParam copies the flag of an option to its REST parameters.
+func (p *program) setParam(c *cli.Context, q url.Values, param *api.Param) error {
+	switch {
+	case param.Keyed():
+		pairs, err := keyValues(c.StringSlice(param.Flag))
+		for key, value := range pairs {
+			q.Set(strings.TrimSuffix(param.Name, "KEY")+key, value)
+		}
+		return err
+	case param.Kind == api.PeerIDs:
+		ids, err := p.resolvePeerList(c.Context, c.String(param.Flag))
+		if err != nil {
+			return fmt.Errorf("--%s: %w", param.Flag, err)
+		}
+		q.Set(param.Name, ids)
+	default:
+		q.Set(param.Name, fmt.Sprint(c.Value(param.Flag)))
+	}
+	return nil
 }

@@ -26,8 +26,8 @@ func importPinsCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "import-pins",
 		Usage: "Import pins from a Kubo node, a pinning service or a file",
-		Description: "With --from URL, the peers fetch the content from the source, so keep the source running until 'cluster-ctl status' " +
-			"shows everything as pinned.\n\n" +
+		Description: "With --from URL, the peers fetch the content from the source, so keep the source running until --wait returns or " +
+			"'cluster-ctl status' shows everything as pinned.\n\n" +
 			"With --from-node, imports the pre-existing pins of the contacted peer's IPFS node (see 'cluster-service init " +
 			"--ipfs-repo'). That peer already has the content and becomes a holder if possible. The node's own pins are then " +
 			"removed as the cluster takes them over.\n\n" +
@@ -42,15 +42,21 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "include-failed", Usage: "also import pins that the pinning service reports as failed"},
 			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'"},
+			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until every pin of the source has its minimum number of replicas"},
+			waitTimeoutFlag(),
 		}, pinFlags("mode", "max-size")),
 		Action: func(c *cli.Context) error {
-			options, err := pinOptions(c)
+			options, err := p.pinOptions(c)
+			if err != nil {
+				return err
+			}
+			wait, err := parseWait(c, api.StatusPinned)
 			if err != nil {
 				return err
 			}
 			options.Mode = "" // keep each pin's own mode
 			run := &importRun{program: p, options: options, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{},
-				result: importResult{Failed: []importFailure{}}}
+				waiter: p.newListWait(wait), present: map[[16]byte]bool{}, result: importResult{Failed: []importFailure{}}}
 			switch {
 			case c.Bool("from-node") == c.IsSet("from"):
 				return usagef("specify one source of pins: --from URL or --from-node")
@@ -77,11 +83,13 @@ type importRun struct {
 	pins     source.Source
 	options  api.PinOptions
 	existing map[[16]byte]api.PinMode // pins in the cluster, by a hash of the CID
+	waiter   *listWait                // nil without --wait
 
 	mu        sync.Mutex
 	sent      map[int]string // CIDs of lines that await a result
 	readErr   error          // error that ended the source early
 	unchanged int
+	present   map[[16]byte]bool // with --wait: the unchanged pins, by a hash of the CID
 
 	result importResult
 }
@@ -103,7 +111,7 @@ type importFailure struct {
 // node, which may be external: each import would find the pins that the previous one created.
 func (r *importRun) fromURL(c *cli.Context) (err error) {
 	options := source.Options{Token: c.String("from-token"), IncludeFailed: c.Bool("include-failed"),
-		Notify: func(text string) { fmt.Fprintln(r.Err, "note:", show.Sentence(text)) }}
+		Notify: func(text string) { r.Notef("note: %s", show.Sentence(text)) }}
 	if r.pins, err = source.OpenWith(c.Context, c.String("from"), options); err != nil || r.pins.Node == "" {
 		return err
 	}
@@ -153,10 +161,26 @@ func (r *importRun) run(c *cli.Context, dry bool) error {
 	if printErr := show.One(&r.Screen, r.result, r.printSummary); printErr != nil || err != nil {
 		return errors.Join(err, printErr)
 	}
+	err = r.wait(c)
 	if n := len(r.result.Failed); n > 0 {
-		return api.Errorf(api.CodeInvalid, "%d of %d pins failed", n, n+r.result.Stored+r.result.Unchanged)
+		return both(api.Errorf(api.CodeInvalid, "%d of %d pins failed", n, n+r.result.Stored+r.result.Unchanged), err)
 	}
-	return nil
+	return err
+}
+
+// wait waits for the source's pins, including those that an earlier run stored.
+func (r *importRun) wait(c *cli.Context) error {
+	if len(r.present) > 0 {
+		for pin, err := range r.cluster.Allocations(c.Context, api.PinFilter{}) {
+			if err != nil {
+				return err
+			}
+			if r.present[hashOf(pin.Cid)] {
+				r.waiter.add(pin)
+			}
+		}
+	}
+	return r.waiter.wait(c.Context)
 }
 
 // handOver transfers ownership of the node's pins to the cluster. It stops when all pins were
@@ -201,6 +225,9 @@ func (r *importRun) lines() iter.Seq[api.BulkLine] {
 				if mode, known := r.existing[key]; known && mode.Covers(pin.Options.Mode) {
 					r.mu.Lock()
 					r.unchanged++
+					if r.waiter != nil {
+						r.present[key] = true
+					}
 					r.mu.Unlock()
 					continue
 				}
@@ -234,6 +261,9 @@ func (r *importRun) store(c *cli.Context) error {
 		delete(r.sent, result.Line)
 		r.result.Unchanged = r.unchanged
 		r.mu.Unlock()
+		if err := r.waiter.addResult(result); err != nil {
+			return err
+		}
 		if result.Err != nil {
 			r.result.Failed = append(r.result.Failed, importFailure{text, failureJSON(result.Err)})
 		} else {
@@ -282,7 +312,7 @@ func (r *importRun) preview() error {
 // printSummary prints the result as text.
 func (r *importRun) printSummary(w io.Writer, result importResult) {
 	for _, f := range result.Failed {
-		fmt.Fprintf(r.Err, "%s: %s\n", show.Name(f.Cid), show.Sentence(f.Error.Message))
+		r.Notef("%s: %s", show.Name(f.Cid), show.Sentence(f.Error.Message))
 	}
 	fmt.Fprintf(w, "%d stored, %d already in the cluster, %d failed\n", result.Stored, result.Unchanged, len(result.Failed))
 	if h := result.Handover; h != nil {
@@ -332,7 +362,7 @@ func (r *importRun) runFromFile(c *cli.Context) error {
 	}}
 	err = r.run(c, c.Bool("dry-run"))
 	if ended.Load() {
-		f.warn(r.Err)
+		f.warn(&r.Screen)
 	}
 	return err
 }

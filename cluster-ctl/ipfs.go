@@ -49,14 +49,14 @@ func gcFailure(gc api.GlobalRepoGC) error {
 }
 
 func ipfsPinsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:        "pins",
 		Usage:       "List the pins of the peer's IPFS node that the cluster does not manage",
 		Description: "An adopted Kubo repository has such pins, for example. Use 'cluster-ctl import-pins --from-node' to import them.",
 		Action: func(c *cli.Context) error {
-			return show.All(&p.Screen, p.cluster.NodePins(c.Context), show.NodePin)
+			return show.List(&p.Screen, p.cluster.NodePins(c.Context), show.NodePinListing())
 		},
-	}
+	})
 }
 
 func ipfsUnpinCommand(p *program) *cli.Command {
@@ -65,12 +65,32 @@ func ipfsUnpinCommand(p *program) *cli.Command {
 		Usage:       "Remove a pin that the cluster does not manage from the peer's IPFS node",
 		ArgsUsage:   "CID",
 		Description: "Content that the cluster has pinned is not affected.",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "name", Aliases: []string{"n"},
+			Usage: "remove the node's pin named `NAME` instead of a CID; fails if several pins have that name"}},
 		Action: func(c *cli.Context) error {
-			id, err := cidArg(c)
+			id, err := p.nodePinArg(c)
 			if err != nil {
 				return err
 			}
 			return p.cluster.RemoveNodePin(c.Context, id)
 		},
 	}
+}
+
+// nodePinArg is like pinArg for the pins of the IPFS node that the cluster does not manage.
+func (p *program) nodePinArg(c *cli.Context) (api.Cid, error) {
+	if !c.IsSet("name") {
+		return cidArg(c)
+	}
+	if c.Args().Present() {
+		return api.Cid{}, errNameAndArg(c)
+	}
+	name := c.String("name")
+	return onlyPinNamed(name, "cluster-ctl ipfs pins", func(yield func(api.Pin, error) bool) {
+		for pin, err := range p.cluster.NodePins(c.Context) {
+			if (err != nil || pin.Name == name) && !yield(api.Pin{Cid: pin.Cid, PinOptions: api.PinOptions{Name: pin.Name}}, err) {
+				return
+			}
+		}
+	})
 }

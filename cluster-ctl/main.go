@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
@@ -49,6 +50,7 @@ type program struct {
 	compat      bool           // print output as ipfs-cluster-ctl does
 	hasAPIToken bool           // the credential is an API token
 	cluster     *client.Client // set before a command runs
+	members     []api.ID       // the peers, once listMembers has fetched them
 	listings    []*cli.Command // the commands that accept --enc csv
 }
 
@@ -135,6 +137,22 @@ func printResult[T any](to *show.Screen, result T, err error, text func(io.Write
 		return err
 	}
 	return show.One(to, result, text)
+}
+
+// printWith is like printResult for a result that write prints in every encoding.
+func printWith[T any](to *show.Screen, result T, err error, write func(*show.Screen, T) error) error {
+	if err != nil {
+		return err
+	}
+	return write(to, result)
+}
+
+// printSlice is like printResult for a listing that was fetched in one piece.
+func printSlice[T any](to *show.Screen, items []T, err error, listing show.Listing[T]) error {
+	if err != nil {
+		return err
+	}
+	return show.Slice(to, items, listing)
 }
 
 // finishCommand makes a leaf command reject arguments unless it declares ArgsUsage, and any command reject

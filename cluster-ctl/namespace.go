@@ -75,7 +75,7 @@ func namespaceCreateCommand(p *program) *cli.Command {
 				return err
 			}
 			namespace, err := p.cluster.CreateNamespace(c.Context, name, settings)
-			return printResult(&p.Screen, namespace, err, show.Namespace)
+			return p.printNamespace(namespace, err)
 		},
 	}
 }
@@ -98,29 +98,36 @@ func namespaceUpdateCommand(p *program) *cli.Command {
 				return usagef("nothing to change; give a flag such as --max-bytes 10GiB")
 			}
 			namespace, err := p.cluster.UpdateNamespace(c.Context, name, change)
-			return printResult(&p.Screen, namespace, err, show.Namespace)
+			return p.printNamespace(namespace, err)
 		},
 	}
 }
 
 func namespaceLsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:        "ls",
 		Usage:       "List namespaces with their usage and quota, or show one",
 		ArgsUsage:   "[NAME]",
 		Description: "A token without the scope admin sees only its own namespace.\n\nExample:\n  cluster-ctl namespace ls acme --enc json",
 		Action: func(c *cli.Context) error {
 			if c.NArg() == 0 {
-				return show.All(&p.Screen, p.cluster.Namespaces(c.Context), show.Namespace)
+				return show.List(&p.Screen, p.cluster.Namespaces(c.Context), show.NamespaceListing())
 			}
 			name, err := namespaceArg(c)
 			if err != nil {
 				return err
 			}
 			namespace, err := p.cluster.Namespace(c.Context, name)
-			return printResult(&p.Screen, namespace, err, show.Namespace)
+			return p.printNamespace(namespace, err)
 		},
+	})
+}
+
+func (p *program) printNamespace(namespace api.Namespace, err error) error {
+	if err != nil {
+		return err
 	}
+	return show.List(&p.Screen, show.Values(namespace), show.NamespaceListing())
 }
 
 func namespaceRmCommand(p *program) *cli.Command {

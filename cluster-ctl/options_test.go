@@ -31,7 +31,7 @@ func TestEveryOptionHasItsFlag(t *testing.T) {
 		}
 	}
 	app := &cli.App{Name: "test", Flags: pinFlags(), Action: func(c *cli.Context) error {
-		got, err := pinOptions(c)
+		got, err := (&program{}).pinOptions(c)
 		if err != nil || !got.Same(want) {
 			t.Errorf("%s: %v\ngot  %+v\nwant %+v", strings.Join(args, " "), err, got, want)
 		}

@@ -15,44 +15,41 @@ import (
 )
 
 func peersLsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:  "ls",
 		Usage: "List the peers with their role, state and free space",
 		Description: "FREE is the space available for new replicas, USED the size of the IPFS repository, and QUEUE the number of pins " +
-			"that are queued or being fetched.\n\n" +
+			"that are queued or being fetched. A narrow terminal shows the start of each ID, which other commands accept.\n\n" +
 			"--wide adds LATENCY (response time seen by the contacted peer), SKEW (how far the clock is ahead of the leader's), " +
 			"BEHIND (missing log entries), VERSION and TAGS. For addresses, use --enc json or 'cluster-ctl id'.",
 		Flags: append([]cli.Flag{&cli.BoolFlag{Name: "wide", Usage: "show more columns"}}, watchFlags()...),
 		Action: func(c *cli.Context) error {
 			return p.watch(c, func(to *show.Screen) error {
-				if to.JSON || p.compat {
+				if to.JSON || p.compat && !to.CSV {
 					return show.All(to, p.cluster.Peers(c.Context), show.ID)
 				}
-				var ids []api.ID
-				for id, err := range p.cluster.Peers(c.Context) {
-					if err != nil {
-						return err
-					}
-					ids = append(ids, id)
+				ids, err := collect(p.cluster.Peers(c.Context))
+				if err != nil {
+					return err
 				}
-				return show.Peers(to.Out, ids, c.Bool("wide"))
+				return show.PeerTable(to, ids, c.Bool("wide"))
 			})
 		},
-	}
+	})
 }
 
 func peersRmCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "rm",
 		Usage:     "Remove a peer from the cluster",
-		ArgsUsage: "PEER-ID",
+		ArgsUsage: peerArgsUsage,
 		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
 			"The command fails if the peer, up or down, may have the only complete replica of a pin. " +
-			"Run 'cluster-ctl peers drain' first to move its pins.",
+			"Run 'cluster-ctl peers drain' first to move its pins.\n\n" + peerHelp,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
 			Usage: "remove the peer even if this loses the last replica of pins or leaves too few live voters for a quorum"}},
 		Action: func(c *cli.Context) error {
-			id, err := peerArg(c)
+			id, err := p.peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -80,9 +77,9 @@ func peersAutoCommand(p *program) *cli.Command {
 
 func roleCommand(p *program, name, usage string, role api.Role, description string) *cli.Command {
 	return &cli.Command{
-		Name: name, Usage: usage, ArgsUsage: "PEER-ID", Description: description,
+		Name: name, Usage: usage, ArgsUsage: peerArgsUsage, Description: description + "\n\n" + peerHelp,
 		Action: func(c *cli.Context) error {
-			id, err := peerArg(c)
+			id, err := p.peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -95,10 +92,10 @@ func peersTransferCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:        "transfer-leadership",
 		Usage:       "Make another voter the leader",
-		ArgsUsage:   "PEER-ID",
-		Description: "Use this before planned downtime of the leader's machine. Writes pause briefly.",
+		ArgsUsage:   peerArgsUsage,
+		Description: "Use this before planned downtime of the leader's machine. Writes pause briefly.\n\n" + peerHelp,
 		Action: func(c *cli.Context) error {
-			id, err := peerArg(c)
+			id, err := p.peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -120,13 +117,13 @@ func peersDrainCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "drain",
 		Usage:     "Move all pins off a peer so that it can be removed",
-		ArgsUsage: "PEER-ID",
+		ArgsUsage: peerArgsUsage,
 		Description: "The peer gets no new pins and keeps each replica until other peers have a complete copy. Afterwards remove it with " +
 			"'cluster-ctl peers rm', or use --rm. The drain runs in the background and survives restarts; run the command again " +
 			"to see its progress.\n\n" +
 			"Fails if the other peers cannot take the pins or the remaining voters would have no quorum. IPNS keys, and pins of " +
-			"the peer's IPFS node that the cluster does not manage, are not moved; the command warns about them.\n\n" +
-			"Example:\n  cluster-ctl peers drain --rm PEER-ID",
+			"the peer's IPFS node that the cluster does not manage, are not moved; the command warns about them.\n\n" + peerHelp + "\n\n" +
+			"Example:\n  cluster-ctl peers drain --rm PEER",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "cancel", Usage: "cancel the drain: the peer keeps its remaining pins and accepts new ones"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the peer can be removed"},
@@ -135,7 +132,7 @@ func peersDrainCommand(p *program) *cli.Command {
 				"if the command is interrupted, the drain continues but the peer stays a member"},
 		},
 		Action: func(c *cli.Context) error {
-			id, err := peerArg(c)
+			id, err := p.peerArg(c)
 			if err != nil {
 				return err
 			}
@@ -152,7 +149,7 @@ func peersDrainCommand(p *program) *cli.Command {
 			drain, err := p.cluster.Drain(c.Context, api.DrainRequest{Peer: id, Begin: !cancel, Cancel: cancel})
 			warnings := drain.Warnings
 			for _, text := range warnings {
-				fmt.Fprintln(p.Err, "warning:", show.Sentence(text))
+				p.Notef("warning: %s", show.Sentence(text))
 			}
 			if err == nil && wait {
 				drain, err = p.awaitDrain(c.Context, drain, timeout)
@@ -181,7 +178,7 @@ func (p *program) awaitDrain(ctx context.Context, drain api.Drain, timeout time.
 		ctx = limited
 	}
 	total := drain.PinsLeft
-	bar := p.Things("moved", int64(total))
+	bar := p.Things("pins moved to other peers", int64(total))
 	defer bar.Close()
 	lastResponse, stall := time.Now(), stallReporter{since: time.Now()}
 	for !drain.Done {
@@ -206,7 +203,7 @@ func (p *program) awaitDrain(ctx context.Context, drain api.Drain, timeout time.
 			return now, api.Errorf(api.CodeConflict, "the drain of %s was cancelled", drain.Peer)
 		default:
 			if text := stall.report(drain.PinsLeft, now); text != "" {
-				_ = bar.Aside(func() error { _, err := io.WriteString(p.Err, text); return err }) // progress output is best effort
+				_ = bar.Aside(func() error { _, err := io.WriteString(p.Err, show.Wrap(text, p.ErrWidth())); return err }) // progress output is best effort
 			}
 			drain, lastResponse = now, time.Now()
 			bar.Set(int64(total - min(total, drain.PinsLeft)))

@@ -19,7 +19,7 @@ func pinAddCommand(p *program) *cli.Command {
 			"are reset to their defaults. Only protection is kept.\n\n" +
 			"With --from, each line of the file is one pin. A CSV row or JSON object can set its own options, such as " +
 			"{\"cid\": \"bafy…\", \"name\": \"a\", \"replication_factor_min\": 2}; other options come from the flags. " +
-			"--wait cannot be used with --from.\n\n" +
+			"--wait then waits for every pin of the file.\n\n" +
 			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "force", Usage: "for an existing pin: remove its protection (unless --protect is set), allow a smaller depth, " +
@@ -33,7 +33,7 @@ func pinAddCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			options, err := pinOptions(c)
+			options, err := p.pinOptions(c)
 			if err != nil {
 				return err
 			}
@@ -46,11 +46,11 @@ func pinAddCommand(p *program) *cli.Command {
 
 // pinFrom pins every entry of the --from file.
 func (p *program) pinFrom(c *cli.Context) error {
-	options, err := pinOptions(c)
+	options, err := p.pinOptions(c)
 	if err != nil {
 		return err
 	}
-	run, input, err := p.newBulkRun(c)
+	run, input, err := p.newBulkRun(c, api.StatusPinned)
 	if err != nil {
 		return err
 	}
@@ -71,20 +71,15 @@ func pinUpdateCommand(p *program) *cli.Command {
 			"flags are copied from the existing pin; --metadata replaces all of its metadata. If the existing pin has an expiry, " +
 			"the new pin gets the same lifetime, starting now.\n\n" +
 			"The existing pin is kept; remove it with 'cluster-ctl pin rm'.",
-		Flags: append(optionFlags(func(o *api.Option) bool { return o.Update == api.Asked }), waitFlags()...),
+		Flags: slices.Concat([]cli.Flag{pinSelector{&cli.StringFlag{Name: "from-name",
+			Usage: "use the pin named `NAME` instead of EXISTING-CID; fails if several pins have that name"}}},
+			optionFlags(func(o *api.Option) bool { return o.Update == api.Asked }), waitFlags()),
 		Action: func(c *cli.Context) error {
-			if c.NArg() != 2 {
-				return usagef("%s takes the existing CID and the new CID or path, got %d arguments", c.Command.HelpName, c.NArg())
-			}
-			from, err := parseCid(c.Args().Get(0))
+			from, path, err := p.updateArgs(c)
 			if err != nil {
 				return err
 			}
-			path, err := parsePath(c.Args().Get(1))
-			if err != nil {
-				return err
-			}
-			options, err := pinOptions(c)
+			options, err := p.pinOptions(c)
 			if err != nil {
 				return err
 			}
@@ -92,4 +87,24 @@ func pinUpdateCommand(p *program) *cli.Command {
 			return p.changePin(c, api.StatusPinned, func() (api.PinResult, error) { return p.cluster.PinPath(c.Context, path, options, false) })
 		},
 	}
+}
+
+// updateArgs returns the existing pin and the new CID or path of 'pin update'.
+func (p *program) updateArgs(c *cli.Context) (from api.Cid, path string, err error) {
+	switch {
+	case c.IsSet("from-name") && c.NArg() == 1:
+		from, err = findPin(c.Context, p.upToDate(), c.String("from-name"))
+	case c.IsSet("from-name"):
+		err = usagef("with --from-name, %s takes only the new CID or path, got %d arguments", c.Command.HelpName, c.NArg())
+	case c.NArg() == 2:
+		from, err = parseCid(c.Args().First())
+	default:
+		err = usagef("%s takes the existing CID and the new CID or path, got %d arguments; --from-name can replace the first",
+			c.Command.HelpName, c.NArg())
+	}
+	if err != nil {
+		return from, "", err
+	}
+	path, err = parsePath(c.Args().Get(c.NArg() - 1))
+	return from, path, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func pinLsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:      "ls",
 		Usage:     "List pins, or show one pin",
 		ArgsUsage: "[CID]",
@@ -19,19 +19,22 @@ func pinLsCommand(p *program) *cli.Command {
 			"--size counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to " +
 			"it (consecutive links count as one) and any other block counts once. Repetitive content therefore uses less disk " +
 			"space than its size.\n\n" + allNamespacesHelp + "\n\n" +
-			"Examples:\n  cluster-ctl pin ls --name-prefix backups/ --size\n  cluster-ctl pin ls --namespace acme",
+			"Examples:\n  cluster-ctl pin ls --name-prefix backups/ --size\n  cluster-ctl pin ls --sort size --limit 10\n" +
+			"  cluster-ctl pin ls --namespace acme --enc csv",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "size", Usage: "show the size of each pin and the total; slower, because the peers are queried"},
+			&cli.StringFlag{Name: "sort", DefaultText: "by CID", Usage: "order the pins by `KEY`: size (largest first; implies --size), name, or " +
+				"created (newest first); reads all matching pins, and without --limit keeps them in memory"},
 			&cli.StringFlag{Name: "filter", Value: "all",
 				Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
 			allNamespacesFlag("list the pins of all namespaces; needs the scope admin"),
 		}, filterFlags()...),
 		Action: p.listPins,
-	}
+	})
 }
 
 func (p *program) listPins(c *cli.Context) error {
-	filter, err := parseFilter(c)
+	filter, err := p.parseFilter(c)
 	if err != nil {
 		return err
 	}
@@ -39,32 +42,14 @@ func (p *program) listPins(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	text := show.Pin
-	if all {
-		text = show.PinWithNamespace
+	order, err := parseSort(c)
+	if err != nil {
+		return err
 	}
 	if c.NArg() == 0 {
-		for _, name := range strings.Split(c.String("filter"), ",") {
-			t, err := api.ParsePinType(strings.TrimSpace(name))
-			if err != nil {
-				return usagef("%v", err)
-			}
-			filter.Types = append(filter.Types, t)
-		}
-		if c.Bool("count") {
-			n, err := p.cluster.Count(c.Context, filter)
-			return p.Count(n, err)
-		}
-		if c.Bool("size") {
-			sizes := show.Sizes
-			if all {
-				sizes = show.SizesWithNamespaces
-			}
-			return sizes(&p.Screen, p.cluster.Sizes(c.Context, filter))
-		}
-		return show.All(&p.Screen, p.cluster.Allocations(c.Context, filter), text)
+		return p.listMatchingPins(c, filter, order, all)
 	}
-	if c.Bool("count") || !filter.SelectsAll() || filter.After.Defined() || filter.Limit > 0 {
+	if c.Bool("count") || !filter.SelectsAll() || filter.After.Defined() || filter.Limit > 0 || order != nil {
 		return usagef("specify either a CID or filter flags, not both")
 	}
 	if c.Bool("size") {
@@ -75,29 +60,64 @@ func (p *program) listPins(c *cli.Context) error {
 		return err
 	}
 	pin, err := p.cluster.Allocation(c.Context, cid)
-	return printResult(&p.Screen, pin, err, text)
+	if err != nil {
+		return err
+	}
+	return show.OnePin(&p.Screen, pin, all)
+}
+
+// listMatchingPins prints the pins that filter and --filter select, in the given order if it is not nil.
+func (p *program) listMatchingPins(c *cli.Context, filter api.PinFilter, order pinOrder, namespaces bool) error {
+	for _, name := range strings.Split(c.String("filter"), ",") {
+		t, err := api.ParsePinType(strings.TrimSpace(name))
+		if err != nil {
+			return usagef("%v", err)
+		}
+		filter.Types = append(filter.Types, t)
+	}
+	if c.Bool("count") {
+		n, err := p.cluster.Count(c.Context, filter)
+		return p.Count(n, err)
+	}
+	limit := filter.Limit
+	if order != nil {
+		filter.Limit = 0
+	}
+	if c.Bool("size") || c.String("sort") == "size" {
+		pins := p.cluster.Sizes(c.Context, filter)
+		if order != nil {
+			pins = sorted(pins, order, limit)
+		}
+		return show.SizedPins(&p.Screen, pins, namespaces)
+	}
+	pins := p.cluster.Allocations(c.Context, filter)
+	if order != nil {
+		pins = sorted(pins, func(a, b api.Pin) int { return order(api.SizedPin{Pin: a}, api.SizedPin{Pin: b}) }, limit)
+	}
+	return show.List(&p.Screen, pins, show.PinListing(namespaces))
 }
 
 func pinExplainCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:      "explain",
 		Usage:     "Explain why a pin is allocated to its peers and what each peer is doing",
 		ArgsUsage: "CID",
 		Description: "Lists the holders first, marked with *, then any other peers that would be chosen now, then the rest by score. The " +
 			"score is computed from free space, fill level and the CID; peer tags take precedence over it.",
+		Flags: []cli.Flag{pinNameFlag()},
 		Action: func(c *cli.Context) error {
-			id, err := cidArg(c)
+			id, err := p.pinArg(c)
 			if err != nil {
 				return err
 			}
 			explanation, err := p.cluster.Explain(c.Context, id)
-			return printResult(&p.Screen, explanation, err, show.Explanation)
+			return printWith(&p.Screen, explanation, err, show.ExplanationReport)
 		},
-	}
+	})
 }
 
 func changesCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:  "changes",
 		Usage: "List changes to the pinset since a log index",
 		Description: "Prints one line per change: its log index, the CID, and whether the CID is now in the pinset (ADDED) or not (REMOVED). " +
@@ -110,7 +130,7 @@ func changesCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep waiting for new changes until interrupted"},
 		},
 		Action: func(c *cli.Context) error {
-			return show.All(&p.Screen, p.cluster.Changes(c.Context, c.Uint64("since"), c.Bool("follow")), show.Change)
+			return show.List(&p.Screen, p.cluster.Changes(c.Context, c.Uint64("since"), c.Bool("follow")), show.ChangeListing(c.Bool("follow")))
 		},
-	}
+	})
 }

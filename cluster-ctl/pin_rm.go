@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"slices"
 	"strings"
@@ -23,27 +24,17 @@ func pinRmCommand(p *program) *cli.Command {
 		Usage:     "Unpin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
 		Description: "Removes the pin from the namespace. Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
-			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --from cids.txt --dry-run",
-		Flags: slices.Concat([]cli.Flag{&cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
+			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --name photos\n  cluster-ctl pin rm --from cids.txt --dry-run",
+		Flags: slices.Concat([]cli.Flag{pinNameFlag(), &cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
 			&cli.BoolFlag{Name: "dry-run",
 				Usage: "change nothing; show what would be unpinned, what is protected, and what would lose its last copy"}},
 			waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {
-				run, input, err := p.newBulkRun(c)
-				if err != nil {
-					return err
-				}
-				defer input.Close()
-				run.unpin, run.force = true, c.Bool("force")
-				if c.Bool("dry-run") {
-					return run.preview(c)
-				}
-				run.confirmer = &unpinConfirmer{prompt: p.confirmPrompt(c)}
-				return run.run(c)
+				return p.unpinFrom(c)
 			}
-			path, err := pathArg(c)
+			path, err := p.unpinArg(c)
 			if err != nil {
 				return err
 			}
@@ -68,6 +59,33 @@ func pinRmCommand(p *program) *cli.Command {
 			})
 		},
 	}
+}
+
+// unpinArg returns the CID or path that the argument or --name identifies.
+func (p *program) unpinArg(c *cli.Context) (string, error) {
+	if !c.IsSet("name") {
+		return pathArg(c)
+	}
+	id, err := namedPin(c, p.upToDate())
+	return id.String(), err
+}
+
+// unpinFrom unpins every entry of the --from file.
+func (p *program) unpinFrom(c *cli.Context) error {
+	if c.IsSet("name") {
+		return usagef("specify either --name or --from, not both")
+	}
+	run, input, err := p.newBulkRun(c, api.StatusUnpinned)
+	if err != nil {
+		return err
+	}
+	defer input.Close()
+	run.unpin, run.force = true, c.Bool("force")
+	if c.Bool("dry-run") {
+		return run.preview(c)
+	}
+	run.confirmer = &unpinConfirmer{prompt: p.confirmPrompt(c)}
+	return run.run(c)
 }
 
 func pinConfirmCommand(p *program) *cli.Command {
@@ -109,7 +127,7 @@ func (p *program) confirmPrompt(c *cli.Context) func(*api.Error) error {
 
 // askToContinue prints a warning and reports whether the user answers yes.
 func (p *program) askToContinue(warning string) bool {
-	fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Sentence(warning))
+	fmt.Fprintf(p.Err, "%s\nContinue? [y/N] ", show.Wrap(show.Sentence(warning), p.ErrWidth()))
 	answer, _ := bufio.NewReader(p.in).ReadString('\n') // no answer means no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes"
@@ -190,7 +208,7 @@ func (p *program) previewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine
 			if sum.Failed++; p.JSON {
 				err = show.One(&p.Screen, lineFailure{Line: result.Line, Error: failureJSON(result.Err)}, nil)
 			} else {
-				_, err = fmt.Fprintf(p.Err, "line %d: %s\n", result.Line, show.Sentence(result.Err.Message))
+				p.Notef("line %d: %s", result.Line, show.Sentence(result.Err.Message))
 			}
 			if err != nil {
 				return err
@@ -210,7 +228,7 @@ func (p *program) previewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine
 		return failed
 	}
 	if !p.JSON {
-		sum.Text(p.Out)
+		_ = show.One(&p.Screen, &sum, func(w io.Writer, sum *show.Unpins) { sum.Text(w) }) // text output cannot fail
 	}
 	if sum.Failed > 0 {
 		return api.Errorf(api.CodeInvalid, "%d of %d lines would fail", sum.Failed, sum.Asked)

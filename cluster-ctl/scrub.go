@@ -10,7 +10,7 @@ import (
 )
 
 func scrubCommand(p *program) *cli.Command {
-	of := &cli.StringFlag{Name: "peer", Usage: "apply to the peer `PEER-ID` only (default: all peers)"}
+	of := &cli.StringFlag{Name: "peer", Usage: "apply to `PEER` only, given by name or ID (default: all peers)"}
 	return group("scrub", "Verify stored blocks and repair corrupt or missing ones",
 		&cli.Command{
 			Name:      "start",
@@ -21,9 +21,9 @@ func scrubCommand(p *program) *cli.Command {
 				"resumes instead, at its earlier speed.\n\n" +
 				"Corrupt or missing blocks are fetched from other peers. If no peer has a block, the alert \"unmended\" is raised and " +
 				"the pin's status shows the error. With a CID, only that pin is checked, as with 'cluster-ctl recover CID'.",
-			Flags: []cli.Flag{of},
+			Flags: []cli.Flag{of, pinNameFlag()},
 			Action: func(c *cli.Context) error {
-				if !c.Args().Present() {
+				if !namesPin(c) {
 					return p.scrub(c, api.ScrubRequest{Start: true})
 				}
 				if c.IsSet("peer") {
@@ -32,7 +32,7 @@ func scrubCommand(p *program) *cli.Command {
 				return p.recoverOne(c, false)
 			},
 		},
-		&cli.Command{
+		p.withCSV(&cli.Command{
 			Name:      "status",
 			ArgsUsage: "[CID]",
 			Usage:     "Show the progress and results of the scrub on each peer",
@@ -40,16 +40,17 @@ func scrubCommand(p *program) *cli.Command {
 				"A scrub resumes after a restart.\n\n" +
 				"With a CID, shows the overall scrub of each holder of that pin. Use 'cluster-ctl status CID' to see whether the pin " +
 				"itself is complete.",
-			Flags:  append([]cli.Flag{of}, watchFlags()...),
+			Flags:  append([]cli.Flag{of, pinNameFlag()}, watchFlags()...),
 			Action: func(c *cli.Context) error { return p.scrub(c, api.ScrubRequest{}) },
-		},
+		}),
 		&cli.Command{
 			Name:      "pause",
 			ArgsUsage: "[CID]",
 			Usage:     "Pause scrubbing",
 			Description: "Scrubbing resumes after --for, or with 'cluster-ctl scrub start'. Corruption found in other ways is still repaired.\n\n" +
 				"With a CID, the holders of that pin pause scrubbing of all their pins; 'scrub start CID' does not resume it.",
-			Flags: []cli.Flag{of, &cli.DurationFlag{Name: "for", Usage: "resume after `DURATION`, at most 720h", Value: api.DefaultScrubPause}},
+			Flags: []cli.Flag{of, pinNameFlag(),
+				&cli.DurationFlag{Name: "for", Usage: "resume after `DURATION`, at most 720h", Value: api.DefaultScrubPause}},
 			Action: func(c *cli.Context) error {
 				if c.Duration("for") <= 0 {
 					return usagef("invalid --for %s; use a positive duration such as 2h", c.Duration("for"))
@@ -66,21 +67,21 @@ func errCidAndPeer() error {
 // scrub sends req to the peer named by --peer, or to the holders of the CID argument, and prints
 // the scrub states.
 func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
-	if req.Peer, err = peerFlag(c); err != nil {
+	if req.Peer, err = p.peerFlag(c); err != nil {
 		return err
 	}
 	var of api.Cid
-	if c.Args().Present() {
+	if namesPin(c) {
 		if c.IsSet("peer") {
 			return errCidAndPeer()
 		}
-		if of, err = cidArg(c); err != nil {
+		if of, err = p.pinArg(c); err != nil {
 			return err
 		}
 	}
 	return p.watch(c, func(to *show.Screen) error {
 		all, err := p.sendScrub(c.Context, req, of)
-		return printResult(to, all, err, show.Scrubs)
+		return printSlice(to, all, err, show.ScrubListing())
 	})
 }
 

@@ -10,14 +10,14 @@ import (
 )
 
 func statusCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:      "status",
 		Usage:     "Show the status of pins on each peer",
 		ArgsUsage: "[CID...]",
 		Description: "Without a CID, shows all pins of the namespace. A pin is PINNED on a peer when the peer stores all its blocks. A " +
 			"failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
 			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +
-			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --filter error --watch",
+			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --name photos\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "filter", Usage: "only pins with one of these comma-separated `STATUSES`: " + api.StatusNames()},
 			localFlag("show only the status on the contacted peer"),
@@ -28,7 +28,7 @@ func statusCommand(p *program) *cli.Command {
 			if err != nil {
 				return usagef("%v", err)
 			}
-			pins, err := parseFilter(c)
+			pins, err := p.parseFilter(c)
 			if err != nil {
 				return err
 			}
@@ -48,7 +48,7 @@ func statusCommand(p *program) *cli.Command {
 			}
 			return p.watch(c, func(to *show.Screen) error { return p.printStatuses(c, to, query) })
 		},
-	}
+	})
 }
 
 // printStatuses prints the statuses that match query, or their number.
@@ -57,19 +57,18 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 		n, err := p.cluster.CountStatuses(c.Context, query)
 		return to.Count(n, err)
 	}
-	text := show.Status
-	if c.Bool("all-namespaces") {
-		text = show.StatusWithNamespace
-	}
 	if len(query.Cids) == 1 && query.Filter == api.StatusUndefined && query.Pins.SelectsAll() {
 		info, err := p.cluster.Status(c.Context, query.Cids[0], query.Local)
-		return printResult(to, info, err, text)
+		if err != nil {
+			return err
+		}
+		return show.Statuses(to, show.Values(info), c.Bool("all-namespaces"), "")
 	}
-	return show.All(to, p.cluster.StatusAll(c.Context, query), text)
+	return show.Statuses(to, p.cluster.StatusAll(c.Context, query), c.Bool("all-namespaces"), "no pins found")
 }
 
 func recoverCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:      "recover",
 		Usage:     "Retry failed pins now and verify that pinned content is complete",
 		ArgsUsage: "[CID]",
@@ -77,22 +76,22 @@ func recoverCommand(p *program) *cli.Command {
 			"pins.\n\nIf the CID is already pinned, its holders check every block and fetch the missing ones.\n\n" +
 			"Without a CID, it also starts a scrub of all pins in the background. In a namespace other than the default one, or " +
 			"without the scope admin, it only retries the failed pins of that namespace.",
-		Flags: []cli.Flag{localFlag("run only on the contacted peer")},
+		Flags: []cli.Flag{localFlag("run only on the contacted peer"), pinNameFlag()},
 		Action: func(c *cli.Context) error {
-			if c.NArg() == 0 {
-				return show.All(&p.Screen, p.cluster.RecoverAll(c.Context, c.Bool("local")), show.Status)
+			if !namesPin(c) {
+				return show.Statuses(&p.Screen, p.cluster.RecoverAll(c.Context, c.Bool("local")), false, "no failed pins to retry")
 			}
 			return p.recoverOne(c, c.Bool("local"))
 		},
-	}
+	})
 }
 
-// recoverOne makes the holders of the CID argument retry or verify it.
+// recoverOne makes the holders of the pin that the command line names retry or verify it.
 func (p *program) recoverOne(c *cli.Context, local bool) error {
-	cid, err := cidArg(c)
+	cid, err := p.pinArg(c)
 	if err != nil {
 		return err
 	}
 	info, err := p.cluster.Recover(c.Context, cid, local)
-	return printResult(&p.Screen, info, err, show.Status)
+	return printWith(&p.Screen, info, err, show.OneStatus)
 }

@@ -81,14 +81,14 @@ func parseNewToken(c *cli.Context) (token api.Token, err error) {
 }
 
 func tokenLsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:        "ls",
 		Usage:       "List API tokens, without their secrets",
 		Description: "Lists the tokens of all namespaces, unless --namespace names one.\n\nExample:\n  cluster-ctl token ls --namespace acme",
 		Action: func(c *cli.Context) error {
-			return show.All(&p.Screen, p.cluster.Tokens(c.Context, ""), show.Token)
+			return show.List(&p.Screen, p.cluster.Tokens(c.Context, ""), show.TokenListing())
 		},
-	}
+	})
 }
 
 func tokenRevokeCommand(p *program) *cli.Command {

@@ -29,7 +29,7 @@ func uploadURLCommand(p *program) *cli.Command {
 			if c.IsSet("expiry") && c.Duration("expiry") <= 0 {
 				return usagef("--expiry must be positive, such as 1h")
 			}
-			params, err := dagParams(c)
+			params, err := p.dagParams(c)
 			if err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ import (
 
 func usageCommand(p *program) *cli.Command {
 	isPaging := func(f cli.Flag) bool { return slices.Contains([]string{"after", "limit", "count"}, f.Names()[0]) }
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:  "usage",
 		Usage: "Show storage usage: by peer, or of a namespace by day",
 		Description: "Covers one namespace, unless --all-namespaces is set.\n\n" +
@@ -33,11 +33,11 @@ func usageCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "since", Usage: "start the report with the day of `TIME`: a date, or a duration before now such as 30d"},
 			&cli.BoolFlag{Name: "csv", Usage: "print the report as CSV with the columns namespace, day and byte_hours"}),
 		Action: p.usage,
-	}
+	})
 }
 
 func (p *program) usage(c *cli.Context) error {
-	filter, err := parseFilter(c)
+	filter, err := p.parseFilter(c)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (p *program) usage(c *cli.Context) error {
 		return usagef("--csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
 	}
 	usage, err := p.cluster.Usage(c.Context, filter)
-	return printResult(&p.Screen, usage, err, show.Usage)
+	return printWith(&p.Screen, usage, err, show.UsageTable)
 }
 
 // reportedNamespace returns the namespace that the flags name, or else that of the API token.
@@ -106,7 +106,7 @@ func (p *program) printUsageReports(c *cli.Context, namespace string) error {
 	if namespace == api.AllNamespaces {
 		reports = p.cluster.UsageReports(c.Context, since)
 	}
-	if c.Bool("csv") {
+	if c.Bool("csv") || p.CSV {
 		return api.WriteUsageCSV(p.Out, reports)
 	}
 	return show.All(&p.Screen, reports, show.UsageReport)

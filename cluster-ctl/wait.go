@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/pinwait"
 )
 
 // The status is polled every waitInterval. Without --wait, a command still waits up to waitSettle,
@@ -55,6 +57,22 @@ func parseWait(c *cli.Context, target api.TrackerStatus) (waitOptions, error) {
 	return w, nil
 }
 
+// awaited returns how many peers must reach the target for a pin.
+func (w waitOptions) awaited(pin api.Pin) pinwait.Pin {
+	if w.limit == 0 && w.target == api.StatusPinned {
+		return pinwait.Pin{Cid: pin.Cid, Limit: pin.ReplicationFactorMin} // -1 means every peer
+	}
+	return pinwait.Pin{Cid: pin.Cid, Limit: w.limit}
+}
+
+// limitTime returns a context that ends after the timeout, if there is one.
+func (w waitOptions) limitTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	if w.timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, w.timeout, fmt.Errorf("timed out after %s", w.timeout))
+}
+
 // changePin calls do, waits as the flags say for the pin to reach a status, and prints the outcome.
 func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (api.PinResult, error)) error {
 	wait, err := parseWait(c, until)
@@ -71,41 +89,41 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 // afterChange waits as w says after a pin or unpin, and prints the pin or its status.
 func (p *program) afterChange(ctx context.Context, pin api.Pin, w waitOptions) error {
 	if !w.wait && !w.status {
-		return show.One(&p.Screen, pin, show.Pin)
+		return show.OnePin(&p.Screen, pin, false)
 	}
 	info, err := p.waitFor(ctx, pin, w)
 	if code := api.CodeOf(err); !w.wait && (code == api.CodeForbidden || code == api.CodeRateLimited) {
 		// The change was made, but the token lacks the read scope or is rate-limited, so print the pin.
-		return show.One(&p.Screen, pin, show.Pin)
+		return show.OnePin(&p.Screen, pin, false)
 	}
 	if w.status && info.Cid.Defined() {
 		// Print the status even if the wait failed: it shows why.
-		return errors.Join(show.One(&p.Screen, info, show.Status), err)
+		return errors.Join(show.OneStatus(&p.Screen, info), err)
 	}
 	if err != nil {
 		return err
 	}
-	return show.One(&p.Screen, pin, show.Pin)
+	return show.OnePin(&p.Screen, pin, false)
 }
 
 // waitFor waits until the pin reaches the target on enough peers, cannot reach it, or the timeout
 // expires, and returns the last status. Without w.wait it returns within waitSettle, and not
 // reaching the target is not an error.
 func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.GlobalPinInfo, error) {
-	limit := w.limit
-	if limit == 0 && w.target == api.StatusPinned {
-		limit = pin.ReplicationFactorMin // -1 means every peer
-	}
-	timeout := w.timeout
 	if !w.wait {
-		timeout = waitSettle
+		w.timeout = waitSettle
 	}
-	waitCtx, cancel := ctx, context.CancelFunc(func() {})
-	if timeout > 0 {
-		waitCtx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
-	}
+	waitCtx, cancel := w.limitTime(ctx)
 	defer cancel()
-	info, err := p.cluster.WaitFor(waitCtx, pin.Cid, w.target, limit, waitInterval)
+	awaited, live, began := w.awaited(pin), p.Live(), time.Now()
+	info, err := pinwait.One(waitCtx, awaited, w.target, waitInterval, func() (api.GlobalPinInfo, error) {
+		info, err := p.cluster.Status(waitCtx, pin.Cid, false)
+		if err == nil && w.wait {
+			live.Set(describeWait(info, awaited, w.target, time.Since(began)))
+		}
+		return info, err
+	})
+	live.Clear()
 	switch {
 	case err == nil:
 		return info, nil
@@ -117,6 +135,17 @@ func (p *program) waitFor(ctx context.Context, pin api.Pin, w waitOptions) (api.
 		return info, &waitTimeoutError{fmt.Sprintf("%v; the operation continues in the background", err)}
 	}
 	return info, err
+}
+
+// describeWait says how many peers a wait needs, and what those that are not done are doing.
+func describeWait(info api.GlobalPinInfo, pin pinwait.Pin, target api.TrackerStatus, elapsed time.Duration) (string, []string) {
+	peers, reached := show.Pending(info, target)
+	needed := reached + len(peers)
+	if pin.Limit > 0 {
+		needed = min(needed, pin.Limit)
+	}
+	return fmt.Sprintf("waiting until it is %s on %s: %d done (%s)",
+		target, english.Plural(needed, "peer", ""), reached, elapsed.Truncate(time.Second)), peers
 }
 
 // cannotWait wraps the error of a --wait whose API token may pin or unpin but not read statuses.
@@ -136,6 +165,9 @@ func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 	if !c.Bool("watch") {
 		return draw(&p.Screen)
 	}
+	if p.CSV {
+		return usagef("--watch cannot be combined with --enc csv, which is one table with one header")
+	}
 	every := c.Duration("interval")
 	if every < 100*time.Millisecond {
 		return usagef("--interval %s is too short; use at least 100ms", every)
@@ -145,7 +177,7 @@ func (p *program) watch(c *cli.Context, draw func(*show.Screen) error) error {
 			if !isTransient(err) {
 				return err
 			}
-			fmt.Fprintln(p.Err, show.Sentences(err.Error()))
+			p.Notef("%s", show.Sentences(err.Error()))
 		}
 		select {
 		case <-c.Context.Done():

@@ -23,6 +23,10 @@ func Explanation(w io.Writer, e api.Explanation) {
 	writeConstraint(w, "requires", e.Pin.Require)
 	writeConstraint(w, "avoids", e.Pin.Avoid)
 	writeConstraint(w, "is spread by", e.Pin.SpreadBy)
+	writeReasons(w, e)
+}
+
+func writeReasons(w io.Writer, e api.Explanation) {
 	fmt.Fprintf(w, "%s\n", Sentence(e.Summary))
 	for _, p := range e.Peers {
 		mark := " "

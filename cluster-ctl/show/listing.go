@@ -24,9 +24,30 @@ func List[T any](s *Screen, items iter.Seq2[T, error], l Listing[T]) error {
 	if s.CSV {
 		return writeCSV(s.Out, items, l.Fields, l.Live)
 	}
-	if s.Width() == 0 || len(l.Columns) == 0 {
+	if s.Width() == 0 {
 		return All(s, items, l.Text)
 	}
+	empty := true
+	noted := func(yield func(T, error) bool) {
+		for item, err := range items {
+			if empty = false; !yield(item, err) {
+				return
+			}
+		}
+	}
+	var err error
+	if len(l.Columns) == 0 {
+		err = All(s, noted, l.Text)
+	} else {
+		err = writeTable(s, noted, l)
+	}
+	if empty && l.Empty != "" {
+		_, err = io.WriteString(s.Out, Wrap(l.Empty, s.Width())+"\n")
+	}
+	return err
+}
+
+func writeTable[T any](s *Screen, items iter.Seq2[T, error], l Listing[T]) error {
 	t := table[T]{columns: l.Columns, notes: l.Notes, width: s.Width()}
 	var rows []T
 	for item, err := range items {
@@ -39,10 +60,6 @@ func List[T any](s *Screen, items iter.Seq2[T, error], l Listing[T]) error {
 			}
 			rows = rows[:0]
 		}
-	}
-	if len(rows) == 0 && t.widths == nil && l.Empty != "" {
-		_, err := io.WriteString(s.Out, Wrap(l.Empty, t.width)+"\n")
-		return err
 	}
 	return t.write(s.Out, rows, false)
 }

@@ -103,7 +103,9 @@ func shortDuration(seconds float64) string {
 }
 
 // peerNotes describes anything unusual about a peer.
-func peerNotes(id api.ID) string {
+func peerNotes(id api.ID) string { return strings.Join(peerNoteList(id), "; ") }
+
+func peerNoteList(id api.ID) []string {
 	var out []string
 	add := func(holds bool, format string, args ...any) {
 		if holds {
@@ -124,7 +126,7 @@ func peerNotes(id api.ID) string {
 		add(unseen > 0, "cannot reach %d other peers", unseen)
 	}
 	add(len(id.Alerts) > 0, "ALERTS: %s", strings.Join(id.Alerts, ", "))
-	return strings.Join(out, "; ")
+	return out
 }
 
 // countUnreachable returns the number of other members that a peer cannot reach.

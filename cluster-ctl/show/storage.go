@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/dustin/go-humanize"
@@ -17,40 +16,55 @@ import (
 // Scrubs writes each peer's progress in verifying its stored blocks, and the problems found.
 func Scrubs(w io.Writer, all []api.Scrub) {
 	for _, s := range all {
-		fmt.Fprintf(w, "%-20s | %s\n", Name(cmp.Or(s.PeerName, s.Peer.String())), strings.Join(scrubColumns(s), " | "))
-		if s.PinsLost > 0 {
-			fmt.Fprintf(w, "    > %s incomplete: the missing blocks are being fetched from other peers\n", pinsWere(s.PinsLost))
-		}
-		if s.PinsUnmended > 0 {
-			fmt.Fprintf(w, "    > %s lost blocks that no other peer has supplied yet; see 'cluster-ctl health alerts'\n", pinsHave(s.PinsUnmended))
+		fmt.Fprintf(w, "%-20s | %s\n", Name(cmp.Or(s.PeerName, s.Peer.String())), scrubSummary(s))
+		for _, problem := range scrubProblems(s) {
+			fmt.Fprintf(w, "    > %s\n", problem)
 		}
 	}
 }
 
-func scrubColumns(s api.Scrub) []string {
-	if s.Error != "" {
-		return []string{"ERROR: " + Sentence(s.Error)}
+func scrubProblems(s api.Scrub) (out []string) {
+	if s.PinsLost > 0 {
+		out = append(out, pinsWere(s.PinsLost)+" incomplete: the missing blocks are being fetched from other peers")
 	}
-	out := []string{Name(string(s.State))}
-	if s.Next != nil {
-		out[0] += " until " + utc(*s.Next)
-	}
-	if s.State != api.ScrubWaiting && s.Began != nil {
-		out = append(out, fmt.Sprintf("%s of %s, %s of %s",
-			humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), humanize.Comma(int64(s.Read.Pins)), pins(s.Held.Pins)))
-	}
-	if s.SecondsLeft != nil {
-		out = append(out, "about "+shortDuration(*s.SecondsLeft)+" remaining")
-	}
-	if last := s.Last; last != nil {
-		found := "all complete"
-		if last.PinsLost > 0 {
-			found = humanize.Comma(int64(last.PinsLost)) + " incomplete"
-		}
-		out = append(out, fmt.Sprintf("the last one ended at %s: %s, %s, %s",
-			utc(last.Ended), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found))
+	if s.PinsUnmended > 0 {
+		out = append(out, pinsHave(s.PinsUnmended)+" lost blocks that no other peer has supplied yet; see 'cluster-ctl health alerts'")
 	}
 	return out
+}
+
+func scrubSummary(s api.Scrub) string {
+	if s.Error != "" {
+		return "ERROR: " + Sentence(s.Error)
+	}
+	state := Name(string(s.State))
+	if s.Next != nil {
+		state += " until " + utc(*s.Next)
+	}
+	return joinSet(" | ", state, scrubProgress(s), scrubRemaining(s), lastScrub(s))
+}
+
+func scrubProgress(s api.Scrub) string {
+	if s.State == api.ScrubWaiting || s.Began == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s, %s of %s", humanize.IBytes(s.Read.Bytes), humanize.IBytes(s.Held.Bytes), comma(s.Read.Pins), pins(s.Held.Pins))
+}
+
+func scrubRemaining(s api.Scrub) string {
+	return formatOptional(s.SecondsLeft, func(left float64) string { return "about " + shortDuration(left) + " remaining" })
+}
+
+func lastScrub(s api.Scrub) string {
+	last := s.Last
+	if last == nil {
+		return ""
+	}
+	found := "all complete"
+	if last.PinsLost > 0 {
+		found = comma(last.PinsLost) + " incomplete"
+	}
+	return fmt.Sprintf("the last one ended at %s: %s, %s, %s", utc(last.Ended), pins(last.Read.Pins), humanize.IBytes(last.Read.Bytes), found)
 }
 
 func pinsWere(n uint64) string { return pins(n) + " " + english.PluralWord(int(n), "was", "were") }
@@ -66,38 +80,56 @@ func SizesWithNamespaces(s *Screen, all iter.Seq2[api.SizedPin, error]) error {
 }
 
 func writeSizes(s *Screen, all iter.Seq2[api.SizedPin, error], namespaces bool) error {
-	var sum api.Amount
-	unknown := uint64(0)
+	var total sizeTotal
 	err := All(s, all, func(w io.Writer, p api.SizedPin) {
-		if sum.Pins+unknown == 0 {
+		if total == (sizeTotal{}) {
 			fmt.Fprintf(w, "%10s %12s  %s\n", "SIZE", "BLOCKS", "CID AND NAME")
 		}
 		name := Name(p.Name)
 		if namespaces {
 			name += namespaceColumn(p.Namespace)
 		}
-		if p.Blocks == nil || p.Bytes == nil {
-			unknown++
+		if !total.add(p) {
 			fmt.Fprintf(w, "%10s %12s  %s  %s\n", "unknown", "-", p.Cid, name)
 			return
 		}
-		sum = sum.Plus(api.Amount{Pins: 1, Blocks: *p.Blocks, Bytes: *p.Bytes})
-		fmt.Fprintf(w, "%10s %12s  %s  %s\n", humanize.IBytes(*p.Bytes), humanize.Comma(int64(*p.Blocks)), p.Cid, name)
+		fmt.Fprintf(w, "%10s %12s  %s  %s\n", humanize.IBytes(*p.Bytes), comma(*p.Blocks), p.Cid, name)
 	})
-	if err != nil || sum.Pins+unknown == 0 {
+	if err != nil {
 		return err
 	}
-	if sum.Pins > 0 {
-		fmt.Fprintf(s.Out, "%10s %12s  in %s\n", humanize.IBytes(sum.Bytes), humanize.Comma(int64(sum.Blocks)), pins(sum.Pins))
+	if total.Pins > 0 {
+		fmt.Fprintf(s.Out, "%10s %12s  in %s\n", humanize.IBytes(total.Bytes), comma(total.Blocks), pins(total.Pins))
 	}
-	if unknown > 0 {
-		why := ""
-		if sum.Pins == 0 {
-			why = ", or the contacted peer runs an older version that does not report sizes"
-		}
-		fmt.Fprintf(s.Out, "    > %s not pinned yet by any reachable holder%s\n", pinsAre(unknown), why)
-	}
+	total.writeUnknown(s.Out)
 	return nil
+}
+
+// sizeTotal sums the sizes of pins.
+type sizeTotal struct {
+	api.Amount
+	unknown uint64 // pins without a size
+}
+
+// add counts a pin and reports whether its size is known.
+func (t *sizeTotal) add(p api.SizedPin) bool {
+	if p.Blocks == nil || p.Bytes == nil {
+		t.unknown++
+		return false
+	}
+	t.Amount = t.Plus(api.Amount{Pins: 1, Blocks: *p.Blocks, Bytes: *p.Bytes})
+	return true
+}
+
+func (t *sizeTotal) writeUnknown(w io.Writer) {
+	if t.unknown == 0 {
+		return
+	}
+	why := ""
+	if t.Pins == 0 {
+		why = ", or the contacted peer runs an older version that does not report sizes"
+	}
+	fmt.Fprintf(w, "    > %s not pinned yet by any reachable holder%s\n", pinsAre(t.unknown), why)
 }
 
 // Usage writes a table of the usage per peer, the totals, and what was not counted.
@@ -114,6 +146,10 @@ func Usage(w io.Writer, u api.Usage) {
 	row("all copies", u.Copies, nil)
 	row("each pin once", u.Content, nil)
 	_ = table.Flush() // write errors are ignored, as for all text output
+	writeUsageNotes(w, u)
+}
+
+func writeUsageNotes(w io.Writer, u api.Usage) {
 	for _, p := range u.Peers {
 		if p.Error != "" {
 			fmt.Fprintf(w, "    > %s is not counted: %s\n", Name(cmp.Or(p.PeerName, p.Peer.String())), Sentence(p.Error))

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/pinwait"
+)
+
+// listWait is the --wait of a command that changes a list of pins.
+type listWait struct {
+	*program
+	options    waitOptions
+	list       pinwait.List
+	added      map[api.Cid]bool
+	live       *show.Live
+	began      time.Time
+	unfinished []api.GlobalPinInfo // of the last batch
+}
+
+// newListWait returns nil unless options asks to wait. addResult and wait accept a nil receiver.
+func (p *program) newListWait(options waitOptions) *listWait {
+	if !options.wait {
+		return nil
+	}
+	w := &listWait{program: p, options: options, added: map[api.Cid]bool{}, live: p.Live()}
+	w.list = pinwait.List{Target: options.target, Interval: waitInterval, Progress: w.showProgress, Failure: w.showFailure,
+		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
+			return p.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids})
+		}}
+	return w
+}
+
+// add adds a pin to wait for.
+func (w *listWait) add(pin api.Pin) {
+	if !w.added[pin.Cid] { // a list can name a CID twice
+		w.added[pin.Cid] = true
+		w.list.Add(w.options.awaited(pin))
+	}
+}
+
+// addResult adds the pin of a line that succeeded.
+func (w *listWait) addResult(result client.BulkResult) error {
+	if w == nil || result.Err != nil {
+		return nil
+	}
+	pin, err := result.Pin()
+	if err != nil {
+		return fmt.Errorf("read the result of line %d: %w", result.Line, err)
+	}
+	w.add(pin)
+	return nil
+}
+
+// wait returns when every pin has reached the target or failed, or the timeout expires.
+func (w *listWait) wait(ctx context.Context) error {
+	if w == nil {
+		return nil
+	}
+	waitCtx, cancel := w.options.limitTime(ctx)
+	defer cancel()
+	w.began = time.Now()
+	total, target := w.list.Left(), w.options.target
+	err := w.list.Wait(waitCtx)
+	w.live.Clear()
+	if !w.JSON {
+		fmt.Fprintf(w.Out, "%d of %d %s\n", w.list.Reached, total, target)
+	}
+	switch {
+	case waitCtx.Err() != nil && ctx.Err() == nil && err != nil:
+		details := w.details()
+		return &waitTimeoutError{strings.Join(append([]string{fmt.Sprintf("%s not %s yet: %v; the operation continues in the background",
+			pinsAre(uint64(w.list.Left())), target, context.Cause(waitCtx))}, details...), "\n")}
+	case api.CodeOf(err) == api.CodeForbidden:
+		return cannotWait(err)
+	case err == nil && w.list.Failed > 0:
+		return api.Errorf(api.CodeUnavailable, "%d of %d pins cannot become %s", w.list.Failed, total, target)
+	}
+	return err
+}
+
+func (w *listWait) showProgress(unfinished []api.GlobalPinInfo) {
+	w.unfinished = unfinished
+	failed := ""
+	if w.list.Failed > 0 {
+		failed = fmt.Sprintf(", %d failed", w.list.Failed)
+	}
+	w.live.Set(fmt.Sprintf("waiting for %s to be %s: %d done%s (%s)", english.Plural(w.list.Left(), "pin", ""),
+		w.options.target, w.list.Reached, failed, time.Since(w.began).Truncate(time.Second)), w.details())
+}
+
+// details names the first unfinished pins, each with the peers that it waits for.
+func (w *listWait) details() (lines []string) {
+	const maxPins, maxPeers = 2, 2
+	for _, info := range w.unfinished[:min(len(w.unfinished), maxPins)] {
+		lines = append(lines, strings.TrimSpace(info.Cid.String()+"  "+show.Name(info.Name)))
+		peers, _ := show.Pending(info, w.options.target)
+		for _, peer := range peers[:min(len(peers), maxPeers)] {
+			lines = append(lines, "  "+peer)
+		}
+	}
+	return lines
+}
+
+func (w *listWait) showFailure(err error) {
+	w.live.Clear()
+	if w.JSON {
+		_ = show.JSON(w.Err, failureJSON(api.AsError(err))) // there is nowhere to report a write error
+		return
+	}
+	w.Notef("%s", show.Sentence(err.Error()))
+}
