@@ -107,6 +107,7 @@ func (p *program) app() *cli.App {
 		allocationsCommand(p),
 		statusCommand(p),
 		changesCommand(p),
+		eventsCommand(p),
 		recoverCommand(p),
 		importPinsCommand(p),
 		namespaceCommand(p),

@@ -208,6 +208,7 @@ type Cluster struct {
 	*health.Health
 	*proving.Prover
 
+	self      peer.ID
 	agreement *agreement.Agreement
 	duties    *leading.Duties
 	leader    Leader
@@ -236,7 +237,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Connected: deps.Connected, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
 	others, clock := peers.New(peerDeps), peers.NewClock(peerDeps)
 
-	c := &Cluster{agreement: agreed, deps: &deps}
+	c := &Cluster{self: cfg.Self, agreement: agreed, deps: &deps}
 	c.buildLocal(cfg, others)
 	c.Health = health.New(
 		health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost,
@@ -330,6 +331,7 @@ func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
 	var duties sync.WaitGroup
 	duties.Go(func() { c.Prover.Examine(ctx) })
+	duties.Go(func() { c.recordEvents(ctx) })
 	c.duties.Lead(ctx)
 	duties.Wait()
 }

@@ -14,6 +14,7 @@ func Routes() []route.Route {
 	var out []route.Route
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
 		Uploads: struct{ Uploads }{}}
+	config.Events = struct{ Events }{}
 	for _, o := range (&server{config: config}).operations() {
 		out = append(out, o.Route)
 	}

@@ -177,6 +177,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
+		Events:       exampleEvents(service),
 		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL

@@ -41,6 +41,8 @@ type Config struct {
 	Webhooks Webhooks
 	// Uploads, if not nil, enables upload URLs and resumable uploads.
 	Uploads Uploads
+	// Events, if not nil, enables GET /events.
+	Events Events
 	// Auditor, if not nil, records the administrative changes that succeed.
 	Auditor Auditor
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/capacity"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/divergence"
+	"github.com/holdfast-ipfs/holdfast/internal/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
@@ -86,6 +87,7 @@ type Daemon struct {
 	uploads       *upload.Service
 	backups       *backup.Keeper // nil unless configured
 	updates       *pinupdate.List
+	events        *eventfeed.Feed
 	rescue        *divergence.Rescue
 	checker       *divergence.Checker
 	files         *files.Keeper

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
@@ -165,6 +166,7 @@ var _ writeack.Allocator = (*tenancy.Service)(nil)
 // openHandlers installs the handlers of the HTTP APIs. They reach pins through the tenancy service,
 // which confines each caller to its namespace.
 func (d *Daemon) openHandlers() {
+	d.events = eventfeed.New(d.state)
 	d.metrics.SetSource(d.snapshot)
 	if d.auth != nil {
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
@@ -173,6 +175,7 @@ func (d *Daemon) openHandlers() {
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Tenancy:  service,
+		Events:   tenancy.NewEvents(service, d.events),
 		Uploads:  d.uploads,
 		Overview: d.overview,
 		Content:  d.contentReader(service),

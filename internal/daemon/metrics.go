@@ -54,6 +54,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 			DiskBytes:  d.state.DiskBytes(),
 		},
 		Namespaces: namespaceMetrics(d.state),
+		Events:     d.eventMetrics(),
 		Tracker:    trackerMetrics(d.tracker),
 		Node:       nodeMetrics(d.node),
 		Repair:     &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},

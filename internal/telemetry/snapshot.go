@@ -13,6 +13,7 @@ type Snapshot struct {
 	Raft       *Raft
 	Pinset     *Pinset
 	Namespaces *Namespaces
+	Events     *Events
 	Tracker    *Tracker
 	Node       *Node
 	Repair     *Repair
