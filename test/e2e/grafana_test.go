@@ -149,28 +149,48 @@ func (p prometheus) checkAll(ctx context.Context, d grafanaDashboard) error {
 	return errors.Join(problems...)
 }
 
-// waitFigures waits until the first query of each named panel sums to the wanted value.
+// compare returns an error unless the first query of the panel with the given title sums to want.
+func (p prometheus) compare(ctx context.Context, d grafanaDashboard, title, instance string, want float64) error {
+	for _, panel := range d.Panels {
+		if panel.Title != title || panel.Type == "row" {
+			continue
+		}
+		samples, err := p.query(ctx, panel.Targets[0].Expr, instance)
+		got := 0.0
+		for _, s := range samples {
+			got += s.value
+		}
+		if err == nil && got != want {
+			err = fmt.Errorf("it is %v, want %v", got, want)
+		}
+		return err
+	}
+	return errors.New("there is no such panel")
+}
+
+// waitFigures waits until the named panels show the wanted values.
 func (p prometheus) waitFigures(t *testing.T, d grafanaDashboard, instance string, want map[string]float64) {
 	t.Helper()
-	queries := map[string]string{}
-	for _, panel := range d.Panels {
-		if len(panel.Targets) > 0 {
-			queries[panel.Title] = panel.Targets[0].Expr
-		}
-	}
 	for title, value := range want {
-		eventually(t, time.Minute, "the figure of "+title, func(ctx context.Context) error {
-			samples, err := p.query(ctx, queries[title], instance)
-			got := 0.0
-			for _, s := range samples {
-				got += s.value
-			}
-			if err == nil && got != value {
-				err = fmt.Errorf("it is %v, want %v", got, value)
-			}
-			return err
-		})
+		eventually(t, time.Minute, "the figure of "+title, func(ctx context.Context) error { return p.compare(ctx, d, title, instance, value) })
 	}
+}
+
+// waitAlerts waits until the peers report at least atLeast alerts and the dashboard shows their
+// number. The machine may cause further alerts, such as disk_low.
+func (p prometheus) waitAlerts(t *testing.T, d grafanaDashboard, c *testCluster, atLeast int) {
+	t.Helper()
+	eventually(t, time.Minute, "the figure of Alerts", func(ctx context.Context) error {
+		alerts, err := c.alive()[0].rest.Alerts(ctx)
+		distinct := map[string]bool{}
+		for _, alert := range alerts {
+			distinct[alert.Peer.String()+alert.Name] = true
+		}
+		if err != nil || len(distinct) < atLeast {
+			return fmt.Errorf("%d alerts, %v", len(distinct), err)
+		}
+		return p.compare(ctx, d, "Alerts", ".*", float64(len(distinct)))
+	})
 }
 
 func readGrafanaDashboard(t *testing.T) grafanaDashboard {
@@ -205,22 +225,23 @@ func TestGrafanaDashboard(t *testing.T) {
 		leader.mustCtl(time.Minute, "add", randomUpload(t, 1+i, size))
 	}
 	stored := float64(0)
-	waitReplicas(t, leader.allNamespaces(), 2 * files)
+	waitReplicas(t, leader.allNamespaces(), 2*files)
 	for _, p := range c.peers {
 		stored += p.pinnedBytes()
 	}
-	server.waitFigures(t, d, ".*", map[string]float64{"Peers up": 3, "Peers down": 0, "Peers without a leader": 0, "Alerts": 0, "Leader": 1,
+	server.waitFigures(t, d, ".*", map[string]float64{"Peers up": 3, "Peers down": 0, "Peers without a leader": 0, "Leader": 1,
 		"Pins": files, "Replicas by status": 2 * files, "Pinned bytes": stored, "Failed replicas": 0, "Lost replicas": 0,
 		"Namespace count": 1, "Claims": 1, "Charged bytes": stored / (2 * files)})
 	follower := c.peers[slices.IndexFunc(c.peers, func(p *testPeer) bool { return p != leader && p.pinnedBytes() > 0 })]
 	server.waitFigures(t, d, scrapeTarget(follower), map[string]float64{"Pins": files, "Pinset size": files, "Pinned bytes": follower.pinnedBytes()})
+	server.waitAlerts(t, d, c, 0)
 
 	// Some panels are empty until there is an alert, a failed pin and a repair.
 	if err := os.WriteFile(filepath.Join(leader.dir, "service.json"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	leader.signal(syscall.SIGHUP)
-	server.waitFigures(t, d, ".*", map[string]float64{"Alerts": 1})
+	server.waitAlerts(t, d, c, 1)
 	follower.kill()
 	block := (&traceClient{t: t}).newBlock(leader)
 	leader.mustCtl(time.Minute, "pin", "add", "--no-status", "--replication", "-1", "--max-size", "1", block)

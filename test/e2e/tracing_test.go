@@ -207,7 +207,7 @@ func sendTracedWrites(s *traceClient, c *testCluster, entry *testPeer, token str
 		add+" > Cluster.Allocate@"+entry.name, add+" > Node.PutBlocks@"+entry.name)...)
 
 	s.token = ""
-	waitReplicas(s.t, entry.allNamespaces(), 6 * len(c.peers))
+	waitReplicas(s.t, entry.allNamespaces(), 6*len(c.peers))
 	s.send("DELETE", entry.ports.rest, "/pins/"+last, nil, "")
 	s.expect(forwarded("DELETE /pins/{cid}", "Cluster.Unpin", "decide unpin", nil)...)
 	return first
