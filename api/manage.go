@@ -14,9 +14,13 @@ const (
 	ManagePutToken        ManageOp = "put-token"        // uses Token
 	ManageRemoveToken     ManageOp = "remove-token"     // uses Name, which is the token's ID
 	ManageAudit           ManageOp = "audit"            // uses Name, which is the action, and Detail
+
+	ManagePutWebhook    ManageOp = "put-webhook"    // uses Webhook
+	ManageRetryWebhook  ManageOp = "retry-webhook"  // uses the Namespace and ID of Webhook
+	ManageRemoveWebhook ManageOp = "remove-webhook" // uses the Namespace and ID of Webhook
 )
 
-// ManageRequest carries a change to namespaces, API tokens or the audit log to the leader.
+// ManageRequest carries a change to namespaces, API tokens, webhooks or the audit log to the leader.
 type ManageRequest struct {
 	Op        ManageOp
 	Name      string
@@ -27,6 +31,8 @@ type ManageRequest struct {
 	Detail    string       `codec:",omitempty"`
 	RequestID string       // makes the request idempotent; see PinRequest
 	By        Caller
+
+	Webhook *StoredWebhook `codec:",omitempty"`
 }
 
 // ManageResult is the outcome of a ManageRequest.

@@ -51,6 +51,14 @@ type Webhook struct {
 	Secret string `json:"secret,omitempty"`
 }
 
+// StoredWebhook is a Webhook as the cluster stores it. Secret is always empty, so that the embedded
+// Webhook can be shown.
+type StoredWebhook struct {
+	Webhook
+	Key      string // the signing secret
+	Revision uint64 // log index of its creation, or of the last request for a retry
+}
+
 // WebhookStatus is the progress of the deliveries to a webhook. It is up to a second old.
 type WebhookStatus struct {
 	State       WebhookState `json:"state"`

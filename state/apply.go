@@ -218,7 +218,7 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 	case *statepb.Command_RecordEvents:
 		return t.recordEvents(op.RecordEvents)
 	}
-	return Result{}, fmt.Errorf("command has an unknown operation")
+	return t.runWebhookCommand(c)
 }
 
 // finish adds the once-per-entry writes to the batch.

@@ -156,6 +156,9 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	if err := t.removeAPITokensOf(name); err != nil {
 		return Result{}, err
 	}
+	if err := t.removeWebhooksOf(name); err != nil {
+		return Result{}, err
+	}
 	if err := t.editUsage(name, func([]*statepb.UsageDay) []*statepb.UsageDay { return nil }); err != nil {
 		return Result{}, err
 	}

@@ -1,14 +1,17 @@
 package state
 
 import (
+	"bytes"
+	"strings"
+
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// recordTable is a transaction's view of the claims, usage records, API tokens and events, which are not
-// kept in memory. It maintains Meta.RecordSum.
+// recordTable is a transaction's view of the claims, usage records, API tokens, events and webhooks, which
+// are not kept in memory. It maintains Meta.RecordSum.
 type recordTable struct {
 	db      *pebble.DB
 	batch   *pebble.Batch
@@ -36,4 +39,44 @@ func (r *recordTable) replace(key, old, next []byte) error {
 		return r.batch.Delete(key, nil)
 	}
 	return r.batch.Set(key, next, nil)
+}
+
+// set is like replace, for a record whose old value has not been read.
+func (r *recordTable) set(key, next []byte) error {
+	old, err := r.get(key)
+	if err != nil || old == nil && next == nil {
+		return err
+	}
+	return r.replace(key, old, next)
+}
+
+// withPrefix returns, by key, the records with a prefix as earlier commands of the entry left them.
+func (r *recordTable) withPrefix(prefix []byte) (map[string][]byte, error) {
+	found := map[string][]byte{}
+	err := layout.Scan(r.db, prefix, func(key, value []byte) error {
+		found[string(key)] = bytes.Clone(value)
+		return nil
+	})
+	for key, value := range r.written {
+		if value == nil {
+			delete(found, key)
+		} else if strings.HasPrefix(key, string(prefix)) {
+			found[key] = value
+		}
+	}
+	return found, err
+}
+
+// removePrefix removes the records with a prefix, and returns their number.
+func (r *recordTable) removePrefix(prefix []byte) (int, error) {
+	found, err := r.withPrefix(prefix)
+	if err != nil {
+		return 0, err
+	}
+	for key, value := range found {
+		if err := r.replace([]byte(key), value, nil); err != nil {
+			return 0, err
+		}
+	}
+	return len(found), nil
 }

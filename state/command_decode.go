@@ -114,6 +114,28 @@ func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Mes
 		parts = append(parts, op.Audit, op.Audit.By)
 	case *statepb.Command_TrimAudit:
 		parts = append(parts, op.TrimAudit)
+	default:
+		return appendWebhookParts(parts, c)
+	}
+	return parts
+}
+
+// appendWebhookParts is appendParts for the operations on webhooks.
+func appendWebhookParts(parts []proto.Message, c *statepb.Command) []proto.Message {
+	switch op := c.Op.(type) {
+	case *statepb.Command_PutWebhook:
+		parts = append(parts, op.PutWebhook, op.PutWebhook.Target, op.PutWebhook.By)
+	case *statepb.Command_RetryWebhook:
+		parts = append(parts, op.RetryWebhook, op.RetryWebhook.By)
+	case *statepb.Command_RemoveWebhook:
+		parts = append(parts, op.RemoveWebhook, op.RemoveWebhook.By)
+	case *statepb.Command_WebhookProgress:
+		parts = append(parts, op.WebhookProgress)
+		for _, progress := range op.WebhookProgress.Webhooks {
+			if parts = appendEach(append(parts, progress), progress.Put); progress.Status != nil {
+				parts = append(parts, progress.Status)
+			}
+		}
 	}
 	return parts
 }

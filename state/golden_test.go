@@ -198,6 +198,13 @@ func goldenCommands9() []goldenCommand {
 		{"record-events", state.RecordEventsCommand{Events: []api.Event{alert,
 			{Type: api.EventPeerState, Time: epoch, Peer: testPeer(1), State: api.PeerDown, Previous: api.PeerUp},
 			{Type: api.EventRepairStarted, Time: epoch, Reason: "lost"}, {Type: api.EventRepairFinished, Time: epoch, Reason: "lost", Pins: 3}}}},
+		{"put-webhook", putWebhook("a", "one")},
+		{"put-other-webhook", putWebhook("default", "two")},
+		{"webhook-progress", state.WebhookProgressCommand{Webhooks: []state.WebhookProgress{{Namespace: "a", ID: "one", Revision: 9,
+			Status: new(busyStatus(api.EventID{Index: 8, Position: 1})), Remove: []string{"m0"},
+			Put: []state.WebhookFailure{webhookFailure("m1", epoch.Add(time.Hour)), webhookFailure("m2", time.Time{})}}}}},
+		{"retry-webhook", state.RetryWebhookCommand{Namespace: "a", ID: "one", By: api.Caller{User: "ann"}, At: epoch, RequestID: "retry"}},
+		{"remove-webhook", state.RemoveWebhookCommand{Namespace: "default", ID: "two", By: api.Caller{User: "ann"}, At: epoch, RequestID: "remove"}},
 	}
 }
 

@@ -315,6 +315,55 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_state_statepb_state_proto_rawDescGZIP(), []int{4}
 }
 
+type WebhookStatus_State int32
+
+const (
+	WebhookStatus_ACTIVE   WebhookStatus_State = 0
+	WebhookStatus_FAILING  WebhookStatus_State = 1
+	WebhookStatus_DISABLED WebhookStatus_State = 2
+)
+
+// Enum value maps for WebhookStatus_State.
+var (
+	WebhookStatus_State_name = map[int32]string{
+		0: "ACTIVE",
+		1: "FAILING",
+		2: "DISABLED",
+	}
+	WebhookStatus_State_value = map[string]int32{
+		"ACTIVE":   0,
+		"FAILING":  1,
+		"DISABLED": 2,
+	}
+)
+
+func (x WebhookStatus_State) Enum() *WebhookStatus_State {
+	p := new(WebhookStatus_State)
+	*p = x
+	return p
+}
+
+func (x WebhookStatus_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WebhookStatus_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_state_statepb_state_proto_enumTypes[5].Descriptor()
+}
+
+func (WebhookStatus_State) Type() protoreflect.EnumType {
+	return &file_state_statepb_state_proto_enumTypes[5]
+}
+
+func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WebhookStatus_State.Descriptor instead.
+func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60, 0}
+}
+
 // Command is one operation in a log entry. A peer that does not know its version,
 // its operation or one of its fields must stop, or its pinset would diverge.
 type Command struct {
@@ -345,6 +394,10 @@ type Command struct {
 	//	*Command_TrimAudit
 	//	*Command_SettlePins
 	//	*Command_RecordEvents
+	//	*Command_PutWebhook
+	//	*Command_RetryWebhook
+	//	*Command_RemoveWebhook
+	//	*Command_WebhookProgress
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -601,6 +654,42 @@ func (x *Command) GetRecordEvents() *RecordEventsOp {
 	return nil
 }
 
+func (x *Command) GetPutWebhook() *PutWebhookOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutWebhook); ok {
+			return x.PutWebhook
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRetryWebhook() *WebhookOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RetryWebhook); ok {
+			return x.RetryWebhook
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveWebhook() *WebhookOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RemoveWebhook); ok {
+			return x.RemoveWebhook
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetWebhookProgress() *WebhookProgressOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_WebhookProgress); ok {
+			return x.WebhookProgress
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -697,6 +786,22 @@ type Command_RecordEvents struct {
 	RecordEvents *RecordEventsOp `protobuf:"bytes,24,opt,name=record_events,json=recordEvents,proto3,oneof"` // since version 9
 }
 
+type Command_PutWebhook struct {
+	PutWebhook *PutWebhookOp `protobuf:"bytes,30,opt,name=put_webhook,json=putWebhook,proto3,oneof"` // since version 9
+}
+
+type Command_RetryWebhook struct {
+	RetryWebhook *WebhookOp `protobuf:"bytes,31,opt,name=retry_webhook,json=retryWebhook,proto3,oneof"` // since version 9
+}
+
+type Command_RemoveWebhook struct {
+	RemoveWebhook *WebhookOp `protobuf:"bytes,32,opt,name=remove_webhook,json=removeWebhook,proto3,oneof"` // since version 9
+}
+
+type Command_WebhookProgress struct {
+	WebhookProgress *WebhookProgressOp `protobuf:"bytes,33,opt,name=webhook_progress,json=webhookProgress,proto3,oneof"` // since version 9
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -742,6 +847,14 @@ func (*Command_TrimAudit) isCommand_Op() {}
 func (*Command_SettlePins) isCommand_Op() {}
 
 func (*Command_RecordEvents) isCommand_Op() {}
+
+func (*Command_PutWebhook) isCommand_Op() {}
+
+func (*Command_RetryWebhook) isCommand_Op() {}
+
+func (*Command_RemoveWebhook) isCommand_Op() {}
+
+func (*Command_WebhookProgress) isCommand_Op() {}
 
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4618,7 +4731,7 @@ type Meta struct {
 	AuditSum       uint64   `protobuf:"fixed64,18,opt,name=audit_sum,json=auditSum,proto3" json:"audit_sum,omitempty"`                         // sum of the hashes of all audit entries ever written
 	AuditLatest    int64    `protobuf:"zigzag64,19,opt,name=audit_latest,json=auditLatest,proto3" json:"audit_latest,omitempty"`               // AuditEntry.latest of the last entry
 	AuditFloor     uint64   `protobuf:"varint,20,opt,name=audit_floor,json=auditFloor,proto3" json:"audit_floor,omitempty"`                    // audit entries up to this index have been trimmed
-	// Since version 9. record_sum also covers the events, the awaited pins and the ongoing conditions.
+	// Since version 9. record_sum also covers the events, the awaited pins, the ongoing conditions and the webhooks.
 	EventBytes         uint64 `protobuf:"varint,21,opt,name=event_bytes,json=eventBytes,proto3" json:"event_bytes,omitempty"` // size of the event log's keys and values
 	EventFloor         uint64 `protobuf:"varint,22,opt,name=event_floor,json=eventFloor,proto3" json:"event_floor,omitempty"` // with event_floor_position, the ID of the last trimmed event
 	EventFloorPosition uint32 `protobuf:"varint,23,opt,name=event_floor_position,json=eventFloorPosition,proto3" json:"event_floor_position,omitempty"`
@@ -4626,6 +4739,7 @@ type Meta struct {
 	LastEventPosition  uint32 `protobuf:"varint,25,opt,name=last_event_position,json=lastEventPosition,proto3" json:"last_event_position,omitempty"`
 	AwaitedPins        uint64 `protobuf:"varint,26,opt,name=awaited_pins,json=awaitedPins,proto3" json:"awaited_pins,omitempty"`
 	LastSuperseding    uint64 `protobuf:"varint,27,opt,name=last_superseding,json=lastSuperseding,proto3" json:"last_superseding,omitempty"` // last log index that removed a claim or accepted an existing one again
+	WebhookRevision    uint64 `protobuf:"varint,30,opt,name=webhook_revision,json=webhookRevision,proto3" json:"webhook_revision,omitempty"` // last log index that created, retried or removed a webhook
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -4849,11 +4963,726 @@ func (x *Meta) GetLastSuperseding() uint64 {
 	return 0
 }
 
+func (x *Meta) GetWebhookRevision() uint64 {
+	if x != nil {
+		return x.WebhookRevision
+	}
+	return 0
+}
+
+type PutWebhookOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Target        *WebhookTarget         `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`  // the most webhooks that the namespace may have
+	Detail        []byte                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"` // for the audit log
+	At            int64                  `protobuf:"zigzag64,6,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,7,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,8,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutWebhookOp) Reset() {
+	*x = PutWebhookOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutWebhookOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutWebhookOp) ProtoMessage() {}
+
+func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
+func (*PutWebhookOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *PutWebhookOp) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *PutWebhookOp) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *PutWebhookOp) GetTarget() *WebhookTarget {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+func (x *PutWebhookOp) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *PutWebhookOp) GetDetail() []byte {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
+func (x *PutWebhookOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *PutWebhookOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *PutWebhookOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// WebhookOp names the webhook to retry or remove.
+type WebhookOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	At            int64                  `protobuf:"zigzag64,3,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,5,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookOp) Reset() {
+	*x = WebhookOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookOp) ProtoMessage() {}
+
+func (x *WebhookOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
+func (*WebhookOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *WebhookOp) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *WebhookOp) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *WebhookOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *WebhookOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *WebhookOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+type WebhookProgressOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Webhooks      []*WebhookProgress     `protobuf:"bytes,1,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookProgressOp) Reset() {
+	*x = WebhookProgressOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookProgressOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookProgressOp) ProtoMessage() {}
+
+func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
+func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+type WebhookProgress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	Status        *WebhookStatus         `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"` // absent to keep the stored one
+	Put           []*WebhookFailure      `protobuf:"bytes,5,rep,name=put,proto3" json:"put,omitempty"`
+	Remove        [][]byte               `protobuf:"bytes,6,rep,name=remove,proto3" json:"remove,omitempty"` // IDs of failures
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookProgress) Reset() {
+	*x = WebhookProgress{}
+	mi := &file_state_statepb_state_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookProgress) ProtoMessage() {}
+
+func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
+func (*WebhookProgress) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *WebhookProgress) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *WebhookProgress) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *WebhookProgress) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WebhookProgress) GetStatus() *WebhookStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *WebhookProgress) GetPut() []*WebhookFailure {
+	if x != nil {
+		return x.Put
+	}
+	return nil
+}
+
+func (x *WebhookProgress) GetRemove() [][]byte {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+// Webhook is a stored webhook. Its namespace and ID are in the key.
+type Webhook struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Target        *WebhookTarget         `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
+	Status        *WebhookStatus         `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // log index of its creation or last retry
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Webhook) Reset() {
+	*x = Webhook{}
+	mi := &file_state_statepb_state_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Webhook) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Webhook) ProtoMessage() {}
+
+func (x *Webhook) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
+func (*Webhook) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *Webhook) GetTarget() *WebhookTarget {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+func (x *Webhook) GetStatus() *WebhookStatus {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
+func (x *Webhook) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+// WebhookTarget is the part of a webhook that never changes.
+type WebhookTarget struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Url           []byte                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	Types         [][]byte               `protobuf:"bytes,3,rep,name=types,proto3" json:"types,omitempty"` // names of event types
+	AllNamespaces bool                   `protobuf:"varint,4,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
+	Name          []byte                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Created       *int64                 `protobuf:"zigzag64,6,opt,name=created,proto3,oneof" json:"created,omitempty"`
+	Creator       []byte                 `protobuf:"bytes,7,opt,name=creator,proto3" json:"creator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookTarget) Reset() {
+	*x = WebhookTarget{}
+	mi := &file_state_statepb_state_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookTarget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookTarget) ProtoMessage() {}
+
+func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
+func (*WebhookTarget) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *WebhookTarget) GetUrl() []byte {
+	if x != nil {
+		return x.Url
+	}
+	return nil
+}
+
+func (x *WebhookTarget) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *WebhookTarget) GetTypes() [][]byte {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *WebhookTarget) GetAllNamespaces() bool {
+	if x != nil {
+		return x.AllNamespaces
+	}
+	return false
+}
+
+func (x *WebhookTarget) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *WebhookTarget) GetCreated() int64 {
+	if x != nil && x.Created != nil {
+		return *x.Created
+	}
+	return 0
+}
+
+func (x *WebhookTarget) GetCreator() []byte {
+	if x != nil {
+		return x.Creator
+	}
+	return nil
+}
+
+type WebhookStatus struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	State          WebhookStatus_State    `protobuf:"varint,1,opt,name=state,proto3,enum=holdfast.state.WebhookStatus_State" json:"state,omitempty"`
+	CursorIndex    uint64                 `protobuf:"varint,2,opt,name=cursor_index,json=cursorIndex,proto3" json:"cursor_index,omitempty"` // with cursor_position, an event's ID
+	CursorPosition uint32                 `protobuf:"varint,3,opt,name=cursor_position,json=cursorPosition,proto3" json:"cursor_position,omitempty"`
+	Delivered      uint64                 `protobuf:"varint,4,opt,name=delivered,proto3" json:"delivered,omitempty"`
+	Retrying       uint64                 `protobuf:"varint,5,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	Abandoned      uint64                 `protobuf:"varint,6,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
+	LastSuccess    *int64                 `protobuf:"zigzag64,7,opt,name=last_success,json=lastSuccess,proto3,oneof" json:"last_success,omitempty"`
+	LastFailure    *int64                 `protobuf:"zigzag64,8,opt,name=last_failure,json=lastFailure,proto3,oneof" json:"last_failure,omitempty"`
+	LastError      []byte                 `protobuf:"bytes,9,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
+	Gaps           uint64                 `protobuf:"varint,10,opt,name=gaps,proto3" json:"gaps,omitempty"`
+	LastGap        *int64                 `protobuf:"zigzag64,11,opt,name=last_gap,json=lastGap,proto3,oneof" json:"last_gap,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *WebhookStatus) Reset() {
+	*x = WebhookStatus{}
+	mi := &file_state_statepb_state_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookStatus) ProtoMessage() {}
+
+func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
+func (*WebhookStatus) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *WebhookStatus) GetState() WebhookStatus_State {
+	if x != nil {
+		return x.State
+	}
+	return WebhookStatus_ACTIVE
+}
+
+func (x *WebhookStatus) GetCursorIndex() uint64 {
+	if x != nil {
+		return x.CursorIndex
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetCursorPosition() uint32 {
+	if x != nil {
+		return x.CursorPosition
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetDelivered() uint64 {
+	if x != nil {
+		return x.Delivered
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetRetrying() uint64 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetAbandoned() uint64 {
+	if x != nil {
+		return x.Abandoned
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetLastSuccess() int64 {
+	if x != nil && x.LastSuccess != nil {
+		return *x.LastSuccess
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetLastFailure() int64 {
+	if x != nil && x.LastFailure != nil {
+		return *x.LastFailure
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetLastError() []byte {
+	if x != nil {
+		return x.LastError
+	}
+	return nil
+}
+
+func (x *WebhookStatus) GetGaps() uint64 {
+	if x != nil {
+		return x.Gaps
+	}
+	return 0
+}
+
+func (x *WebhookStatus) GetLastGap() int64 {
+	if x != nil && x.LastGap != nil {
+		return *x.LastGap
+	}
+	return 0
+}
+
+// WebhookFailure is a message that a webhook's endpoint has not accepted.
+type WebhookFailure struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // the webhook-id header
+	EventIndex    uint64                 `protobuf:"varint,2,opt,name=event_index,json=eventIndex,proto3" json:"event_index,omitempty"`
+	EventPosition uint32                 `protobuf:"varint,3,opt,name=event_position,json=eventPosition,proto3" json:"event_position,omitempty"`
+	Type          []byte                 `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
+	Cid           []byte                 `protobuf:"bytes,5,opt,name=cid,proto3" json:"cid,omitempty"`
+	Attempts      uint32                 `protobuf:"varint,6,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	FirstAttempt  int64                  `protobuf:"zigzag64,7,opt,name=first_attempt,json=firstAttempt,proto3" json:"first_attempt,omitempty"`
+	LastAttempt   int64                  `protobuf:"zigzag64,8,opt,name=last_attempt,json=lastAttempt,proto3" json:"last_attempt,omitempty"`
+	NextAttempt   *int64                 `protobuf:"zigzag64,9,opt,name=next_attempt,json=nextAttempt,proto3,oneof" json:"next_attempt,omitempty"` // absent if the message was abandoned
+	Error         []byte                 `protobuf:"bytes,10,opt,name=error,proto3" json:"error,omitempty"`
+	Body          []byte                 `protobuf:"bytes,11,opt,name=body,proto3" json:"body,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookFailure) Reset() {
+	*x = WebhookFailure{}
+	mi := &file_state_statepb_state_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookFailure) ProtoMessage() {}
+
+func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
+func (*WebhookFailure) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *WebhookFailure) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *WebhookFailure) GetEventIndex() uint64 {
+	if x != nil {
+		return x.EventIndex
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetEventPosition() uint32 {
+	if x != nil {
+		return x.EventPosition
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetType() []byte {
+	if x != nil {
+		return x.Type
+	}
+	return nil
+}
+
+func (x *WebhookFailure) GetCid() []byte {
+	if x != nil {
+		return x.Cid
+	}
+	return nil
+}
+
+func (x *WebhookFailure) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetFirstAttempt() int64 {
+	if x != nil {
+		return x.FirstAttempt
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetLastAttempt() int64 {
+	if x != nil {
+		return x.LastAttempt
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetNextAttempt() int64 {
+	if x != nil && x.NextAttempt != nil {
+		return *x.NextAttempt
+	}
+	return 0
+}
+
+func (x *WebhookFailure) GetError() []byte {
+	if x != nil {
+		return x.Error
+	}
+	return nil
+}
+
+func (x *WebhookFailure) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
 var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xdd\v\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xf4\r\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -4883,7 +5712,12 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"trim_audit\x18\x16 \x01(\v2\x1b.holdfast.state.TrimAuditOpH\x00R\ttrimAudit\x12?\n" +
 	"\vsettle_pins\x18\x17 \x01(\v2\x1c.holdfast.state.SettlePinsOpH\x00R\n" +
 	"settlePins\x12E\n" +
-	"\rrecord_events\x18\x18 \x01(\v2\x1e.holdfast.state.RecordEventsOpH\x00R\frecordEventsB\x04\n" +
+	"\rrecord_events\x18\x18 \x01(\v2\x1e.holdfast.state.RecordEventsOpH\x00R\frecordEvents\x12?\n" +
+	"\vput_webhook\x18\x1e \x01(\v2\x1c.holdfast.state.PutWebhookOpH\x00R\n" +
+	"putWebhook\x12@\n" +
+	"\rretry_webhook\x18\x1f \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\fretryWebhook\x12B\n" +
+	"\x0eremove_webhook\x18  \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\rremoveWebhook\x12N\n" +
+	"\x10webhook_progress\x18! \x01(\v2!.holdfast.state.WebhookProgressOpH\x00R\x0fwebhookProgressB\x04\n" +
 	"\x02op\"\x97\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -5223,7 +6057,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\x8f\a\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\xba\a\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -5259,7 +6093,83 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"last_event\x18\x18 \x01(\x04R\tlastEvent\x12.\n" +
 	"\x13last_event_position\x18\x19 \x01(\rR\x11lastEventPosition\x12!\n" +
 	"\fawaited_pins\x18\x1a \x01(\x04R\vawaitedPins\x12)\n" +
-	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding*6\n" +
+	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding\x12)\n" +
+	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\"\xf2\x01\n" +
+	"\fPutWebhookOp\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x125\n" +
+	"\x06target\x18\x03 \x01(\v2\x1d.holdfast.state.WebhookTargetR\x06target\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\fR\x06detail\x12\x0e\n" +
+	"\x02at\x18\x06 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\a \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\b \x01(\fR\arequest\"\x8a\x01\n" +
+	"\tWebhookOp\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x04 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x05 \x01(\fR\arequest\"P\n" +
+	"\x11WebhookProgressOp\x12;\n" +
+	"\bwebhooks\x18\x01 \x03(\v2\x1f.holdfast.state.WebhookProgressR\bwebhooks\"\xdc\x01\n" +
+	"\x0fWebhookProgress\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x125\n" +
+	"\x06status\x18\x04 \x01(\v2\x1d.holdfast.state.WebhookStatusR\x06status\x120\n" +
+	"\x03put\x18\x05 \x03(\v2\x1e.holdfast.state.WebhookFailureR\x03put\x12\x16\n" +
+	"\x06remove\x18\x06 \x03(\fR\x06remove\"\x93\x01\n" +
+	"\aWebhook\x125\n" +
+	"\x06target\x18\x01 \x01(\v2\x1d.holdfast.state.WebhookTargetR\x06target\x125\n" +
+	"\x06status\x18\x02 \x01(\v2\x1d.holdfast.state.WebhookStatusR\x06status\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xcf\x01\n" +
+	"\rWebhookTarget\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\fR\x03url\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x14\n" +
+	"\x05types\x18\x03 \x03(\fR\x05types\x12%\n" +
+	"\x0eall_namespaces\x18\x04 \x01(\bR\rallNamespaces\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\fR\x04name\x12\x1d\n" +
+	"\acreated\x18\x06 \x01(\x12H\x00R\acreated\x88\x01\x01\x12\x18\n" +
+	"\acreator\x18\a \x01(\fR\acreatorB\n" +
+	"\n" +
+	"\b_created\"\xf0\x03\n" +
+	"\rWebhookStatus\x129\n" +
+	"\x05state\x18\x01 \x01(\x0e2#.holdfast.state.WebhookStatus.StateR\x05state\x12!\n" +
+	"\fcursor_index\x18\x02 \x01(\x04R\vcursorIndex\x12'\n" +
+	"\x0fcursor_position\x18\x03 \x01(\rR\x0ecursorPosition\x12\x1c\n" +
+	"\tdelivered\x18\x04 \x01(\x04R\tdelivered\x12\x1a\n" +
+	"\bretrying\x18\x05 \x01(\x04R\bretrying\x12\x1c\n" +
+	"\tabandoned\x18\x06 \x01(\x04R\tabandoned\x12&\n" +
+	"\flast_success\x18\a \x01(\x12H\x00R\vlastSuccess\x88\x01\x01\x12&\n" +
+	"\flast_failure\x18\b \x01(\x12H\x01R\vlastFailure\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"last_error\x18\t \x01(\fR\tlastError\x12\x12\n" +
+	"\x04gaps\x18\n" +
+	" \x01(\x04R\x04gaps\x12\x1e\n" +
+	"\blast_gap\x18\v \x01(\x12H\x02R\alastGap\x88\x01\x01\".\n" +
+	"\x05State\x12\n" +
+	"\n" +
+	"\x06ACTIVE\x10\x00\x12\v\n" +
+	"\aFAILING\x10\x01\x12\f\n" +
+	"\bDISABLED\x10\x02B\x0f\n" +
+	"\r_last_successB\x0f\n" +
+	"\r_last_failureB\v\n" +
+	"\t_last_gap\"\xd5\x02\n" +
+	"\x0eWebhookFailure\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1f\n" +
+	"\vevent_index\x18\x02 \x01(\x04R\n" +
+	"eventIndex\x12%\n" +
+	"\x0eevent_position\x18\x03 \x01(\rR\reventPosition\x12\x12\n" +
+	"\x04type\x18\x04 \x01(\fR\x04type\x12\x10\n" +
+	"\x03cid\x18\x05 \x01(\fR\x03cid\x12\x1a\n" +
+	"\battempts\x18\x06 \x01(\rR\battempts\x12#\n" +
+	"\rfirst_attempt\x18\a \x01(\x12R\ffirstAttempt\x12!\n" +
+	"\flast_attempt\x18\b \x01(\x12R\vlastAttempt\x12&\n" +
+	"\fnext_attempt\x18\t \x01(\x12H\x00R\vnextAttempt\x88\x01\x01\x12\x14\n" +
+	"\x05error\x18\n" +
+	" \x01(\fR\x05error\x12\x12\n" +
+	"\x04body\x18\v \x01(\fR\x04bodyB\x0f\n" +
+	"\r_next_attempt*6\n" +
 	"\x04Type\x12\b\n" +
 	"\x04DATA\x10\x00\x12\b\n" +
 	"\x04META\x10\x01\x12\x0f\n" +
@@ -5312,144 +6222,166 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 	return file_state_statepb_state_proto_rawDescData
 }
 
-var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                 // 0: holdfast.state.Type
 	(Mode)(0),                 // 1: holdfast.state.Mode
 	(Priority)(0),             // 2: holdfast.state.Priority
 	(EventType)(0),            // 3: holdfast.state.EventType
 	(Role)(0),                 // 4: holdfast.state.Role
-	(*Command)(nil),           // 5: holdfast.state.Command
-	(*PinOp)(nil),             // 6: holdfast.state.PinOp
-	(*UnpinOp)(nil),           // 7: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),    // 8: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),     // 9: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),            // 10: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),     // 11: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),         // 12: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),     // 13: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil),  // 14: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),    // 15: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),       // 16: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),    // 17: holdfast.state.RaiseVersionOp
-	(*ClaimOp)(nil),           // 18: holdfast.state.ClaimOp
-	(*ClaimRef)(nil),          // 19: holdfast.state.ClaimRef
-	(*SetSizesOp)(nil),        // 20: holdfast.state.SetSizesOp
-	(*ClaimSize)(nil),         // 21: holdfast.state.ClaimSize
-	(*PutNamespaceOp)(nil),    // 22: holdfast.state.PutNamespaceOp
-	(*RemoveNamespaceOp)(nil), // 23: holdfast.state.RemoveNamespaceOp
-	(*PutAPITokenOp)(nil),     // 24: holdfast.state.PutAPITokenOp
-	(*RemoveAPITokenOp)(nil),  // 25: holdfast.state.RemoveAPITokenOp
-	(*AuditOp)(nil),           // 26: holdfast.state.AuditOp
-	(*TrimAuditOp)(nil),       // 27: holdfast.state.TrimAuditOp
-	(*SettlePinsOp)(nil),      // 28: holdfast.state.SettlePinsOp
-	(*PinOutcome)(nil),        // 29: holdfast.state.PinOutcome
-	(*RecordEventsOp)(nil),    // 30: holdfast.state.RecordEventsOp
-	(*Actor)(nil),             // 31: holdfast.state.Actor
-	(*KeyValue)(nil),          // 32: holdfast.state.KeyValue
-	(*Pin)(nil),               // 33: holdfast.state.Pin
-	(*Claim)(nil),             // 34: holdfast.state.Claim
-	(*Namespace)(nil),         // 35: holdfast.state.Namespace
-	(*UsageDays)(nil),         // 36: holdfast.state.UsageDays
-	(*UsageDay)(nil),          // 37: holdfast.state.UsageDay
-	(*APIToken)(nil),          // 38: holdfast.state.APIToken
-	(*UploadGrant)(nil),       // 39: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),        // 40: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),        // 41: holdfast.state.AuditGroup
-	(*AuditItem)(nil),         // 42: holdfast.state.AuditItem
-	(*Events)(nil),            // 43: holdfast.state.Events
-	(*Event)(nil),             // 44: holdfast.state.Event
-	(*EventDetails)(nil),      // 45: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),       // 46: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),        // 47: holdfast.state.AwaitedPin
-	(*Member)(nil),            // 48: holdfast.state.Member
-	(*Span)(nil),              // 49: holdfast.state.Span
-	(*Rebalance)(nil),         // 50: holdfast.state.Rebalance
-	(*Share)(nil),             // 51: holdfast.state.Share
-	(*Policy)(nil),            // 52: holdfast.state.Policy
-	(*Orders)(nil),            // 53: holdfast.state.Orders
-	(*Token)(nil),             // 54: holdfast.state.Token
-	(*Changes)(nil),           // 55: holdfast.state.Changes
-	(*Outcomes)(nil),          // 56: holdfast.state.Outcomes
-	(*Outcome)(nil),           // 57: holdfast.state.Outcome
-	(*Meta)(nil),              // 58: holdfast.state.Meta
+	(WebhookStatus_State)(0),  // 5: holdfast.state.WebhookStatus.State
+	(*Command)(nil),           // 6: holdfast.state.Command
+	(*PinOp)(nil),             // 7: holdfast.state.PinOp
+	(*UnpinOp)(nil),           // 8: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),    // 9: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),     // 10: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),            // 11: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),     // 12: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),         // 13: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),     // 14: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),  // 15: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),    // 16: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),       // 17: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),    // 18: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),           // 19: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),          // 20: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),        // 21: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),         // 22: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),    // 23: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil), // 24: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),     // 25: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),  // 26: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),           // 27: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),       // 28: holdfast.state.TrimAuditOp
+	(*SettlePinsOp)(nil),      // 29: holdfast.state.SettlePinsOp
+	(*PinOutcome)(nil),        // 30: holdfast.state.PinOutcome
+	(*RecordEventsOp)(nil),    // 31: holdfast.state.RecordEventsOp
+	(*Actor)(nil),             // 32: holdfast.state.Actor
+	(*KeyValue)(nil),          // 33: holdfast.state.KeyValue
+	(*Pin)(nil),               // 34: holdfast.state.Pin
+	(*Claim)(nil),             // 35: holdfast.state.Claim
+	(*Namespace)(nil),         // 36: holdfast.state.Namespace
+	(*UsageDays)(nil),         // 37: holdfast.state.UsageDays
+	(*UsageDay)(nil),          // 38: holdfast.state.UsageDay
+	(*APIToken)(nil),          // 39: holdfast.state.APIToken
+	(*UploadGrant)(nil),       // 40: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),        // 41: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),        // 42: holdfast.state.AuditGroup
+	(*AuditItem)(nil),         // 43: holdfast.state.AuditItem
+	(*Events)(nil),            // 44: holdfast.state.Events
+	(*Event)(nil),             // 45: holdfast.state.Event
+	(*EventDetails)(nil),      // 46: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),       // 47: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),        // 48: holdfast.state.AwaitedPin
+	(*Member)(nil),            // 49: holdfast.state.Member
+	(*Span)(nil),              // 50: holdfast.state.Span
+	(*Rebalance)(nil),         // 51: holdfast.state.Rebalance
+	(*Share)(nil),             // 52: holdfast.state.Share
+	(*Policy)(nil),            // 53: holdfast.state.Policy
+	(*Orders)(nil),            // 54: holdfast.state.Orders
+	(*Token)(nil),             // 55: holdfast.state.Token
+	(*Changes)(nil),           // 56: holdfast.state.Changes
+	(*Outcomes)(nil),          // 57: holdfast.state.Outcomes
+	(*Outcome)(nil),           // 58: holdfast.state.Outcome
+	(*Meta)(nil),              // 59: holdfast.state.Meta
+	(*PutWebhookOp)(nil),      // 60: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),         // 61: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil), // 62: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),   // 63: holdfast.state.WebhookProgress
+	(*Webhook)(nil),           // 64: holdfast.state.Webhook
+	(*WebhookTarget)(nil),     // 65: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),     // 66: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),    // 67: holdfast.state.WebhookFailure
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
-	6,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
-	7,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	48, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
-	8,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
-	9,  // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
-	10, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
-	11, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
-	12, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
-	17, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
-	13, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
-	14, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
-	15, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
-	16, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
-	18, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
-	20, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
-	22, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
-	23, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
-	24, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
-	25, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
-	26, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
-	27, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
-	28, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
-	30, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	33, // 23: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	31, // 24: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	31, // 25: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	48, // 26: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	48, // 27: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 28: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	49, // 29: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	50, // 30: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	52, // 31: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	33, // 32: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	34, // 33: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	19, // 34: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	31, // 35: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	21, // 36: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 37: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	37, // 38: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	31, // 39: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	31, // 40: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	38, // 41: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	31, // 42: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	31, // 43: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	31, // 44: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	29, // 45: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 46: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	44, // 47: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 48: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 49: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	32, // 50: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 51: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	33, // 52: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	37, // 53: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	39, // 54: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	41, // 55: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	42, // 56: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	31, // 57: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	44, // 58: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 59: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	45, // 60: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	47, // 61: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 62: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	49, // 63: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	51, // 64: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	49, // 65: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	50, // 66: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	52, // 67: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	57, // 68: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
+	8,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
+	49, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	9,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
+	10, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
+	11, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
+	12, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
+	13, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
+	18, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
+	14, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
+	15, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
+	16, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
+	17, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
+	19, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
+	21, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
+	23, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
+	24, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
+	25, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
+	26, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
+	27, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
+	28, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
+	29, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
+	31, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
+	60, // 23: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	61, // 24: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	61, // 25: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	62, // 26: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	34, // 27: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	32, // 28: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	32, // 29: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	49, // 30: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	49, // 31: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 32: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	50, // 33: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	51, // 34: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	53, // 35: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	34, // 36: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	35, // 37: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	20, // 38: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	32, // 39: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	22, // 40: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 41: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	38, // 42: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	32, // 43: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	32, // 44: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	39, // 45: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	32, // 46: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 47: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 48: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	30, // 49: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 50: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	45, // 51: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 52: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 53: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	33, // 54: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 55: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	34, // 56: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	38, // 57: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	40, // 58: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	42, // 59: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	43, // 60: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	32, // 61: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	45, // 62: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 63: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	46, // 64: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	48, // 65: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 66: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	50, // 67: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	52, // 68: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	50, // 69: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	51, // 70: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	53, // 71: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	58, // 72: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	65, // 73: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	32, // 74: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	32, // 75: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	63, // 76: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	66, // 77: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	67, // 78: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	65, // 79: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	66, // 80: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	5,  // 81: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -5481,18 +6413,25 @@ func file_state_statepb_state_proto_init() {
 		(*Command_TrimAudit)(nil),
 		(*Command_SettlePins)(nil),
 		(*Command_RecordEvents)(nil),
+		(*Command_PutWebhook)(nil),
+		(*Command_RetryWebhook)(nil),
+		(*Command_RemoveWebhook)(nil),
+		(*Command_WebhookProgress)(nil),
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[33].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[59].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[60].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[61].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   54,
+			NumEnums:      6,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -58,6 +58,9 @@ const (
 	PrefixEvents  = 'V' // log index → statepb.Events
 	PrefixAwaited = 'W' // log index, position divided by AwaitedPerKey (4) → statepb.AwaitedPins
 	PrefixOngoing = 'X' // see OngoingKey → the last statepb.Event of a member, an active alert or a running repair
+
+	PrefixWebhook        = 'H' // scope, ID → statepb.Webhook
+	PrefixWebhookFailure = 'I' // scope, webhook ID, 0, message ID → statepb.WebhookFailure
 )
 
 // RequestIDBytes is the length of a hashed request ID.
