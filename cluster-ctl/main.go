@@ -112,6 +112,7 @@ func (p *program) app() *cli.App {
 		importPinsCommand(p),
 		namespaceCommand(p),
 		tokenCommand(p),
+		webhookCommand(p),
 		auditCommand(p),
 		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),
 		benchCommand(p),

@@ -121,6 +121,11 @@ func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 // of their own namespace. Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
 func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error {
 	token.Secret = ""
+	if token.Scopes&api.NewScopes(api.ScopeWebhook) != 0 { // an earlier release would drop the scope from its exports
+		if err := c.agreement.AllowsVersion(ctx, api.EventsSince); err != nil {
+			return err
+		}
+	}
 	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManagePutToken, Token: &token})
 	return err
 }

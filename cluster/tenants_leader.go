@@ -47,6 +47,8 @@ func (l Leader) manageCommand(req api.ManageRequest) (agreement.Command, error) 
 		return l.putToken(req)
 	case api.ManageRemoveToken:
 		return l.removeToken(req)
+	case api.ManagePutWebhook, api.ManageRetryWebhook, api.ManageRemoveWebhook:
+		return l.webhookCommand(req)
 	case api.ManageAudit:
 		if req.Name == "" || len(req.Name) > maxAuditAction {
 			return nil, api.Errorf(api.CodeInvalid, "the action of an audit record must have 1 to %d bytes", maxAuditAction)

@@ -103,6 +103,8 @@ type Config struct {
 
 	DiskReserve Bytes // space reserved for the Raft log and the pinset on the data directory's disk
 
+	WebhooksAllow []string // IP addresses and ranges; see WebhookRanges
+
 	TracingEndpoint    string  // URL of an OTLP/HTTP collector; "": no tracing
 	TracingSampleRatio float64 // fraction of requests that are traced
 	TracingHeaders     secret  // NAME=VALUE list; see TracingExport

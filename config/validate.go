@@ -34,7 +34,7 @@ func (p *problems) check(key string, err error) { p.addIf(err != nil, "%s: %w", 
 // Validate returns all problems of the settings. Each error names its setting.
 func (c Config) Validate() []error {
 	return slices.Concat(c.validateAddresses(), c.validatePlacement(), c.validateExternalNode(), c.validateNetwork(),
-		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing())
+		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing(), c.validateWebhooks())
 }
 
 func (c Config) validateAddresses() (p problems) {
@@ -243,7 +243,7 @@ func (c Config) Warnings() []string {
 				"set ipfs.gateway_auth to require credentials", text))
 		}
 	}
-	return slices.Concat(out, c.gatewayWarnings(), c.networkWarnings(), c.tracingWarnings())
+	return slices.Concat(out, c.gatewayWarnings(), c.networkWarnings(), c.tracingWarnings(), c.webhookWarnings())
 }
 
 // onLoopback reports whether only this machine can reach an address. It returns true for an invalid

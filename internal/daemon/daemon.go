@@ -38,6 +38,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/tracing"
 	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
+	"github.com/holdfast-ipfs/holdfast/internal/webhook"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
@@ -95,6 +96,8 @@ type Daemon struct {
 	alerts        *alertlog.History
 	alertSources  []func() []api.Condition // all are added before the cluster runs
 	tracer        *tracing.Tracer          // nil unless configured
+	webhooks      *webhook.Dispatcher
+	webhookSender *webhook.Sender
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	httpTraffic   overview.Traffic

@@ -176,6 +176,7 @@ func (d *Daemon) openHandlers() {
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),
+		Webhooks: service.Webhooks(d.webhookSender),
 		Uploads:  d.uploads,
 		Overview: d.overview,
 		Content:  d.contentReader(service),

@@ -60,6 +60,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Repair:     &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},
 		Drain:      &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
 		Moves:      moveMetrics(d.cluster),
+		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 	}
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() {

@@ -106,7 +106,7 @@ func (d *Daemon) openLog(g *group) error {
 		Logs:      backend.Logs,
 		Stable:    backend.Stable,
 		FS:        d.seams.FS,
-		Lead:      func(ctx context.Context) { d.cluster.Lead(ctx) },
+		Lead:      d.lead,
 		Logger:    logging.ForRaft(d.logger),
 	})
 	if err != nil || c.Resync {

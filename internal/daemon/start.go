@@ -46,6 +46,9 @@ func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 	if err := d.openLog(g); err != nil {
 		return err
 	}
+	if err := d.openWebhooks(g); err != nil {
+		return err
+	}
 	d.openChecker()
 	d.trust.Follow(d.members)
 	if d.gater != nil {

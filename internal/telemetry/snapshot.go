@@ -19,6 +19,7 @@ type Snapshot struct {
 	Repair     *Repair
 	Drain      *Drain
 	Moves      *Moves
+	Webhooks   *Webhooks
 	Alerts     []string // names; duplicates are ignored
 }
 

@@ -60,6 +60,10 @@ func Permit(caller api.Caller, scope api.Scope) *api.Error {
 // Admit checks that the caller of r has scope, and returns r with the caller acting in the namespace
 // that the query names. Call it before the handler of every route.
 func Admit(r *http.Request, scope api.Scope, reach Reach) (*http.Request, *api.Error) {
+	// A webhook that pointed at a peer's loopback address would act with the rights of a local client.
+	if _, isWebhook := r.Header["Webhook-Signature"]; isWebhook {
+		return r, api.Errorf(api.CodeForbidden, "forbidden: the cluster's APIs do not accept webhook deliveries; use the URL of your own server")
+	}
 	caller := api.CallerOf(r.Context())
 	if err := Permit(caller, scope); err != nil || scope == Public {
 		return r, err

@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/internal/webhook"
+)
+
+// openWebhooks builds the parts that send webhook requests. The Raft log must be open.
+func (d *Daemon) openWebhooks(g *group) error {
+	allowed, err := d.opts.Config.WebhookRanges()
+	if err != nil {
+		return err
+	}
+	logger := d.loggerFor("webhooks")
+	d.webhookSender = webhook.NewSender(webhook.Filter{Allow: allowed}, d.opts.Version.Version, logger)
+	g.atStop("webhook connections", d.webhookSender.Close)
+	d.webhooks = webhook.NewDispatcher(webhook.Deps{Store: d.state, Log: d.log, Sender: d.webhookSender, Logger: logger})
+	return nil
+}
+
+// lead runs the leader's loops and delivers webhooks until ctx is cancelled.
+func (d *Daemon) lead(ctx context.Context) {
+	var deliveries sync.WaitGroup
+	deliveries.Go(func() { d.webhooks.Lead(ctx) })
+	d.cluster.Lead(ctx)
+	deliveries.Wait()
+}
