@@ -237,7 +237,7 @@ func TestOlderReleaseRefusesNamespaces(t *testing.T) {
 
 // An unknown field is fatal in every message of a version 8 command.
 func TestUnknownFieldsInNamespaceCommands(t *testing.T) {
-	for _, c := range goldenCommands8() {
+	for _, c := range append(goldenCommands8(), goldenCommands9()...) {
 		decoded := &statepb.Command{}
 		if err := proto.Unmarshal(c.command.Encode(), decoded); err != nil {
 			t.Fatal(err)

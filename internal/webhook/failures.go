@@ -21,7 +21,7 @@ var retryDelays = [...]time.Duration{5 * time.Second, 30 * time.Second, 5 * time
 	2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour}
 
 // retryPeriod is the least time for which a message is retried, even if early retries have used up
-// retryDelays, unless the list is full.
+// retryDelays, unless its place in the list is needed.
 const retryPeriod = 72 * time.Hour
 
 // failureList holds the messages that an endpoint has not accepted, and the changes to commit.
@@ -90,14 +90,15 @@ func (l *failureList) remove(id string) {
 	}
 }
 
-// failed records a failed attempt, and schedules the next one or abandons the message.
-func (l *failureList) failed(f state.WebhookFailure, problem string, now time.Time, full bool) (abandoned bool) {
+// failed records a failed attempt, and schedules the next one or abandons the message. makeRoom
+// abandons it after its last retry even if retryPeriod has not passed.
+func (l *failureList) failed(f state.WebhookFailure, problem string, now time.Time, makeRoom bool) (abandoned bool) {
 	if f.Attempts++; f.Attempts == 1 {
 		f.FirstAttempt = now
 	}
 	f.LastAttempt, f.Error, f.NextAttempt = now, problem, time.Time{}
 	l.listed[f.ID], l.changed[f.ID] = true, &f
-	if int(f.Attempts) > len(retryDelays) && (full || now.Sub(f.FirstAttempt) >= retryPeriod) {
+	if int(f.Attempts) > len(retryDelays) && (makeRoom || now.Sub(f.FirstAttempt) >= retryPeriod) {
 		for l.abandoned = append(l.abandoned, f.ID); len(l.abandoned) > maxAbandoned; l.abandoned = l.abandoned[1:] {
 			l.remove(l.abandoned[0])
 		}

@@ -8,7 +8,7 @@ import (
 // Limits on concurrent requests.
 const (
 	firstConcurrency  = 4   // of a webhook, before its endpoint has responded
-	maxConcurrency    = 128 // of a webhook
+	maxConcurrency    = 256 // of a webhook
 	sharedConcurrency = 512 // divided evenly among the webhooks that are sending
 )
 

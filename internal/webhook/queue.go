@@ -130,8 +130,9 @@ func (q *queue) finish(d *delivery, result Result, now time.Time) (abandoned boo
 	} else {
 		q.status.LastFailure, q.status.LastError = now, result.Problem
 		q.pace.failed(d, result, now)
-		blocking := len(q.events) > 0 && q.failures.retrying() >= maxRetrying && !q.pace.open()
-		if abandoned = q.failures.failed(d.WebhookFailure, result.Problem, now, blocking); abandoned {
+		// Freeing half the list, not one place, keeps rejected messages from holding up every later event.
+		makeRoom := len(q.events) > 0 && q.failures.retrying() > maxRetrying/2 && !q.pace.open()
+		if abandoned = q.failures.failed(d.WebhookFailure, result.Problem, now, makeRoom); abandoned {
 			q.status.Abandoned++
 		}
 	}
