@@ -31,9 +31,9 @@ func importPinsCommand(p *program) *cli.Command {
 			"With --from-node, imports the pre-existing pins of the contacted peer's IPFS node (see 'cluster-service init " +
 			"--ipfs-repo'). That peer already has the content and becomes a holder if possible. The node's own pins are then " +
 			"removed as the cluster takes them over.\n\n" +
-			"Options that the source has, such as names and metadata, are preserved; the others come from the flags, except that " +
-			"--max-depth has no effect. Pins that are already in the cluster with at least the same depth are left unchanged, so " +
-			"you can resume an interrupted import by running it again.\n\n" +
+			"Options that the source has, such as names and metadata, are preserved; the others come from the flags. " +
+			"--max-depth limits the pins that are deeper in the source. Pins that are already in the cluster with at least the same " +
+			"depth are left unchanged, so you can resume an interrupted import by running it again.\n\n" +
 			"Example:\n  cluster-ctl import-pins --from http://127.0.0.1:5001 --dry-run",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "from", Usage: "`URL` of a Kubo RPC API or a pinning service, or a file in any format that 'pin add --from' reads"},
@@ -54,8 +54,9 @@ func importPinsCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			options.Mode = "" // keep each pin's own mode
-			run := &importRun{program: p, options: options, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{},
+			deepest := options.Mode
+			options.Mode = "" // keep each pin's own mode, unless it is deeper
+			run := &importRun{program: p, options: options, deepest: deepest, existing: map[[16]byte]api.PinMode{}, sent: map[int]string{},
 				waiter: p.newListWait(wait), present: map[[16]byte]bool{}, result: importResult{Failed: []importFailure{}}}
 			switch {
 			case c.Bool("from-node") == c.IsSet("from"):
@@ -82,6 +83,7 @@ type importRun struct {
 	*program
 	pins     source.Source
 	options  api.PinOptions
+	deepest  api.PinMode              // the mode of --max-depth
 	existing map[[16]byte]api.PinMode // pins in the cluster, by a hash of the CID
 	waiter   *listWait                // nil without --wait
 
@@ -219,6 +221,9 @@ func (r *importRun) lines() iter.Seq[api.BulkLine] {
 				r.readErr = err
 				r.mu.Unlock()
 				return
+			}
+			if !r.deepest.Covers(pin.Options.Mode) {
+				pin.Options.Mode = r.deepest
 			}
 			if pin.Err == nil {
 				key := hashOf(pin.Cid)

@@ -118,3 +118,17 @@ func TestImportFromNode(t *testing.T) {
 		}
 	}
 }
+
+// --max-depth limits the pins that are deeper, and leaves the others as they are.
+func TestImportWithMaxDepth(t *testing.T) {
+	deep, direct := rawCid(t, "deep").String(), rawCid(t, "direct").String()
+	cluster, url := newFakeCluster(), fake.Kubo(t, "secret", []fake.Pin{{Cid: deep}, {Cid: direct, Direct: true}})
+	for _, want := range []string{"2 stored, 0 already", "0 stored, 2 already"} {
+		if code, out, problems := ctl(t, cluster, "import-pins", "--from", url, "--from-token", "secret", "--max-depth", "2"); code != exitOK || !strings.Contains(out, want) {
+			t.Errorf("exit code %d, want %q\n%s%s", code, want, out, problems)
+		}
+	}
+	if a, b := cluster.pins[deep].Mode, cluster.pins[direct].Mode; a != "recursive-2" || b != api.ModeDirect {
+		t.Errorf("the modes are %s and %s", a, b)
+	}
+}
