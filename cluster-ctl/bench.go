@@ -110,7 +110,7 @@ func (p *program) benchPins(c *cli.Context) error {
 	})
 	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") {
-		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids))
+		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, ids, false))
 	}
 	return err
 }
@@ -194,10 +194,10 @@ func measure(name string, count, clients int, op func(int) error) (benchResult, 
 		PerSecond: float64(count) / elapsed.Seconds(), P50: ms(took[count/2]), P99: ms(took[count*99/100]), Max: ms(took[count-1])}, nil
 }
 
-// unpinAll removes the pins, ignoring those that do not exist.
-func unpinAll(ctx context.Context, cluster *client.Client, ids []api.Cid) error {
+// unpinAll removes the pins, ignoring those that do not exist. force overrides protection.
+func unpinAll(ctx context.Context, cluster *client.Client, ids []api.Cid, force bool) error {
 	_, err := measure("unpin", len(ids), 64, func(i int) error {
-		_, err := cluster.Unpin(ctx, ids[i])
+		_, err := cluster.UnpinPath(ctx, ids[i].String(), client.UnpinOptions{Force: force})
 		if api.CodeOf(err) == api.CodeNotFound {
 			return nil
 		}
@@ -251,7 +251,7 @@ func (p *program) benchAdd(c *cli.Context) error {
 	result.Bytes = size
 	err = printResult(&p.Screen, result, err, writeBench)
 	if !c.Bool("keep") && root.Defined() {
-		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}))
+		err = cmp.Or(err, unpinAll(context.WithoutCancel(c.Context), p.cluster, []api.Cid{root}, params.Protect))
 	}
 	return err
 }

@@ -174,3 +174,28 @@ func TestMassUnpinPrompt(t *testing.T) {
 		t.Errorf("with a yes: %d, %s", code, text)
 	}
 }
+
+func TestBenchmarkRemovesItsProtectedPin(t *testing.T) {
+	for _, protect := range []bool{false, true} {
+		var unpins []api.UnpinRequest
+		service := &fake.Service{
+			OnAdd: func(_ *multipart.Reader, _ api.AddParams, emit func(api.AddedOutput) error) error {
+				return emit(api.AddedOutput{Cid: rawCid(t, "root")})
+			},
+			OnUnpin: func(r api.UnpinRequest) (api.PinResult, error) {
+				unpins = append(unpins, r)
+				return api.PinResult{}, nil
+			},
+		}
+		server := httptest.NewServer(restapi.New(service, service, restapi.Config{}))
+		args := []string{"cluster-ctl", "--host", server.URL, "bench", "add", "--size", "1000"}
+		if protect {
+			args = append(args, "--protect")
+		}
+		code := (&program{Screen: show.Screen{Out: io.Discard, Err: io.Discard}}).run(t.Context(), args)
+		server.Close()
+		if code != exitOK || len(unpins) != 1 || unpins[0].Force != protect {
+			t.Errorf("protect %t: exit code %d, unpins %+v", protect, code, unpins)
+		}
+	}
+}
