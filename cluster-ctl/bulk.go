@@ -28,7 +28,8 @@ func fromFlags() []cli.Flag {
 		partFlag(),
 		&cli.IntFlag{Name: "resume-from", Usage: "resume an interrupted --from run at this `LINE`"},
 		&cli.StringFlag{Name: "key",
-			Usage: "idempotency `KEY` printed by the interrupted run; use with --resume-from so that no line is applied twice"},
+			Usage: "idempotency `KEY` printed by the interrupted run; use with --resume-from so that no line is applied twice; " +
+				"with a --cert that contains no key, the file with its key"},
 	}
 }
 
@@ -54,7 +55,7 @@ type bulkRun struct {
 
 // newBulkRun parses the flags of fromFlags and waitFlags, and opens the input. The caller must close the returned Closer.
 func (p *program) newBulkRun(c *cli.Context, target api.TrackerStatus) (*bulkRun, io.Closer, error) {
-	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: c.String("key")}
+	b := &bulkRun{program: p, first: max(c.Int("resume-from"), 1), key: p.idempotencyKey(c)}
 	switch {
 	case c.NArg() > 0:
 		return nil, nil, usagef("--from cannot be combined with the argument %q", c.Args().First())

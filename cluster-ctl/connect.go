@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"crypto/tls"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -29,8 +28,7 @@ func globalFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "https", Aliases: []string{"s"}, Usage: "connect with TLS, except to --host addresses that specify http"},
 		&cli.BoolFlag{Name: "no-check-certificate", Usage: "skip TLS certificate verification (insecure; for testing only)"},
 		&cli.StringFlag{Name: "cert", Usage: "authenticate with the client certificate in this PEM `FILE`; implies --https unless --force-http is set"},
-		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file); " +
-			"put it before 'pin add' and 'pin rm', which have their own --key"},
+		&cli.StringFlag{Name: "key", Usage: "PEM `FILE` with the client certificate's key (default: the --cert file)"},
 		&cli.StringFlag{Name: "encoding", Aliases: []string{"enc"}, Value: "text", Usage: "output `FORMAT`: text, json, or for listings csv"},
 		&cli.BoolFlag{Name: "compat", Usage: "print output as ipfs-cluster-ctl does; also enabled when the program is run under that name"},
 		&cli.GenericFlag{Name: "timeout", Aliases: []string{"t"}, Value: new(seconds), Usage: "request timeout in `SECONDS` (0: no limit); does not apply to uploads, or to a listing once it has begun"},
@@ -45,7 +43,7 @@ func globalFlags() []cli.Flag {
 			Usage: "authenticate with an API token or access `TOKEN`; implies --https unless --force-http is set"},
 		&cli.StringFlag{Name: "namespace", EnvVars: []string{namespaceVariable},
 			Usage: "act in the namespace `NAME`; a token without the scope admin can name only its own", DefaultText: "the token's namespace, or the one named default"},
-		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP"},
+		&cli.BoolFlag{Name: "force-http", Aliases: []string{"f"}, EnvVars: []string{"CLUSTER_FORCE_HTTP"}, Usage: "send credentials over plain HTTP, without a warning"},
 	}
 }
 
@@ -81,7 +79,7 @@ func (p *program) before(c *cli.Context) error {
 	if (config.User != "" || config.Token != "" || c.IsSet("cert")) && !c.Bool("force-http") {
 		config.HTTPS = true
 	}
-	if config.TLS, err = tlsConfig(c); err != nil {
+	if config.TLS, err = p.tlsConfig(c); err != nil {
 		return err
 	}
 	if c.Bool("debug") {
@@ -93,28 +91,10 @@ func (p *program) before(c *cli.Context) error {
 		}
 		return usagef("--host: %v", err)
 	}
+	if (config.User != "" || config.Token != "") && !c.Bool("force-http") && c.Args().First() != "completion" {
+		p.warnOfPlainHTTP(config.Addrs)
+	}
 	return nil
-}
-
-// tlsConfig returns the TLS configuration for the flags, or nil for the system's roots and no
-// client certificate.
-func tlsConfig(c *cli.Context) (*tls.Config, error) {
-	cert, key := c.String("cert"), c.String("key")
-	if cert == "" && key != "" {
-		return nil, usagef("--key requires --cert")
-	}
-	if cert == "" && !c.Bool("no-check-certificate") {
-		return nil, nil
-	}
-	config := &tls.Config{InsecureSkipVerify: c.Bool("no-check-certificate")}
-	if cert != "" {
-		pair, err := tls.LoadX509KeyPair(cert, cmp.Or(key, cert))
-		if err != nil {
-			return nil, usagef("--cert and --key: %v", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
 }
 
 // basicAuth returns USER:PASSWORD from the flag, the environment or a file. The file may be the

@@ -50,6 +50,7 @@ type program struct {
 	compat      bool           // print output as ipfs-cluster-ctl does
 	hasAPIToken bool           // the credential is an API token
 	cluster     *client.Client // set before a command runs
+	resumeKey   *string        // replaces the command's --key if that was the key of --cert
 	members     []api.ID       // the peers, once listMembers has fetched them
 	listings    []*cli.Command // the commands that accept --enc csv
 }

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"bytes"
+	"crypto/tls"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/multiformats/go-multiaddr"
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+// tlsConfig returns the TLS configuration for the flags, or nil for the system's roots and no
+// client certificate.
+func (p *program) tlsConfig(c *cli.Context) (*tls.Config, error) {
+	cert := c.String("cert")
+	if cert == "" && c.String("key") != "" {
+		return nil, usagef("--key requires --cert")
+	}
+	if cert == "" && !c.Bool("no-check-certificate") {
+		return nil, nil
+	}
+	config := &tls.Config{InsecureSkipVerify: c.Bool("no-check-certificate")}
+	if cert != "" {
+		pair, err := p.loadCertificate(c)
+		if err != nil {
+			return nil, usagef("--cert and --key: %v", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+// loadCertificate loads --cert and its key. 'pin add' and 'pin rm' have a --key of their own; it is
+// the certificate's key if it names the --cert file, or if no other key is given.
+func (p *program) loadCertificate(c *cli.Context) (tls.Certificate, error) {
+	certFile, keyFile := c.String("cert"), c.String("key")
+	cert, err := os.ReadFile(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	if keys := flagValues(c.Args().Slice(), "key"); keyFile == "" && len(keys) > 0 {
+		i := slices.Index(keys, certFile)
+		if !bytes.Contains(cert, []byte("PRIVATE KEY-----")) {
+			i = max(0, slices.IndexFunc(keys, func(name string) bool { _, err := os.Stat(name); return err == nil }))
+		}
+		if i >= 0 {
+			keyFile = keys[i]
+			p.resumeKey = new("")
+			if others := slices.Delete(keys, i, i+1); len(others) > 0 {
+				p.resumeKey = &others[len(others)-1]
+			}
+		}
+	}
+	key := cert
+	if keyFile != "" && keyFile != certFile {
+		if key, err = os.ReadFile(keyFile); err != nil {
+			return tls.Certificate{}, err
+		}
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// idempotencyKey returns the --key of a command with --from, but never the certificate's key.
+func (p *program) idempotencyKey(c *cli.Context) string {
+	if p.resumeKey != nil {
+		return *p.resumeKey
+	}
+	return c.String("key")
+}
+
+// flagValues returns the values of a flag in a command line that is not parsed yet.
+func flagValues(args []string, name string) (values []string) {
+	for i, arg := range args {
+		flag, value, joined := strings.Cut(arg, "=")
+		switch {
+		case arg == "--":
+			return values
+		case flag != "--"+name && flag != "-"+name:
+		case joined:
+			values = append(values, value)
+		case i+1 < len(args):
+			values = append(values, args[i+1])
+		}
+	}
+	return values
+}
+
+// warnOfPlainHTTP warns if credentials would reach another host unencrypted. It does not refuse, because
+// an address that says http has always been accepted. Scripts that parse JSON on stderr get no warning.
+func (p *program) warnOfPlainHTTP(addrs []string) {
+	if p.JSON && !p.Terminal {
+		return
+	}
+	for _, addr := range addrs {
+		host := plainHTTPHost(addr)
+		if ip, err := netip.ParseAddr(host); host == "" || strings.EqualFold(host, "localhost") || err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
+			continue
+		}
+		p.Notef("warning: credentials are sent unencrypted to %s; use https in --host, or add --force-http to accept this", show.Name(host))
+	}
+}
+
+// plainHTTPHost returns the host of an address that asks for HTTP without TLS, or else "".
+func plainHTTPHost(addr string) (host string) {
+	if u, err := url.Parse(addr); err == nil && u.Scheme == "http" {
+		return u.Hostname()
+	}
+	parts, _ := multiaddr.NewMultiaddr(addr) // other addresses have no parts
+	plain := false
+	for _, part := range parts {
+		switch part.Protocol().Code {
+		case multiaddr.P_IP4, multiaddr.P_IP6, multiaddr.P_DNS, multiaddr.P_DNS4, multiaddr.P_DNS6:
+			host = part.Value()
+		case multiaddr.P_HTTP:
+			plain = true
+		case multiaddr.P_TLS, multiaddr.P_HTTPS, multiaddr.P_P2P:
+			return ""
+		}
+	}
+	if !plain {
+		return ""
+	}
+	return host
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/restapi"
+)
+
+// The command has a surplus argument, so it fails before it connects to any address.
+func TestWarningAboutUnencryptedCredentials(t *testing.T) {
+	for line, warns := range map[string]bool{
+		"--token t --host http://peer.example:9094":                                 true,
+		"--token t --host HTTP://192.0.2.1":                                         true,
+		"--basic-auth a:b --host /dns4/peer.example/tcp/80/http":                    true,
+		"--token t --host https://a.example,http://b.example":                       true,
+		"--token t --host http://localhost.example":                                 true,
+		"--token t --host http://peer.example --force-http":                         false,
+		"--token t --host http://peer.example --enc json":                           false,
+		"--host http://peer.example":                                                false,
+		"--token t --host peer.example:9094":                                        false,
+		"--token t --host /dns4/peer.example/tcp/443":                               false,
+		"--token t --host /dns4/peer.example/tcp/443/tls/http":                      false,
+		"--token t --host http://127.0.0.1:1,http://[::1]:1,http://localhost:1":     false,
+		"--token t --host /ip4/127.0.0.1/tcp/1/http":                                false,
+		"--token t --host /ip4/192.0.2.1/tcp/9098/p2p/" + fakePeers[0].id + "/http": false,
+	} {
+		var out, errOut strings.Builder
+		p := &program{Screen: show.Screen{Out: &out, Err: &errOut}}
+		p.run(t.Context(), strings.Fields("cluster-ctl "+line+" id surplus"))
+		if strings.Contains(errOut.String(), "unencrypted") != warns || !strings.Contains(errOut.String(), "takes no argument") {
+			t.Errorf("%s: %s", line, errOut.String())
+		}
+	}
+}
+
+// 'pin add' and 'pin rm' have a --key of their own, for --from.
+func TestTLSKeyAfterTheCommand(t *testing.T) {
+	var mu sync.Mutex
+	var certificates int
+	var idempotencyKey string
+	cluster := newFakeCluster()
+	handler := restapi.New(cluster, cluster, restapi.Config{})
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		certificates, idempotencyKey = len(r.TLS.PeerCertificates), r.Header.Get("Idempotency-Key")
+		mu.Unlock()
+		handler.ServeHTTP(w, r)
+	}))
+	server.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
+	server.StartTLS()
+	defer server.Close()
+	own := server.TLS.Certificates[0]
+	der, err := x509.MarshalPKCS8PrivateKey(own.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]})
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+	id, dir := rawCid(t, "a").String(), t.TempDir()
+	for name, content := range map[string]string{"cert": string(cert), "key": string(key), "both": string(cert) + string(key), "list": id} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for line, wantKey := range map[string]string{
+		"pin add --ns --cert DIR/cert --key DIR/key " + id:                 "",
+		"pin add --cert DIR/cert --key=DIR/key --from DIR/list":            "",
+		"pin add --cert DIR/both --key DIR/both --from DIR/list":           "",
+		"pin add --cert DIR/cert --key DIR/key --from DIR/list --key run1": "run1",
+		"pin add --from DIR/list --key run2 --cert DIR/cert --key DIR/key": "run2",
+		"--cert DIR/cert --key DIR/key pin add --from DIR/list --key run3": "run3",
+		"pin add --cert DIR/both --from DIR/list --key run4":               "run4",
+	} {
+		var out strings.Builder
+		p := &program{Screen: show.Screen{Out: &out, Err: &out}}
+		args := strings.Fields("cluster-ctl --no-check-certificate --host " + server.URL + " " + strings.ReplaceAll(line, "DIR", dir))
+		code := p.run(t.Context(), args)
+		mu.Lock()
+		// A file name as the idempotency key would make the cluster skip the lines of the next run.
+		if code != exitOK || certificates != 1 || strings.Contains(idempotencyKey, dir) || wantKey != "" && idempotencyKey != wantKey {
+			t.Errorf("%s: exit code %d, %d certificates, idempotency key %q: %s", line, code, certificates, idempotencyKey, out.String())
+		}
+		mu.Unlock()
+	}
+}
