@@ -57,6 +57,9 @@ type program struct {
 
 // run executes a command line and returns the exit code.
 func (p *program) run(ctx context.Context, args []string) int {
+	if request, ok := cliutil.ParseValuesRequest(args); ok {
+		return p.completeValues(ctx, request)
+	}
 	p.args = args
 	p.compat = len(args) > 0 && filepath.Base(args[0]) == "ipfs-cluster-ctl"
 	app := p.app()
@@ -119,7 +122,7 @@ func (p *program) app() *cli.App {
 		benchCommand(p),
 		versionCommand(p),
 		healthCommand(p),
-		cliutil.Completion("cluster-ctl", usagef),
+		completionCommand(),
 		commandsCommand(),
 		cliutil.Manual(1),
 	}

@@ -7,10 +7,11 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Completion scripts. PROGRAM and FUNCTION are replaced by the program's name and a shell function name.
+// Completion scripts. PROGRAM and FUNCTION are replaced by the program's name and a shell function name,
+// and VALUES by the commands that complete values, if the program has any.
 const (
 	bash = `FUNCTION() {
-    local cur="${COMP_WORDS[COMP_CWORD]}" words=("${COMP_WORDS[@]:0:COMP_CWORD}")
+VALUES    local cur="${COMP_WORDS[COMP_CWORD]}" words=("${COMP_WORDS[@]:0:COMP_CWORD}")
     case "$cur" in -*) words+=("$cur") ;; esac
     COMPREPLY=($(compgen -W "$("${words[@]}" --generate-bash-completion 2>/dev/null)" -- "$cur"))
 }
@@ -18,7 +19,7 @@ complete -o bashdefault -o default -F FUNCTION PROGRAM
 `
 	zsh = `#compdef PROGRAM
 FUNCTION() {
-    local -a options request
+VALUES    local -a options request
     local current="${words[CURRENT]}"
     request=("${(@)words[1,CURRENT-1]}")
     if [[ "$current" == -* ]]; then request+=("$current"); fi
@@ -31,6 +32,11 @@ compdef FUNCTION PROGRAM
 
 // Completion returns the command that prints a shell completion script.
 func Completion(program string, usagef UsageErrorf) *cli.Command {
+	return completionCommand(program, usagef, nil)
+}
+
+// completionCommand takes the commands that complete values, by shell.
+func completionCommand(program string, usagef UsageErrorf, values map[string]string) *cli.Command {
 	names := strings.NewReplacer("PROGRAM", program, "FUNCTION", "_"+strings.ReplaceAll(program, "-", "_"))
 	return &cli.Command{
 		Name:      "completion",
@@ -44,14 +50,15 @@ func Completion(program string, usagef UsageErrorf) *cli.Command {
 			case c.NArg() != 1:
 				return usagef("specify one shell: bash, zsh or fish")
 			case shell == "bash":
-				script = bash
+				script = strings.Replace(bash, "VALUES", values[shell], 1)
 			case shell == "zsh":
-				script = zsh
+				script = strings.Replace(zsh, "VALUES", values[shell], 1)
 			case shell == "fish":
 				var err error
 				if script, err = c.App.ToFishCompletion(); err != nil {
 					return fmt.Errorf("generate fish completion: %w", err)
 				}
+				script += values[shell]
 			default:
 				return usagef("unknown shell %q; use bash, zsh or fish", shell)
 			}
