@@ -29,7 +29,7 @@ func ipfsGCCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			return errors.Join(show.One(&p.Screen, gc, show.GC), gcFailure(gc))
+			return errors.Join(show.GCResult(&p.Screen, gc), gcFailure(gc))
 		},
 	}
 }

@@ -23,10 +23,6 @@ func Explanation(w io.Writer, e api.Explanation) {
 	writeConstraint(w, "requires", e.Pin.Require)
 	writeConstraint(w, "avoids", e.Pin.Avoid)
 	writeConstraint(w, "is spread by", e.Pin.SpreadBy)
-	writeReasons(w, e)
-}
-
-func writeReasons(w io.Writer, e api.Explanation) {
 	fmt.Fprintf(w, "%s\n", Sentence(e.Summary))
 	for _, p := range e.Peers {
 		mark := " "
@@ -37,6 +33,10 @@ func writeReasons(w io.Writer, e api.Explanation) {
 		fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%s %-20s score %3d  %s", mark, Name(name), p.Score, Tags(p.Tags)), " "))
 		fmt.Fprintf(w, "    > %s\n    > %s\n", Sentence(p.Why), Sentence(p.Does))
 	}
+	writeFormerHolders(w, e)
+}
+
+func writeFormerHolders(w io.Writer, e api.Explanation) {
 	for _, f := range e.Former {
 		why, known := releaseReasons[f.Reason]
 		if !known { // from a newer version

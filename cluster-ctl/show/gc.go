@@ -38,6 +38,18 @@ func GC(w io.Writer, gc api.GlobalRepoGC) {
 	}
 }
 
+// GCResult is like GC. On a terminal it omits the peers that have nothing to add to their progress lines.
+func GCResult(s *Screen, gc api.GlobalRepoGC) error {
+	if s.Width() > 0 {
+		gc.PeerMap = maps.Clone(gc.PeerMap)
+		maps.DeleteFunc(gc.PeerMap, func(_ string, p api.RepoGC) bool { return p.Error == "" && len(p.Keys) == 0 })
+	}
+	return One(s, gc, GC)
+}
+
+// progressNameWidth limits a peer's name in a line that is overwritten, which must not wrap.
+const progressNameWidth = 24
+
 // Following passes GC steps through. In text mode it also reports on stderr which peer is running
 // GC, how much it has freed, and which peer is next.
 func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api.RepoGCStep, error] {
@@ -55,16 +67,16 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 				waiting = append(waiting, peerName)
 			case step.State == api.GCCollecting && at != peerName:
 				at, waiting = peerName, slices.DeleteFunc(waiting, func(name string) bool { return name == peerName })
-				fmt.Fprintf(s.Err, "running GC on %s%s\n", peerName, nextPeers(waiting))
+				s.Notef("running GC on %s%s", peerName, nextPeers(waiting))
 			case step.State == api.GCCollecting && s.Terminal && step.Blocks == 0:
-				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", peerName)
+				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", Truncate(peerName, progressNameWidth))
 			case step.State == api.GCCollecting && s.Terminal:
-				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", peerName, freed(step))
+				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", Truncate(peerName, progressNameWidth), freed(step))
 			case step.State != api.GCCollecting:
 				if s.Terminal {
 					fmt.Fprint(s.Err, "\r\x1b[K")
 				}
-				fmt.Fprintf(s.Err, "%s: %s\n", peerName, freed(step))
+				s.Notef("%s: %s", peerName, freed(step))
 			}
 			if !yield(step, err) {
 				return

@@ -21,16 +21,10 @@ func PeerTable(s *Screen, ids []api.ID, wide bool) error {
 	if width == 0 && !s.CSV {
 		return Peers(s.Out, ids, wide)
 	}
-	length := uniquePrefixLength(ids)
-	columns := []Column[api.ID]{
-		{Name: "NAME", Fit: Wrapped, Cell: func(id api.ID) string { return Name(id.PeerName) }},
-		{Name: "ID", Cell: func(id api.ID) string {
-			if text := id.ID.String(); width < fullIDWidth && len(text) > length {
-				return text[:length]
-			}
-			return id.ID.String()
-		}},
+	if !s.CSV {
+		ids = slices.SortedStableFunc(slices.Values(ids), func(a, b api.ID) int { return strings.Compare(a.PeerName, b.PeerName) })
 	}
+	columns := peerIdentityColumns(ids, width >= fullIDWidth)
 	var below []column
 	for _, c := range peerColumns {
 		switch {
@@ -56,10 +50,31 @@ func PeerTable(s *Screen, ids []api.ID, wide bool) error {
 		if !wide {
 			id.Term = 0 // the leader's term is not unusual
 		}
-		return slices.Concat(lines, []string{joinSet(", ", details...)}, peerNoteList(id),
-			[]string{labelled("in maintenance until ", optionalTime(id.MaintenanceUntil))})
+		lines = append(lines, joinSet(", ", details...))
+		for _, note := range peerNoteList(id) {
+			lines = append(lines, strings.Replace(note, "reach 1 other peers", "reach 1 other peer", 1))
+		}
+		return append(lines, labelled("in maintenance until ", optionalTime(id.MaintenanceUntil)))
 	}
 	return List(s, Values(ids...), Listing[api.ID]{Columns: columns, Notes: notes, Fields: peerFields()})
+}
+
+// peerIdentityColumns returns the columns of the name and the ID, which are what other commands take.
+func peerIdentityColumns(ids []api.ID, fullIDs bool) []Column[api.ID] {
+	const unwrappedName = 24 // optional columns are omitted before a name of this width is wrapped
+	length, nameWidth := uniquePrefixLength(ids), 0
+	for _, id := range ids {
+		nameWidth = max(nameWidth, cells(Name(id.PeerName)))
+	}
+	return []Column[api.ID]{
+		{Name: "NAME", Fit: Wrapped, Width: min(nameWidth, unwrappedName), Cell: func(id api.ID) string { return Name(id.PeerName) }},
+		{Name: "ID", Cell: func(id api.ID) string {
+			if text := id.ID.String(); !fullIDs && len(text) > length {
+				return text[:length]
+			}
+			return id.ID.String()
+		}},
+	}
 }
 
 // uniquePrefixLength returns how many characters tell the IDs apart, but at least shortIDLength.

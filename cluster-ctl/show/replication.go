@@ -105,6 +105,23 @@ func Maintenance(w io.Writer, all []api.Maintenance) {
 
 // Rebalance writes the progress or the plan of a rebalance, and one line per peer.
 func Rebalance(w io.Writer, r api.Rebalance) {
+	writeRebalanceState(w, r)
+	for _, p := range r.Peers {
+		fmt.Fprintf(w, "%-20s | %s full, %s of %s",
+			Name(cmp.Or(p.PeerName, p.Peer.String())), fill(p, p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
+		if p.PlannedBytes != nil {
+			fmt.Fprintf(w, " | then %s", fill(p, *p.PlannedBytes))
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+// fill formats bytes as a percentage of a peer's capacity.
+func fill(p api.PeerLevel, bytes uint64) string {
+	return fmt.Sprintf("%3.0f %%", 100*float64(bytes)/float64(max(p.CapacityBytes, 1)))
+}
+
+func writeRebalanceState(w io.Writer, r api.Rebalance) {
 	planned := len(r.Peers) > 0 && r.Peers[0].PlannedBytes != nil
 	toMove := ""
 	if r.PinsToMove != nil && r.BytesToMove != nil {
@@ -127,22 +144,19 @@ func Rebalance(w io.Writer, r api.Rebalance) {
 	if r.Note != "" {
 		fmt.Fprintf(w, "    > %s\n", Sentence(r.Note))
 	}
-	for _, p := range r.Peers {
-		full := func(bytes uint64) string {
-			return fmt.Sprintf("%3.0f %%", 100*float64(bytes)/float64(max(p.CapacityBytes, 1)))
-		}
-		fmt.Fprintf(w, "%-20s | %s full, %s of %s",
-			Name(cmp.Or(p.PeerName, p.Peer.String())), full(p.UsedBytes), humanize.IBytes(p.UsedBytes), humanize.IBytes(p.CapacityBytes))
-		if p.PlannedBytes != nil {
-			fmt.Fprintf(w, " | then %s", full(*p.PlannedBytes))
-		}
-		fmt.Fprintln(w)
-	}
 }
 
 // PolicyDiff writes what applying the defaults to existing pins would change, and one line per peer
 // that would gain or lose replicas.
 func PolicyDiff(w io.Writer, c api.PolicyChange) {
+	writePolicyChanges(w, c)
+	for _, p := range c.Peers {
+		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(cmp.Or(p.PeerName, p.Peer.String())),
+			humanize.Comma(int64(p.Gets)), humanize.IBytes(p.GetBytes), humanize.Comma(int64(p.Loses)))
+	}
+}
+
+func writePolicyChanges(w io.Writer, c api.PolicyChange) {
 	writeDefaults(w, c.Policy)
 	about := ""
 	if c.Estimated {
@@ -157,10 +171,6 @@ func PolicyDiff(w io.Writer, c api.PolicyChange) {
 		fmt.Fprintf(w, "    > %s%s with %s %s unchanged; --from %s includes %s\n",
 			about, pins(asked.Pins), replicas(asked.ReplicationFactorMin, asked.ReplicationFactorMax),
 			stay, factors(asked.ReplicationFactorMin, asked.ReplicationFactorMax), them)
-	}
-	for _, p := range c.Peers {
-		fmt.Fprintf(w, "%-20s | gets %s copies, about %s | loses %s\n", Name(cmp.Or(p.PeerName, p.Peer.String())),
-			humanize.Comma(int64(p.Gets)), humanize.IBytes(p.GetBytes), humanize.Comma(int64(p.Loses)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,48 +15,67 @@ import (
 
 // The results in this file are text with one list in it. CSV has only that list.
 
-// report writes value like One, or with CSV its rows.
-func report[T, R any](s *Screen, value T, text func(io.Writer, T), rows []R, fields []Field[R]) error {
-	if s.CSV {
-		return writeCSV(s.Out, Values(rows...), fields, false)
+// report is a result with one list in it.
+type report[T, R any] struct {
+	text func(io.Writer, T) // all of it, for a pipe or file
+	rows []R
+	list Listing[R]
+	// above and below write the text around the table on a terminal. Either may be nil.
+	above, below func(io.Writer, T)
+}
+
+func (r report[T, R]) write(s *Screen, value T) error {
+	switch {
+	case s.CSV:
+		return Slice(s, r.rows, r.list)
+	case s.Width() == 0 || len(r.list.Columns) == 0:
+		return One(s, value, r.text)
 	}
-	return One(s, value, text)
+	around := func(text func(io.Writer, T)) {
+		if text != nil {
+			writeWrapped(s.Out, s.Width(), func(w io.Writer) { text(w, value) })
+		}
+	}
+	around(r.above)
+	err := Slice(s, r.rows, r.list)
+	around(r.below)
+	return err
 }
 
 // UsageTable writes the usage per peer.
 func UsageTable(s *Screen, u api.Usage) error {
-	text := Usage
-	if width := s.Width(); width > 0 {
-		text = func(w io.Writer, u api.Usage) { writeUsageTable(w, width, u) }
-	}
-	counted := func(p api.PeerUsage, amount uint64) string {
-		if p.Error != "" {
-			return ""
+	counted := func(amount func(api.Amount) uint64, format func(uint64) string) func(api.PeerUsage) string {
+		return func(p api.PeerUsage) string {
+			if p.Error != "" {
+				return ""
+			}
+			return format(amount(p.Copies))
 		}
-		return Number(amount)
 	}
-	return report(s, u, text, u.Peers, []Field[api.PeerUsage]{
-		{"peer", func(p api.PeerUsage) string { return p.Peer.String() }},
-		{"peername", func(p api.PeerUsage) string { return p.PeerName }},
-		{"pins", func(p api.PeerUsage) string { return counted(p, p.Copies.Pins) }},
-		{"blocks", func(p api.PeerUsage) string { return counted(p, p.Copies.Blocks) }},
-		{"bytes", func(p api.PeerUsage) string { return counted(p, p.Copies.Bytes) }},
-		{"repo_bytes", func(p api.PeerUsage) string { return optionalNumber(p.RepoBytes) }},
-		{"error", func(p api.PeerUsage) string { return p.Error }},
-	})
-}
-
-func writeUsageTable(w io.Writer, width int, u api.Usage) {
-	t := table[api.PeerUsage]{width: width, columns: []Column[api.PeerUsage]{
-		{Name: "PEER", Fit: Wrapped, Cell: func(p api.PeerUsage) string { return peerLabel(p.PeerName, p.Peer.String()) }},
-		{Name: "PINS", Right: true, Cell: func(p api.PeerUsage) string { return comma(p.Copies.Pins) }},
-		{Name: "BLOCKS", Right: true, Cell: func(p api.PeerUsage) string { return comma(p.Copies.Blocks) }},
-		{Name: "SIZE", Right: true, Cell: func(p api.PeerUsage) string { return humanize.IBytes(p.Copies.Bytes) }},
-		{Name: "ON DISK", Right: true, Cell: func(p api.PeerUsage) string { return formatOptional(p.RepoBytes, humanize.IBytes) }},
-	}}
-	totals := []api.PeerUsage{{PeerName: "all copies", Copies: u.Copies}, {PeerName: "each pin once", Copies: u.Content}}
-	_ = t.write(w, append(u.Peers[:len(u.Peers):len(u.Peers)], totals...), false) // write errors are ignored, as for all text output
-	writeUsageNotes(w, u)
+	pins := func(a api.Amount) uint64 { return a.Pins }
+	blocks := func(a api.Amount) uint64 { return a.Blocks }
+	bytes := func(a api.Amount) uint64 { return a.Bytes }
+	rows := u.Peers
+	if !s.CSV {
+		rows = slices.Concat(rows, []api.PeerUsage{{PeerName: "all copies", Copies: u.Copies}, {PeerName: "each pin once", Copies: u.Content}})
+	}
+	return report[api.Usage, api.PeerUsage]{text: Usage, below: writeUsageNotes, rows: rows, list: Listing[api.PeerUsage]{
+		Columns: []Column[api.PeerUsage]{
+			{Name: "PEER", Fit: Wrapped, Cell: func(p api.PeerUsage) string { return peerLabel(p.PeerName, p.Peer.String()) }},
+			{Name: "PINS", Right: true, Cell: counted(pins, comma)},
+			{Name: "BLOCKS", Right: true, Cell: counted(blocks, comma)},
+			{Name: "SIZE", Right: true, Cell: counted(bytes, humanize.IBytes)},
+			{Name: "ON DISK", Right: true, Cell: func(p api.PeerUsage) string { return formatOptional(p.RepoBytes, humanize.IBytes) }},
+		},
+		Fields: []Field[api.PeerUsage]{
+			{"peer", func(p api.PeerUsage) string { return p.Peer.String() }},
+			{"peername", func(p api.PeerUsage) string { return p.PeerName }},
+			{"pins", counted(pins, Number)},
+			{"blocks", counted(blocks, Number)},
+			{"bytes", counted(bytes, Number)},
+			{"repo_bytes", func(p api.PeerUsage) string { return optionalNumber(p.RepoBytes) }},
+			{"error", func(p api.PeerUsage) string { return p.Error }},
+		}}}.write(s, u)
 }
 
 // ScrubListing describes each peer's progress in verifying its stored blocks.
@@ -122,7 +142,7 @@ func MaintenanceTable(s *Screen, all []api.Maintenance) error {
 
 // RepairReport writes the repair progress. CSV has a record for each reason for moving replicas.
 func RepairReport(s *Screen, r api.Repair) error {
-	return report(s, r, Repair, r.Sources, []Field[api.RepairSource]{
+	return report[api.Repair, api.RepairSource]{text: Repair, rows: r.Sources, list: Listing[api.RepairSource]{Fields: []Field[api.RepairSource]{
 		{"reason", func(s api.RepairSource) string { return string(s.Reason) }},
 		{"pins_left", func(s api.RepairSource) string { return optionalNumber(s.PinsLeft) }},
 		{"bytes_left", func(s api.RepairSource) string { return optionalNumber(s.BytesLeft) }},
@@ -132,49 +152,78 @@ func RepairReport(s *Screen, r api.Repair) error {
 		{"failed", func(s api.RepairSource) string { return Number(s.Failed) }},
 		{"seconds_left", func(s api.RepairSource) string { return formatOptional(s.SecondsLeft, decimal) }},
 		{"blocked", func(s api.RepairSource) string { return strings.Join(s.Blocked, "; ") }},
-	})
+	}}}.write(s, r)
 }
 
 // RebalanceReport writes the progress or the plan of a rebalance. CSV has a record for each peer.
 func RebalanceReport(s *Screen, r api.Rebalance) error {
-	return report(s, r, Rebalance, r.Peers, []Field[api.PeerLevel]{
-		{"peer", func(p api.PeerLevel) string { return p.Peer.String() }},
-		{"peername", func(p api.PeerLevel) string { return p.PeerName }},
-		{"used_bytes", func(p api.PeerLevel) string { return Number(p.UsedBytes) }},
-		{"capacity_bytes", func(p api.PeerLevel) string { return Number(p.CapacityBytes) }},
-		{"planned_bytes", func(p api.PeerLevel) string { return optionalNumber(p.PlannedBytes) }},
-	})
+	columns := []Column[api.PeerLevel]{
+		{Name: "PEER", Fit: Wrapped, Cell: func(p api.PeerLevel) string { return peerLabel(p.PeerName, p.Peer.String()) }},
+		{Name: "USED", Right: true, Cell: func(p api.PeerLevel) string { return humanize.IBytes(p.UsedBytes) }},
+		{Name: "CAPACITY", Right: true, Cell: func(p api.PeerLevel) string { return humanize.IBytes(p.CapacityBytes) }},
+		{Name: "FULL", Right: true, Cell: func(p api.PeerLevel) string { return fill(p, p.UsedBytes) }},
+	}
+	if len(r.Peers) > 0 && r.Peers[0].PlannedBytes != nil {
+		columns = append(columns, Column[api.PeerLevel]{Name: "THEN", Right: true, Cell: func(p api.PeerLevel) string {
+			return formatOptional(p.PlannedBytes, func(bytes uint64) string { return fill(p, bytes) })
+		}})
+	}
+	return report[api.Rebalance, api.PeerLevel]{text: Rebalance, above: writeRebalanceState, rows: r.Peers, list: Listing[api.PeerLevel]{
+		Columns: columns,
+		Fields: []Field[api.PeerLevel]{
+			{"peer", func(p api.PeerLevel) string { return p.Peer.String() }},
+			{"peername", func(p api.PeerLevel) string { return p.PeerName }},
+			{"used_bytes", func(p api.PeerLevel) string { return Number(p.UsedBytes) }},
+			{"capacity_bytes", func(p api.PeerLevel) string { return Number(p.CapacityBytes) }},
+			{"planned_bytes", func(p api.PeerLevel) string { return optionalNumber(p.PlannedBytes) }},
+		}}}.write(s, r)
 }
 
 // PolicyDiffReport writes what applying the defaults would change. CSV has a record for each peer.
 func PolicyDiffReport(s *Screen, c api.PolicyChange) error {
-	return report(s, c, PolicyDiff, c.Peers, []Field[api.PolicyPeer]{
-		{"peer", func(p api.PolicyPeer) string { return p.Peer.String() }},
-		{"peername", func(p api.PolicyPeer) string { return p.PeerName }},
-		{"gets", func(p api.PolicyPeer) string { return Number(p.Gets) }},
-		{"get_bytes", func(p api.PolicyPeer) string { return Number(p.GetBytes) }},
-		{"loses", func(p api.PolicyPeer) string { return Number(p.Loses) }},
-	})
+	return report[api.PolicyChange, api.PolicyPeer]{text: PolicyDiff, above: writePolicyChanges, rows: c.Peers, list: Listing[api.PolicyPeer]{
+		Columns: []Column[api.PolicyPeer]{
+			{Name: "PEER", Fit: Wrapped, Cell: func(p api.PolicyPeer) string { return peerLabel(p.PeerName, p.Peer.String()) }},
+			{Name: "GETS", Right: true, Cell: func(p api.PolicyPeer) string { return comma(p.Gets) }},
+			{Name: "ABOUT", Right: true, Cell: func(p api.PolicyPeer) string { return humanize.IBytes(p.GetBytes) }},
+			{Name: "LOSES", Right: true, Cell: func(p api.PolicyPeer) string { return comma(p.Loses) }},
+		},
+		Fields: []Field[api.PolicyPeer]{
+			{"peer", func(p api.PolicyPeer) string { return p.Peer.String() }},
+			{"peername", func(p api.PolicyPeer) string { return p.PeerName }},
+			{"gets", func(p api.PolicyPeer) string { return Number(p.Gets) }},
+			{"get_bytes", func(p api.PolicyPeer) string { return Number(p.GetBytes) }},
+			{"loses", func(p api.PolicyPeer) string { return Number(p.Loses) }},
+		}}}.write(s, c)
 }
 
 // ExplanationReport writes why a pin is allocated as it is. CSV has a record for each peer.
 func ExplanationReport(s *Screen, e api.Explanation) error {
-	text := Explanation
-	if width := s.Width(); width > 0 {
-		text = func(w io.Writer, e api.Explanation) {
-			_ = writeProperties(w, width, pinProperties(e.Pin)) // write errors are ignored, as for all text output
-			fmt.Fprintln(w)
-			writeReasons(w, e)
-		}
+	above := func(w io.Writer, e api.Explanation) {
+		_ = writeProperties(w, s.Width(), pinProperties(e.Pin)) // write errors are ignored, as for all text output
+		fmt.Fprintf(w, "\n%s\n\n", Sentence(e.Summary))
 	}
-	return report(s, e, text, e.Peers, []Field[api.PeerReason]{
-		{"peer", func(p api.PeerReason) string { return p.Peer.String() }},
-		{"peername", func(p api.PeerReason) string { return p.PeerName }},
-		{"allocated", func(p api.PeerReason) string { return strconv.FormatBool(p.Allocated) }},
-		{"chosen", func(p api.PeerReason) string { return strconv.FormatBool(p.Chosen) }},
-		{"score", func(p api.PeerReason) string { return Number(p.Score) }},
-		{"tags", func(p api.PeerReason) string { return jsonObject(p.Tags) }},
-		{"why", func(p api.PeerReason) string { return p.Why }},
-		{"does", func(p api.PeerReason) string { return p.Does }},
-	})
+	return report[api.Explanation, api.PeerReason]{text: Explanation, above: above, below: writeFormerHolders, rows: e.Peers, list: Listing[api.PeerReason]{
+		Columns: []Column[api.PeerReason]{
+			{Name: "PEER", Fit: Wrapped, Cell: func(p api.PeerReason) string { return peerLabel(p.PeerName, p.Peer.String()) }},
+			{Name: "HOLDER", Cell: func(p api.PeerReason) string {
+				if p.Allocated {
+					return "*"
+				}
+				return ""
+			}},
+			{Name: "SCORE", Right: true, Cell: func(p api.PeerReason) string { return Number(p.Score) }},
+			{Name: "TAGS", Fit: Wrapped, Cell: func(p api.PeerReason) string { return Tags(p.Tags) }},
+		},
+		Notes: func(p api.PeerReason) []string { return []string{p.Why, p.Does} },
+		Fields: []Field[api.PeerReason]{
+			{"peer", func(p api.PeerReason) string { return p.Peer.String() }},
+			{"peername", func(p api.PeerReason) string { return p.PeerName }},
+			{"allocated", func(p api.PeerReason) string { return strconv.FormatBool(p.Allocated) }},
+			{"chosen", func(p api.PeerReason) string { return strconv.FormatBool(p.Chosen) }},
+			{"score", func(p api.PeerReason) string { return Number(p.Score) }},
+			{"tags", func(p api.PeerReason) string { return jsonObject(p.Tags) }},
+			{"why", func(p api.PeerReason) string { return p.Why }},
+			{"does", func(p api.PeerReason) string { return p.Does }},
+		}}}.write(s, e)
 }

@@ -92,7 +92,12 @@ func writeStatusTable(w io.Writer, width int, info api.GlobalPinInfo, namespaces
 	t := table[peerStatus]{width: width, indent: "  ", bare: true, notes: statusNotes, columns: []Column[peerStatus]{
 		{Fit: Wrapped, Cell: peerStatus.label},
 		{Width: len("CLUSTER_ERROR"), Cell: func(p peerStatus) string { return strings.ToUpper(p.Status.String()) }},
-		{Width: len("1.0 GiB, 4097 blocks"), Cell: peerStatus.progress},
+		{Width: len("1023 MiB"), Right: true, Cell: func(p peerStatus) string {
+			if p.Blocks == 0 {
+				return ""
+			}
+			return humanize.IBytes(p.Bytes)
+		}},
 		{Fit: Optional, Cell: func(p peerStatus) string { return Timestamp(p.Timestamp) }},
 	}}
 	_ = t.write(w, peerStatuses(info), false) // write errors are ignored, as for all text output

@@ -106,10 +106,7 @@ func AuditListing() Listing[api.AuditRecord] {
 			{Name: "NAMESPACE", Fit: Wrapped, Cell: namespace},
 			{Name: "ACTION", Cell: action},
 			{Name: "CALLER", Fit: Wrapped, Cell: func(r api.AuditRecord) string {
-				if cmp.Or(r.User, r.Token, r.From) == "" {
-					return ""
-				}
-				return api.Caller{User: r.User, Token: r.Token, From: r.From}.String()
+				return joinSet(" at ", cmp.Or(labelled("token ", r.Token), Name(r.User)), r.From)
 			}},
 			{Name: "CID", Fit: OwnLine, Cell: cid},
 		},

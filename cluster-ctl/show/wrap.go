@@ -21,9 +21,12 @@ func Wrap(text string, width int) string {
 		if cells(line) <= width {
 			continue
 		}
-		body := strings.TrimLeft(line, " >")
+		body := strings.TrimLeft(line, " ")
+		indent := strings.Repeat(" ", len(line)-len(body)+2)
+		if strings.HasPrefix(body, "> ") || strings.HasPrefix(body, "- ") { // a list item
+			body = body[2:]
+		}
 		first := line[:len(line)-len(body)]
-		indent := strings.Repeat(" ", max(len(first), 2))
 		lines[i] = first + strings.Join(breakLine(body, width-len(first), width-len(indent)), "\n"+indent)
 	}
 	return strings.Join(lines, "\n")
@@ -102,7 +105,7 @@ func breakCell(text string, width int) []string {
 	for _, line := range breakWords(text, width) {
 		for cells(line) > width {
 			head := prefixOfWidth(line, width)
-			if cut := strings.LastIndexAny(head, "/-_,"); cut >= len(head)/2 {
+			if cut := strings.LastIndexAny(head, "/-_,."); cut >= len(head)/2 {
 				head = head[:cut+1]
 			}
 			if head == line { // one character is wider than the cell
