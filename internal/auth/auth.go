@@ -28,6 +28,7 @@ type Authenticator struct {
 	hashes   *verifier
 	tokens   *apiTokens
 	rates    *rateLimiter
+	ended    endedSessions
 	logger   *slog.Logger
 }
 

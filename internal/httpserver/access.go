@@ -17,13 +17,18 @@ func (a API) checkAccess(authenticator *auth.Authenticator, next http.Handler) h
 	if a.Anonymous {
 		return next
 	}
-	return &guard{api: a, auth: authenticator, next: next}
+	g := &guard{api: a, auth: authenticator, next: next}
+	if a.Pages != nil {
+		g.pages = a.Pages.New(next, &Sessions{g})
+	}
+	return g
 }
 
 type guard struct {
-	api  API
-	auth *auth.Authenticator
-	next http.Handler
+	api   API
+	auth  *auth.Authenticator
+	next  http.Handler
+	pages http.Handler // nil without API.Pages
 }
 
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -34,15 +39,20 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
+	if g.pages != nil && a.Pages.selects(r) {
+		g.servePages(w, r)
+		return
+	}
 	if a.handleCORS(w, r) {
 		return
 	}
 	policy := g.auth.Policy()
 	open := a.Open != nil && a.Open(r)
 	var err *api.Error
-	if !open && !policy.Required() && !isSafeHost(policy, r) {
-		err = api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
-	} else if !a.SkipOriginCheck {
+	if !open {
+		err = checkHost(policy, r)
+	}
+	if err == nil && !a.SkipOriginCheck {
 		err = a.checkOrigin(r)
 	}
 	switch {
@@ -56,6 +66,14 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		g.serveProtected(w, r, policy)
 	}
+}
+
+// checkHost rejects an unknown host name on a peer that requires no credentials.
+func checkHost(policy *auth.Policy, r *http.Request) *api.Error {
+	if policy.Required() || isSafeHost(policy, r) {
+		return nil
+	}
+	return api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
 }
 
 // isSafeHost reports whether r cannot be the result of DNS rebinding, in which a web page
@@ -96,7 +114,7 @@ func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *a
 		}
 	}
 	if caller.Token != "" {
-		g.serveWhileValid(w, r, caller.Token)
+		g.serveWhileValid(w, r, caller.Token, g.next, g.api.Deny)
 		return
 	}
 	g.next.ServeHTTP(w, r)
@@ -117,6 +135,17 @@ func (g *guard) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.
 // refuse sends the error response for a refusal, after the delay for a failed login. limit is the
 // reason to report to Events if the refusal is for a rate limit.
 func (g *guard) refuse(w http.ResponseWriter, r *http.Request, refusal *auth.Refusal, limit string) {
+	g.delayRefusal(w, r, refusal, limit)
+	if refusal.Err.Code == api.CodeUnauthorized {
+		w.Header().Add("WWW-Authenticate", `Bearer realm="Restricted Cluster API"`)
+		w.Header().Add("WWW-Authenticate", `Basic realm="Restricted Cluster API"`)
+	}
+	g.api.Deny(w, refusal.Err)
+}
+
+// delayRefusal reports a refusal to Events, and either waits out the delay for a failed login or sets
+// Retry-After.
+func (g *guard) delayRefusal(w http.ResponseWriter, r *http.Request, refusal *auth.Refusal, limit string) {
 	switch refusal.Err.Code {
 	case api.CodeRateLimited:
 		g.api.reportRefused(limit)
@@ -127,12 +156,9 @@ func (g *guard) refuse(w http.ResponseWriter, r *http.Request, refusal *auth.Ref
 		case <-time.After(refusal.Wait):
 		case <-r.Context().Done():
 		}
-		w.Header().Add("WWW-Authenticate", `Bearer realm="Restricted Cluster API"`)
-		w.Header().Add("WWW-Authenticate", `Basic realm="Restricted Cluster API"`)
 	default:
 		w.Header().Set("Retry-After", "1")
 	}
-	g.api.Deny(w, refusal.Err)
 }
 
 // as returns r with the caller in its context, and with the route.Gate through which route.Admit

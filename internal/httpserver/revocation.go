@@ -14,7 +14,8 @@ import (
 const recheckInterval = time.Second
 
 // serveWhileValid serves a request, and ends it if its API token stops being valid.
-func (g *guard) serveWhileValid(w http.ResponseWriter, r *http.Request, token string) {
+func (g *guard) serveWhileValid(w http.ResponseWriter, r *http.Request, token string, next http.Handler,
+	deny func(http.ResponseWriter, *api.Error)) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 	watch := &tokenWatch{check: func() *api.Error { return g.auth.Recheck(token) }, cancel: cancel,
@@ -22,11 +23,11 @@ func (g *guard) serveWhileValid(w http.ResponseWriter, r *http.Request, token st
 	watch.start()
 	defer watch.stop() // also if the handler panics
 	out := &recorder.Writer{ResponseWriter: w}
-	g.next.ServeHTTP(out, r.WithContext(ctx))
+	next.ServeHTTP(out, r.WithContext(ctx))
 	switch err := watch.stop(); {
 	case err == nil:
 	case out.Status == 0:
-		g.api.Deny(w, err)
+		deny(w, err)
 	default:
 		out.Flush()
 		panic(http.ErrAbortHandler) // a stream must not look complete

@@ -60,6 +60,8 @@ type API struct {
 	SkipOriginCheck bool
 	// Tokens enables POST /token, which exchanges a password for a temporary access token.
 	Tokens bool
+	// Pages, if set, adds a web interface to the listener.
+	Pages *Pages
 	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
 	Anonymous bool
 	// PerClient limits the concurrent requests of one client; 0 means no limit. Clients behind a local
