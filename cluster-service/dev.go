@@ -68,6 +68,9 @@ func (p program) printDevPeers(peers []dev.Peer) {
 			"    cluster swarm   %s\n    IPFS swarm      %s\n    data directory  %s\n",
 			peer.Name, peer.ID, peer.REST, peer.Proxy, peer.Pinsvc, peer.Cluster, peer.Swarm, peer.Dir)
 	}
+	if url := peers[0].Dashboard; url != "" {
+		fmt.Fprintf(p.out, "\nDashboard: %s\n", url)
+	}
 	fmt.Fprint(p.out, "\nTry, in another terminal:\n\n")
 	if peers[0].REST != config.New().RESTListen[0] {
 		fmt.Fprintf(p.out, "  export CLUSTER_CTL_HOST=%s\n", peers[0].REST)

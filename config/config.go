@@ -26,6 +26,7 @@ type Config struct {
 	RESTLibp2p    []string // multiaddrs for the REST API over libp2p
 	RESTSecret    secret   // required from libp2p clients; "": none
 	RESTOrigins   []string // allowed CORS origins of the REST API
+	Dashboard     bool     // serve the web dashboard on the REST listener
 	ProxyListen   []string
 	ProxyOrigins  []string // allowed CORS origins of the proxy
 	QuickPins     bool     // the proxy does not wait for a pin's blocks
@@ -170,6 +171,7 @@ func New() Config {
 		ClusterListen:  []string{"/ip4/127.0.0.1/tcp/9096"},
 		Voters:         5,
 		RESTListen:     []string{"/ip4/127.0.0.1/tcp/9094"},
+		Dashboard:      true,
 		ProxyListen:    []string{"/ip4/127.0.0.1/tcp/9095"},
 		PinsvcListen:   []string{"/ip4/127.0.0.1/tcp/9097"},
 		UploadPause:    5 * time.Minute,

@@ -98,6 +98,7 @@ func (d *Daemon) listeners() []listener {
 		Deny:           httpserver.DenyREST,
 		Open:           func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
 		Signed:         restapi.IsUploadURL,
+		Pages:          d.dashboard(),
 		Health:         restapi.NewHealth(d),
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },

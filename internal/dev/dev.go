@@ -52,6 +52,8 @@ type Peer struct {
 	Pinsvc  string `json:"pinning_service"`
 	Cluster string `json:"cluster"`
 	Swarm   string `json:"ipfs_swarm"`
+	// Dashboard is a URL, or empty if the dashboard is turned off.
+	Dashboard string `json:"dashboard,omitempty"`
 }
 
 // Cluster is a set of peers in one process.
@@ -77,9 +79,20 @@ func New(opts Options) (*Cluster, error) {
 		}
 		c.cfgs = append(c.cfgs, cfg)
 		c.peers = append(c.peers, Peer{Name: cfg.PeerName, Dir: filepath.Join(opts.Dir, cfg.PeerName), REST: cfg.RESTListen[0],
-			Proxy: cfg.ProxyListen[0], Pinsvc: cfg.PinsvcListen[0], Cluster: cfg.ClusterListen[0], Swarm: cfg.IPFSSwarm[0]})
+			Proxy: cfg.ProxyListen[0], Pinsvc: cfg.PinsvcListen[0], Cluster: cfg.ClusterListen[0], Swarm: cfg.IPFSSwarm[0], Dashboard: dashboardURL(cfg)})
 	}
 	return c, nil
+}
+
+func dashboardURL(cfg config.Config) string {
+	if !cfg.Dashboard {
+		return ""
+	}
+	scheme := "http"
+	if cfg.TLSCert != "" && cfg.ServesTLS("restapi") {
+		scheme = "https"
+	}
+	return scheme + "://127.0.0.1:" + path.Base(cfg.RESTListen[0]) + "/ui/"
 }
 
 // settings returns the configuration of peer k, which listens on loopback only.

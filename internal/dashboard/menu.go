@@ -1,0 +1,44 @@
+package dashboard
+
+import "github.com/holdfast-ipfs/holdfast/api"
+
+type menuGroup struct {
+	Title   string
+	Entries []menuEntry
+}
+
+type menuEntry struct {
+	Name  string // also the name of its icon
+	Label string
+	URL   string
+	scope api.Scope // empty if every caller may open it
+}
+
+// menu returns the pages that the caller may open.
+func (v *request) menu() (groups []menuGroup) {
+	for _, all := range []menuGroup{
+		{"Cluster", []menuEntry{
+			{"overview", "Overview", "/ui/", ""},
+			{"peers", "Peers", "/ui/peers", api.ScopeAdmin}}},
+		{"Content", []menuEntry{
+			{"pins", "Pins", "/ui/pins", api.ScopeRead},
+			{"upload", "Upload", "/ui/upload", api.ScopeAdd},
+			{"usage", "Usage", "/ui/usage", api.ScopeRead}}},
+		{"Manage", []menuEntry{
+			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},
+			{"tokens", "Tokens", "/ui/tokens", api.ScopeAdmin},
+			{"webhooks", "Webhooks", "/ui/webhooks", api.ScopeWebhook},
+			{"audit", "Audit log", "/ui/audit", api.ScopeRead}}},
+	} {
+		group := menuGroup{Title: all.Title}
+		for _, entry := range all.Entries {
+			if entry.scope == "" || v.may(entry.scope) {
+				group.Entries = append(group.Entries, entry)
+			}
+		}
+		if len(group.Entries) > 0 {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}

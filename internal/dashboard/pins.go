@@ -1,0 +1,217 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// pinRow is a pin in a list.
+type pinRow struct {
+	Cid       api.Cid
+	Name      string
+	Namespace string
+	Created   time.Time
+	pinSummary
+}
+
+// pinSummary condenses the statuses of a pin's holders.
+type pinSummary struct {
+	Status            badge
+	Complete, Holders int
+	Bytes             uint64 // size of a complete copy; 0 if unknown
+}
+
+func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
+	var s pinSummary
+	var seen api.TrackerStatus
+	for _, holder := range info.PeerMap {
+		status := holder.Trusted()
+		if status == api.StatusRemote || status == api.StatusUnpinned {
+			continue
+		}
+		s.Holders, seen = s.Holders+1, seen|status
+		if status == api.StatusPinned {
+			s.Complete, s.Bytes = s.Complete+1, max(s.Bytes, holder.Bytes)
+		}
+	}
+	failing := seen&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0
+	switch {
+	case s.Holders == 0:
+		s.Status = badge{toneNeutral, "unknown"}
+	case s.Complete == s.Holders:
+		s.Status = badge{toneGood, "pinned"}
+	case failing && s.Complete > 0:
+		s.Status = badge{toneWarn, "degraded"}
+	case info.Stuck(now):
+		s.Status = badge{toneBad, "stuck"}
+	case seen&api.StatusPinning != 0 || s.Complete > 0:
+		s.Status = badge{toneInfo, "pinning"}
+	case failing:
+		s.Status = badge{toneBad, "failed"}
+	default:
+		s.Status = badge{toneInfo, "queued"}
+	}
+	return s
+}
+
+// search is the query of the pins page.
+type search struct {
+	filter api.PinFilter
+	cid    api.Cid           // if defined, the only pin to look up
+	status api.TrackerStatus // if set, the peers are asked, which is slower than an index
+}
+
+// parseSearch reads the search form. Every kind of search text is answered by an index of the pinset.
+func (v *request) parseSearch() (s search, err error) {
+	s.filter = api.PinFilter{Namespace: v.namespaceOrAll(), Limit: pageSize + 1}
+	switch text := v.query.Get("q"); {
+	case text == "":
+	case v.query.Get("by") == "name":
+		s.filter.Name = text
+	case v.query.Get("by") == "meta":
+		key, value, ok := strings.Cut(text, "=")
+		if !ok || key == "" {
+			return s, api.Errorf(api.CodeInvalid, "a metadata search has the form KEY=VALUE, such as project=website")
+		}
+		s.filter.Meta = map[string]string{key: value}
+	default:
+		if s.cid, err = api.ParseCid(strings.TrimPrefix(strings.TrimSpace(text), "/ipfs/")); err != nil {
+			s.cid, s.filter.NamePrefix = api.Cid{}, text
+		}
+	}
+	if text := v.query.Get("peer"); text != "" {
+		if s.filter.Peer, err = api.DecodePeer(text); err != nil {
+			return s, api.Errorf(api.CodeInvalid, "invalid peer ID: %w", err)
+		}
+	}
+	if text := v.query.Get("after"); text != "" {
+		if s.filter.After, err = api.ParseCid(text); err != nil {
+			return s, err
+		}
+	}
+	s.status, err = api.ParseTrackerStatus(v.query.Get("status"))
+	return s, err
+}
+
+type pinsData struct {
+	Rows       []pinRow
+	Pager      pager
+	Namespaces namespaceChoice
+	Filtered   bool
+	Cid        api.Cid // the search text, if it is a CID
+	Total      string  // number of matches; empty if they were not counted
+	CountURL   string  // counts the matches
+	StatusErr  *api.Error
+}
+
+func (v *request) pins() error {
+	ctx, cancel := v.context()
+	defer cancel()
+	how := view{Template: "pins", Title: "Pins", Section: "pins"}
+	data := pinsData{Namespaces: v.chooseNamespace(ctx, v.namespaceOrAll(), true), Filtered: true}
+	s, err := v.parseSearch()
+	if err != nil {
+		v.problem = describeError(err)
+		return render(v, how, data)
+	}
+	rows, err := v.findPins(ctx, s)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		v.problem = api.Errorf(api.CodeUnavailable, "The search took longer than %s. Narrow it by name, metadata or namespace.", pageTimeout)
+		return render(v, how, data)
+	}
+	if err != nil {
+		return err
+	}
+	next := ""
+	if len(rows) > pageSize {
+		rows, next = rows[:pageSize], rows[pageSize-1].Cid.String()
+	}
+	data.Rows, data.Pager, data.Cid = rows, v.cursorPager(next), s.cid
+	data.Filtered = !s.filter.SelectsAll() || s.cid.Defined() || s.status != 0
+	data.StatusErr = v.addStatuses(ctx, s.filter.Namespace, rows)
+	// Counting all pins reads a counter. Counting matches reads all of them, so it waits for a click.
+	switch counted := v.query.Has("count"); {
+	case data.Pager == pager{}:
+		data.Total = count(uint64(len(rows)), "pin")
+	case !data.Filtered || counted:
+		n, err := v.countPins(ctx, s)
+		if err != nil {
+			return err
+		}
+		data.Total = count(n, "pin")
+	default:
+		data.CountURL = v.here("count", "1")
+	}
+	how.Live = s.status == 0 && !v.query.Has("count")
+	return render(v, how, data)
+}
+
+func (v *request) countPins(ctx context.Context, s search) (uint64, error) {
+	if s.status != 0 {
+		return v.client.CountStatuses(ctx, api.StatusQuery{Pins: s.filter, Filter: s.status})
+	}
+	return v.client.Count(ctx, s.filter)
+}
+
+// findPins returns up to one row more than a page, without statuses.
+func (v *request) findPins(ctx context.Context, s search) (rows []pinRow, err error) {
+	var infos []api.GlobalPinInfo
+	switch {
+	case s.cid.Defined():
+		pin, err := v.client.In(s.filter.Namespace).Allocation(ctx, s.cid)
+		if err == nil {
+			infos = append(infos, pin.GlobalInfo())
+		} else if !errors.Is(err, api.ErrNotFound) {
+			return nil, err
+		}
+	case s.status != 0:
+		query := api.StatusQuery{Pins: s.filter, Filter: s.status, After: s.filter.After, Limit: s.filter.Limit}
+		infos, _, err = collect(v.client.StatusAll(ctx, query), 0, s.filter.Limit)
+	default:
+		var pins []api.Pin
+		pins, _, err = collect(v.client.Allocations(ctx, s.filter), 0, s.filter.Limit)
+		for _, pin := range pins {
+			infos = append(infos, pin.GlobalInfo())
+		}
+	}
+	for _, info := range infos {
+		rows = append(rows, pinRow{Cid: info.Cid, Name: info.Name, Namespace: cmp.Or(info.Namespace, api.DefaultNamespace),
+			Created: info.Created, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}})
+	}
+	return rows, err
+}
+
+// addStatuses asks the holders about the pins of one page.
+func (v *request) addStatuses(ctx context.Context, namespace string, rows []pinRow) *api.Error {
+	if len(rows) == 0 {
+		return nil
+	}
+	query := api.StatusQuery{Pins: api.PinFilter{Namespace: namespace}}
+	position := map[api.Cid]int{}
+	for i, row := range rows {
+		query.Cids, position[row.Cid] = append(query.Cids, row.Cid), i
+	}
+	var infos part[[]api.GlobalPinInfo]
+	var done sync.WaitGroup
+	infos.load(ctx, &done, func(ctx context.Context) ([]api.GlobalPinInfo, error) {
+		all, _, err := collect(v.client.StatusAll(ctx, query), 0, len(rows))
+		return all, err
+	})
+	done.Wait()
+	for _, info := range infos.Value {
+		if at, ok := position[info.Cid]; ok {
+			rows[at].pinSummary = summarize(info, time.Now())
+		}
+	}
+	return infos.Err
+}
+
+// Copies returns the complete and the allocated copies, such as "1 of 2".
+func (s pinSummary) Copies() string { return fmt.Sprintf("%d of %d", s.Complete, s.Holders) }
