@@ -142,10 +142,16 @@ func startPeers(t testing.TB, peers, shift int) []Peer {
 }
 
 // startPeersWith is startPeers with settings, given as environment variables.
-func startPeersWith(t testing.TB, peers, shift int, settings map[string]string) (running []Peer) {
+func startPeersWith(t testing.TB, peers, shift int, settings map[string]string) []Peer {
 	t.Helper()
 	lookUp := func(name string) (string, bool) { value, ok := settings[name]; return value, ok }
-	cluster, err := New(Options{Peers: peers, Dir: t.TempDir(), Shift: shift, Environment: lookUp})
+	return runPeers(t, Options{Peers: peers, Dir: t.TempDir(), Shift: shift, Environment: lookUp})
+}
+
+// runPeers runs a cluster until the test ends.
+func runPeers(t testing.TB, opts Options) (running []Peer) {
+	t.Helper()
+	cluster, err := New(opts)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,6 +40,8 @@ type Options struct {
 	Version     api.Version
 	Logger      *slog.Logger
 	Environment func(string) (string, bool) // looks up the environment variables with settings for all peers
+
+	commandVersion uint32 // see daemon.Seams; benchmarks set it to compare versions
 }
 
 // Peer describes a running peer. Addresses are multiaddrs.
@@ -244,7 +246,7 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 	if err != nil {
 		return nil, err
 	}
-	return daemon.New(daemon.Options{Peer: loaded, Config: c.cfgs[k],
+	return daemon.New(daemon.Options{Peer: loaded, Config: c.cfgs[k], Seams: daemon.Seams{CommandVersion: c.opts.commandVersion},
 		Peers: len(c.peers), Version: c.opts.Version, Logger: c.opts.Logger})
 }
 

@@ -110,7 +110,10 @@ func (k *checker) unsettled() error {
 			return err
 		}
 	}
-	return k.checkStatus(members, pins)
+	if err := k.checkStatus(members, pins); err != nil {
+		return err
+	}
+	return checkEvents(members[0])
 }
 
 // checkHashes checks INV-HASH: all members have the same state.

@@ -1,0 +1,121 @@
+package dev
+
+import (
+	"context"
+	"flag"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/util/heaptuner"
+)
+
+var (
+	benchPairs       = flag.Int("pairs", 3, "pairs of measurements in the benchmarks of events")
+	benchBulkPins    = flag.Uint64("bulk-pins", 100_000, "pins in each measurement of BenchmarkEventsBulk")
+	benchSubscribers = flag.Int("subscribers", 1000, "subscribers in BenchmarkEventsSubscribers")
+	benchPhase       = flag.Duration("phase", 3*time.Second, "length of each measurement of BenchmarkEventsSubscribers")
+)
+
+// costPercent returns the median, over pairs of rates, of how much lower the second is than the first.
+func costPercent(without, with []float64) float64 {
+	costs := make([]float64, len(with))
+	for i := range costs {
+		costs[i] = 100 * (1 - with[i]/without[i])
+	}
+	slices.Sort(costs)
+	return costs[len(costs)/2]
+}
+
+// BenchmarkEventsBulk compares a bulk write on three peers with and without events, which the command version
+// before theirs does not record. Each measurement has a new cluster. The goal is a cost of at most 10%.
+//
+//	go test ./internal/dev -run '^$' -bench EventsBulk -benchtime 1x
+func BenchmarkEventsBulk(b *testing.B) {
+	b.Cleanup(heaptuner.Start(3 * heaptuner.PeerHeadroom))
+	rates := map[string][]float64{}
+	for range *benchPairs {
+		for i, name := range []string{"without", "with"} {
+			b.Run(name, func(b *testing.B) {
+				p := runPeers(b, Options{Peers: 3, Dir: b.TempDir(), Shift: freeShift(b, 3), commandVersion: api.EventsSince - 1 + uint32(i),
+					Environment: func(string) (string, bool) { return "", false }})[0]
+				c := newTenant(b, p, api.DefaultNamespace, api.NamespaceChange{})
+				if _, err := collect(c.Events(b.Context(), api.EventQuery{NoFollow: true})); (err == nil) != (name == "with") {
+					b.Fatalf("events of the cluster %s them: %v", name, err)
+				}
+				begun := time.Now()
+				c.pinMany(multihash.SHA2_256, 0, *benchBulkPins)
+				rate := float64(*benchBulkPins) / time.Since(begun).Seconds()
+				rates[name] = append(rates[name], rate)
+				b.ReportMetric(rate, "pins/s")
+				b.ReportMetric(0, "ns/op")
+			})
+		}
+	}
+	b.Run("median", func(b *testing.B) {
+		b.ReportMetric(costPercent(rates["without"], rates["with"]), "cost-%")
+		b.ReportMetric(0, "ns/op")
+	})
+}
+
+// BenchmarkEventsSubscribers compares single pins from one client on three peers with and without subscribers
+// on the same peer. The pins complete, so each has two events. The subscribers run in this process, and either
+// receive every event or wait for a CID of their own. The goal is a cost of at most 20%.
+//
+//	go test ./internal/dev -run '^$' -bench EventsSubscribers -benchtime 1x
+func BenchmarkEventsSubscribers(b *testing.B) {
+	b.Cleanup(heaptuner.Start(3 * heaptuner.PeerHeadroom))
+	p := startPeers(b, 3, freeShift(b, 3))[0]
+	c, key := must(client.New(client.Config{Addrs: []string{p.REST}}))(b), uint64(0)
+	measure := func(subscribers int, query func(i int) string) float64 {
+		stop := subscribeMany(b, p, subscribers, query)
+		defer stop()
+		first, begun := key, time.Now()
+		for ; time.Since(begun) < *benchPhase; key++ {
+			must(c.Pin(b.Context(), rawCid(b, multihash.IDENTITY, key), api.PinOptions{}))(b)
+		}
+		return float64(key-first) / time.Since(begun).Seconds()
+	}
+	var none, all, own []float64
+	measure(0, nil) // warms up
+	for range *benchPairs {
+		all = append(all, measure(*benchSubscribers, func(int) string { return "" }))
+		none = append(none, measure(0, nil))
+		own = append(own, measure(*benchSubscribers, func(i int) string { return "cid=" + rawCid(b, multihash.IDENTITY, key+uint64(i)).String() }))
+	}
+	b.ReportMetric(slices.Max(none), "pins/s")
+	b.ReportMetric(costPercent(none, all), "all-events-cost-%")
+	b.ReportMetric(costPercent(none, own), "own-cid-cost-%")
+	b.ReportMetric(0, "ns/op")
+}
+
+// subscribeMany opens streams of events and reads them until stop is called.
+func subscribeMany(b *testing.B, p Peer, count int, query func(i int) string) (stop func()) {
+	_, host, err := manet.DialArgs(multiaddr.StringCast(p.REST))
+	url := "http://" + must(host, err)(b) + "/events?"
+	ctx, cancel := context.WithCancel(b.Context())
+	var readers sync.WaitGroup
+	for i := range count {
+		response := must(http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, "GET", url+query(i), nil))(b)))(b)
+		if !strings.HasPrefix(response.Status, "200") {
+			b.Fatalf("subscriber %d: %s", i, response.Status)
+		}
+		readers.Go(func() {
+			defer response.Body.Close()
+			if _, err := io.Copy(io.Discard, response.Body); ctx.Err() == nil {
+				b.Errorf("the stream of subscriber %d ended: %v", i, err)
+			}
+		})
+	}
+	return func() { cancel(); readers.Wait() }
+}
