@@ -41,7 +41,9 @@ type Options struct {
 	Logger      *slog.Logger
 	Environment func(string) (string, bool) // looks up the environment variables with settings for all peers
 
-	commandVersion uint32 // see daemon.Seams; benchmarks set it to compare versions
+	// For benchmarks.
+	commandVersion uint32 // see daemon.Seams
+	allFiles       bool   // each peer budgets connections as if it had the process's open file limit to itself
 }
 
 // Peer describes a running peer. Addresses are multiaddrs.
@@ -246,8 +248,12 @@ func (c *Cluster) open(ctx context.Context, k int, first *daemon.Daemon) (*daemo
 	if err != nil {
 		return nil, err
 	}
+	sharing := len(c.peers)
+	if c.opts.allFiles {
+		sharing = 1
+	}
 	return daemon.New(daemon.Options{Peer: loaded, Config: c.cfgs[k], Seams: daemon.Seams{CommandVersion: c.opts.commandVersion},
-		Peers: len(c.peers), Version: c.opts.Version, Logger: c.opts.Logger})
+		Peers: sharing, Version: c.opts.Version, Logger: c.opts.Logger})
 }
 
 func (c *Cluster) join(ctx context.Context, k int, first *daemon.Daemon) error {

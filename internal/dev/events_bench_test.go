@@ -27,6 +27,11 @@ var (
 	benchPhase       = flag.Duration("phase", 3*time.Second, "length of each measurement of BenchmarkEventsSubscribers")
 )
 
+func threePeers(b *testing.B, opts Options) []Peer {
+	opts.Peers, opts.Dir, opts.Shift, opts.Environment = 3, b.TempDir(), freeShift(b, 3), func(string) (string, bool) { return "", false }
+	return runPeers(b, opts)
+}
+
 // costPercent returns the median, over pairs of rates, of how much lower the second is than the first.
 func costPercent(without, with []float64) float64 {
 	costs := make([]float64, len(with))
@@ -47,8 +52,7 @@ func BenchmarkEventsBulk(b *testing.B) {
 	for range *benchPairs {
 		for i, name := range []string{"without", "with"} {
 			b.Run(name, func(b *testing.B) {
-				p := runPeers(b, Options{Peers: 3, Dir: b.TempDir(), Shift: freeShift(b, 3), commandVersion: api.EventsSince - 1 + uint32(i),
-					Environment: func(string) (string, bool) { return "", false }})[0]
+				p := threePeers(b, Options{commandVersion: api.EventsSince - 1 + uint32(i)})[0]
 				c := newTenant(b, p, api.DefaultNamespace, api.NamespaceChange{})
 				if _, err := collect(c.Events(b.Context(), api.EventQuery{NoFollow: true})); (err == nil) != (name == "with") {
 					b.Fatalf("events of the cluster %s them: %v", name, err)
@@ -68,17 +72,18 @@ func BenchmarkEventsBulk(b *testing.B) {
 	})
 }
 
-// BenchmarkEventsSubscribers compares single pins from one client on three peers with and without subscribers
-// on the same peer. The pins complete, so each has two events. The subscribers run in this process, and either
-// receive every event or wait for a CID of their own. The goal is a cost of at most 20%.
+// BenchmarkEventsSubscribers compares single pins from one client on three peers with and without subscribers.
+// The pins complete, so each has two events. The subscribers run in this process, are spread over the peers,
+// and either receive every event or wait for a CID of their own. The goal is a cost of at most 20%. It needs
+// an open file limit of 16,384.
 //
 //	go test ./internal/dev -run '^$' -bench EventsSubscribers -benchtime 1x
 func BenchmarkEventsSubscribers(b *testing.B) {
 	b.Cleanup(heaptuner.Start(3 * heaptuner.PeerHeadroom))
-	p := startPeers(b, 3, freeShift(b, 3))[0]
-	c, key := must(client.New(client.Config{Addrs: []string{p.REST}}))(b), uint64(0)
+	peers := threePeers(b, Options{allFiles: true})
+	c, key := must(client.New(client.Config{Addrs: []string{peers[0].REST}}))(b), uint64(0)
 	measure := func(subscribers int, query func(i int) string) float64 {
-		stop := subscribeMany(b, p, subscribers, query)
+		stop := subscribeMany(b, peers, subscribers, query)
 		defer stop()
 		first, begun := key, time.Now()
 		for ; time.Since(begun) < *benchPhase; key++ {
@@ -100,13 +105,13 @@ func BenchmarkEventsSubscribers(b *testing.B) {
 }
 
 // subscribeMany opens streams of events and reads them until stop is called.
-func subscribeMany(b *testing.B, p Peer, count int, query func(i int) string) (stop func()) {
-	_, host, err := manet.DialArgs(multiaddr.StringCast(p.REST))
-	url := "http://" + must(host, err)(b) + "/events?"
+func subscribeMany(b *testing.B, peers []Peer, count int, query func(i int) string) (stop func()) {
 	ctx, cancel := context.WithCancel(b.Context())
 	var readers sync.WaitGroup
 	for i := range count {
-		response := must(http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, "GET", url+query(i), nil))(b)))(b)
+		_, host, err := manet.DialArgs(multiaddr.StringCast(peers[i%len(peers)].REST))
+		url := "http://" + must(host, err)(b) + "/events?" + query(i)
+		response := must(http.DefaultClient.Do(must(http.NewRequestWithContext(ctx, "GET", url, nil))(b)))(b)
 		if !strings.HasPrefix(response.Status, "200") {
 			b.Fatalf("subscriber %d: %s", i, response.Status)
 		}

@@ -19,7 +19,7 @@ const (
 	recentPages  = 64
 	// The feed pauses after it has woken the subscribers, for longer if there are many. That bounds the time
 	// spent on writing to their connections, and a busy cluster then sends several events in each write.
-	pausePerSubscriber = 500 * time.Microsecond
+	pausePerSubscriber = 1500 * time.Microsecond
 	minPause           = 5 * time.Millisecond
 	maxPause           = 500 * time.Millisecond
 )
