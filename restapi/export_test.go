@@ -15,6 +15,8 @@ func Routes() []route.Route {
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
 		Uploads: struct{ Uploads }{}}
 	config.Events = struct{ Events }{}
+	type summaries = Overview // a field named Overview would hide the method
+	config.Overview, config.Content = struct{ summaries }{}, struct{ Content }{}
 	for _, o := range (&server{config: config}).operations() {
 		out = append(out, o.Route)
 	}

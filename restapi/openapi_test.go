@@ -131,6 +131,9 @@ func responses(s *shapes, r route.Route, example response) object {
 	if len(some) > 1 {
 		content["schema"] = object{"anyOf": some}
 	}
+	if r.Media == "application/octet-stream" {
+		content["schema"] = object{"type": "string", "format": "binary"}
+	}
 	description := "success"
 	if r.Stream {
 		description = "one JSON value per line; the schema describes one line"
@@ -190,7 +193,7 @@ func conforms(t *testing.T, doc *openapi3.T, r route.Route, got response) {
 		t.Errorf("%s: %d with a body of type %q, which is not described", name(r), got.status, got.media)
 		return
 	}
-	if got.media == "text/plain" {
+	if got.media == "application/octet-stream" || got.media == "text/plain" {
 		return
 	}
 	for line := range strings.Lines(got.body) {

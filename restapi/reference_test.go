@@ -177,7 +177,8 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
-		Events:       exampleEvents(service),
+		Events:   exampleEvents(service),
+		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
 		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -284,6 +285,8 @@ func describeResponses(s *shapes, r route.Route) string {
 		text = fmt.Sprintf("Response: %d %s.", r.Status, http.StatusText(r.Status))
 	case r.Method == http.MethodPost && r.Path == "/peers": // always fails
 		text = ""
+	case r.Media == "application/octet-stream":
+		text = "Response: an attachment of type `application/octet-stream`."
 	case r.Stream:
 		text = "Response: one JSON value per line (204 if there are none): " + strings.Join(kinds, " or ") + "."
 	case len(kinds) > 0:
