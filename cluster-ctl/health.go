@@ -8,7 +8,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
@@ -65,70 +64,33 @@ func aliveCommand(p *program) *cli.Command {
 }
 
 func alertsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:  "alerts",
 		Usage: "List active alerts and how to fix them",
-		Description: "Lists the newest alert first and prints nothing if there is none. The exit code is 0 either way. " +
+		Description: "Lists the newest alert first. Piped output is empty if there is none. The exit code is 0 either way. " +
 			"docs/operations/monitoring.md explains each alert.",
-		Flags: []cli.Flag{&cli.BoolFlag{Name: "history", Usage: "include resolved alerts: the last 1,000 that the contacted peer has seen"}},
-		Action: func(c *cli.Context) error {
-			if c.Bool("history") {
-				records, err := p.cluster.AlertHistory(c.Context)
-				return printResult(&p.Screen, records, err, show.AlertHistory)
-			}
-			alerts, err := p.cluster.Alerts(c.Context)
-			if err != nil {
-				return err
-			}
-			if !p.JSON {
-				text := show.Alert
-				if p.compat {
-					text = show.Expired
-				}
-				for _, alert := range alerts {
-					text(p.Out, alert)
-				}
-				return nil
-			}
-			return show.One(&p.Screen, alerts, func(io.Writer, []api.Alert) {})
-		},
-	}
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "history", Usage: "include resolved alerts: the last 1,000 that the contacted peer has seen"}},
+		Action: p.listAlerts,
+	})
 }
 
 func metricsCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:        "metrics",
 		Usage:       "Show the latest metrics reported by peers: free space, queue length, pin count, tags",
 		ArgsUsage:   "[NAME]",
 		Description: "Without NAME, lists the metric names.",
-		Action: func(c *cli.Context) error {
-			if c.Args().Len() > 1 {
-				return usagef("expected at most one metric name; 'cluster-ctl health metrics' lists the names")
-			}
-			if !c.Args().Present() {
-				names, err := p.cluster.Observe().MetricNames(c.Context)
-				return printResult(&p.Screen, names, err, func(w io.Writer, names []string) {
-					for _, n := range names {
-						fmt.Fprintln(w, show.Name(n))
-					}
-				})
-			}
-			metrics, err := p.cluster.Observe().Metrics(c.Context, c.Args().First())
-			return printResult(&p.Screen, metrics, err, show.Metrics)
-		},
-	}
+		Action:      p.listMetrics,
+	})
 }
 
 func bandwidthCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:        "bandwidth",
 		Usage:       "Show the peer's cluster traffic by protocol",
 		Description: "Shows the totals since the peer started and the current rates. Traffic of its IPFS node is not included.",
-		Action: func(c *cli.Context) error {
-			bandwidth, err := p.cluster.Observe().Bandwidth(c.Context)
-			return printResult(&p.Screen, bandwidth, err, show.Bandwidth)
-		},
-	}
+		Action:      p.listBandwidth,
+	})
 }
 
 func graphCommand(p *program) *cli.Command {
