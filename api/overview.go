@@ -85,8 +85,9 @@ type Throughput struct {
 
 // Workload is the part of a PeerReport that an Overview sums.
 type Workload struct {
-	Pinned, Pinning, Queued, Failed uint64     // the peer's replicas by status
-	Total                           Throughput // since the process started
+	Pinned, Pinning, Queued, Failed uint64        // the peer's replicas by status
+	Total                           Throughput    // since the process started
+	Uptime                          time.Duration // since the first report of the process
 }
 
 // HistoryRange selects the samples of an Overview.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	gopath "path"
 
 	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
@@ -14,15 +15,23 @@ import (
 )
 
 // contentPathHelp describes the argument of get, cat and ls.
-const contentPathHelp = "PATH is a CID, CID/name…, /ipfs/… or /ipns/…. Any peer serves all of the cluster's content. " +
-	"With a namespace's token, PATH must begin with a CID that the namespace pins."
+const contentPathHelp = "PATH is a CID, CID/name…, /ipfs/… or /ipns/…. With --name it is optional, and is a path inside that pin. " +
+	"Any peer serves all of the cluster's content. With a namespace's token, PATH must begin with a CID that the namespace pins."
 
-// contentPath returns the one argument of get, cat or ls.
+// contentPath returns the path that the argument and --name of get, cat or ls identify.
 func (p *program) contentPath(c *cli.Context) (api.Path, error) {
-	if c.Args().Len() != 1 {
+	text := c.Args().First()
+	if c.Args().Len() > 1 || !namesPin(c) {
 		return "", usagef("expected one CID or path, got %d arguments", c.Args().Len())
 	}
-	path, err := api.ParseContentPath(c.Args().First())
+	if c.IsSet("name") {
+		id, err := p.resolvePin(c.Context, c.String("name"))
+		if err != nil {
+			return "", err
+		}
+		text = "/ipfs/" + id.String() + gopath.Clean("/"+text)
+	}
+	path, err := api.ParseContentPath(text)
 	if err != nil {
 		return "", usagef("%v", err)
 	}
@@ -37,6 +46,7 @@ func lsCommand(p *program) *cli.Command {
 		Description: contentPathHelp + "\n\nEntries come in their stored order, which is not alphabetical in a large directory. " +
 			"Piped output has one line for each: CID, type, size in bytes and name. 'pin ls' lists the pins.",
 		Flags: []cli.Flag{
+			pinNameFlag(),
 			&cli.IntFlag{Name: "offset", Usage: "skip the first `N` entries"},
 			&cli.IntFlag{Name: "limit", Usage: "list at most `N` entries", DefaultText: "all"},
 		},
@@ -103,6 +113,7 @@ func catCommand(p *program) *cli.Command {
 		Description: contentPathHelp + "\n\nThe exit code is 0 only if the output is complete.\n\n" +
 			"Example:\n  cluster-ctl cat --offset 1MiB --length 512 CID/logs/today.log",
 		Flags: []cli.Flag{
+			pinNameFlag(),
 			&cli.StringFlag{Name: "offset", Usage: "skip the first `SIZE` bytes, such as 100 or 4MiB"},
 			&cli.StringFlag{Name: "length", Usage: "write at most `SIZE` bytes", DefaultText: "the rest"},
 		},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -24,7 +25,8 @@ func getCommand(p *program) *cli.Command {
 			"or an interrupt. Nothing is written outside the target, and symlinks are created but never followed.\n\n" +
 			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH",
+			pinNameFlag(),
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH or --name",
 				Usage: "save as `TARGET`; a single file goes inside an existing directory, and - writes an archive to stdout"},
 			&cli.StringFlag{Name: "format", Value: "files", Usage: "`FORMAT` to save: files, tar, or car for the blocks of any DAG"},
 			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files; other files in an existing directory are kept"},
@@ -40,7 +42,7 @@ func (p *program) get(c *cli.Context) error {
 	}
 	format := api.ArchiveFormat(c.String("format"))
 	archive := format == api.ArchiveTar || format == api.ArchiveCAR
-	target := extract.Target{Path: c.String("output"), Name: path.Base(), Overwrite: c.Bool("force")}
+	target := extract.Target{Path: c.String("output"), Name: defaultName(c, path), Overwrite: c.Bool("force")}
 	switch {
 	case !archive && format != "files":
 		return usagef("unknown format %q; use files, tar or car", format)
@@ -70,6 +72,14 @@ func (p *program) get(c *cli.Context) error {
 	return printResult(&p.Screen, saved, err, func(w io.Writer, r extract.Result) {
 		fmt.Fprintf(w, "saved %s (%s, %s)\n", show.Name(r.Path), english.Plural(r.Files, "file", ""), humanize.IBytes(r.Bytes))
 	})
+}
+
+// defaultName returns the name of a download that --output does not name.
+func defaultName(c *cli.Context, path api.Path) string {
+	if name := filepath.Base(c.String("name")); !c.Args().Present() && name != "." && filepath.IsLocal(name) {
+		return name
+	}
+	return path.Base()
 }
 
 func (p *program) saveDownload(ctx context.Context, path api.Path, format api.ArchiveFormat,

@@ -21,7 +21,14 @@ func (s *snapshot) activities() []api.Activity {
 	if left := s.Replicas.Pinning + s.Replicas.Queued; left > 0 {
 		out = append(out, api.Activity{Kind: api.ActivityFetch, Summary: "Fetching " + count(left, "replica", "replicas") + "."})
 	}
+	for i := range out {
+		out[i].Waiting = slices.DeleteFunc(slices.Clone(out[i].Waiting), s.isAlertMessage)
+	}
 	return append(out, s.maintenanceWindows()...)
+}
+
+func (s *snapshot) isAlertMessage(text string) bool {
+	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Message == text })
 }
 
 // source returns the leader's progress with one kind of move. It is zero if that is unknown.
@@ -44,7 +51,7 @@ func (s *snapshot) moves(kind api.ActivityKind, reason api.RepairReason, doing s
 	if source.PinsLeft != nil {
 		doing += ": " + count(*source.PinsLeft, "pin", "pins") + " left"
 	}
-	if source.SecondsLeft != nil {
+	if source.SecondsLeft != nil && len(source.Blocked) == 0 {
 		doing += fmt.Sprintf(", about %s", time.Duration(*source.SecondsLeft)*time.Second)
 	}
 	return api.Activity{Kind: kind, Summary: doing + ".", Waiting: source.Blocked}

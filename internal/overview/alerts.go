@@ -64,6 +64,8 @@ func (s *snapshot) alertProblem(alert api.Alert) api.HealthProblem {
 	switch {
 	case !known:
 		kind = alertKind{summary: "PEER has the alert " + alert.Name, remedy: "See docs/operations/monitoring.md."}
+	case alert.Name == api.AlertPing:
+		alert.Message = s.views[alert.Peer].Absence().Text() // without the remedy
 	case alert.Name == api.AlertNoLeader && alert.Peer == s.self:
 		kind.summary, kind.critical = "this peer cannot reach a leader, so its writes fail", true
 	}

@@ -15,9 +15,9 @@ const (
 	hourSamples    = 360
 	// Each of the daySamples combines samplesPerStep samples.
 	daySamples, samplesPerStep = 288, 30
-	// youngReports is the number of reports within which a process counts as started during the
-	// interval. For an older one that is seen for the first time, the time of its work is unknown.
-	youngReports = 10
+	// youngProcess is the uptime up to which all work of a peer that is seen for the first time counts
+	// in the current interval. When an older one did its work is unknown.
+	youngProcess = 3 * sampleInterval
 )
 
 // history keeps the samples of the last hour, and coarser ones of the last day.
@@ -51,7 +51,7 @@ func (h *history) record(wall time.Time, pins uint64, views []api.PeerView) {
 			continue
 		}
 		now := counter{report.Process, report.Workload.Total}
-		if before, known := h.counters[report.Peer]; known || report.Seq <= youngReports {
+		if before, known := h.counters[report.Peer]; known || report.Workload.Uptime <= youngProcess {
 			var done api.Throughput
 			done, now = advance(before, now)
 			sample.Throughput = sum(sample.Throughput, done)

@@ -38,12 +38,12 @@ type world struct {
 }
 
 func newWorld() *world {
-	w := &world{leader: "b", stats: state.Stats{Pins: 16, Everywhere: 1, Peers: map[peer.ID]uint64{"a": 10, "b": 10, "c": 10}}}
+	w := &world{leader: "b", repair: api.Repair{Leader: "b"}, stats: state.Stats{Pins: 16, Everywhere: 1, Peers: map[peer.ID]uint64{"a": 10, "b": 10, "c": 10}}}
 	for _, name := range []string{"a", "b", "c"} {
 		w.members = append(w.members, api.Member{ID: peer.ID(name), Name: name})
 		w.views = append(w.views, api.PeerView{State: api.PeerUp, Report: api.PeerReport{Peer: peer.ID(name), Name: name, Version: "1",
-			Wall: time.Now(), Seq: 1000, RepoBytes: 100, FreeBytes: 900, Held: &api.Held{Other: api.Amount{Pins: 11, Bytes: 70}},
-			Workload: &api.Workload{Pinned: 11}}})
+			Wall: time.Now(), RepoBytes: 100, FreeBytes: 900, Held: &api.Held{Other: api.Amount{Pins: 11, Bytes: 70}},
+			Workload: &api.Workload{Pinned: 11, Uptime: time.Hour}}})
 	}
 	return w
 }
@@ -231,7 +231,11 @@ func TestActivities(t *testing.T) {
 		if w.repairCalls != 1 {
 			t.Errorf("the leader was asked %d times", w.repairCalls)
 		}
-		w.frozen = "b"
+		w.leader = "a"
+		if got, err := s.Overview(t.Context(), ""); err != nil || got.Repair != nil {
+			t.Errorf("progress of the former leader: %+v, %v", got.Repair, err)
+		}
+		w.leader, w.frozen = "b", "b"
 		time.Sleep(repairMaxAge)
 		if got, err := s.Overview(t.Context(), ""); err != nil || got.Repair != nil {
 			t.Errorf("stale progress: %+v, %v", got.Repair, err)
@@ -259,7 +263,7 @@ func TestHistory(t *testing.T) {
 			{func() { total(0).BytesIn = 5010 }, 0}, // an older report
 			{func() { total(0).BytesIn = 5031 }, 1},
 			{func() { views[0].Report.Process, total(0).BytesIn = 2, 7 }, 7},
-			{func() { views[2].Report.Peer, views[2].Report.Seq, total(2).BytesIn = "joined", 3, 9 }, 9},
+			{func() { views[2].Report.Peer, views[2].Report.Workload.Uptime, total(2).BytesIn = "joined", 3, 9 }, 9},
 		} {
 			step.change()
 			if got := record(3); got.BytesIn != step.want || got.Seconds != 10 || got.Pins != 3 || got.UsedBytes != 300 {

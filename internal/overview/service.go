@@ -62,6 +62,9 @@ func New(deps Deps) *Service {
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { s.repair.run(ctx) })
+	// The first interval begins with the first reports.
+	for len(s.deps.View()) == 0 && backoff.Sleep(ctx, firstViewPoll) {
+	}
 	backoff.Every(ctx, sampleInterval, func() {
 		s.history.record(s.deps.Wall(), s.deps.Pinset.Stats().Pins, s.deps.View())
 	})
@@ -70,6 +73,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 const (
+	firstViewPoll = 250 * time.Millisecond
 	// overviewWait is how long an overview waits for the leader's repair progress.
 	overviewWait = 50 * time.Millisecond
 	// checkTimeout is how long a health check waits for the other peers.

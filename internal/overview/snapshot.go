@@ -30,6 +30,9 @@ func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 	}
 	stats := pinset.Stats()
 	leader, hasLeader := s.deps.Raft.Leader()
+	if repair != nil && (!hasLeader || repair.Leader != leader) {
+		repair = nil // a former leader has stopped its work
+	}
 	now := &snapshot{
 		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: stats.Pins,
 			Peers: []api.PeerOverview{}, Repair: repair},

@@ -4,18 +4,24 @@ import (
 	"io"
 	"net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // Traffic counts the body bytes of HTTP requests and responses as they are transferred, so that a
 // long download is spread over the samples that it spans. The zero value is ready for use.
-type Traffic struct{ in, out atomic.Uint64 }
+type Traffic struct {
+	in, out     atomic.Uint64
+	firstReport atomic.Pointer[time.Time]
+}
 
 // Workload returns a peer's report of its traffic, its replicas by status, and the number of
 // replicas that it has completed.
 func (t *Traffic) Workload(replicas map[api.TrackerStatus]uint64, completed uint64) *api.Workload {
+	t.firstReport.CompareAndSwap(nil, new(time.Now()))
 	return &api.Workload{
+		Uptime: time.Since(*t.firstReport.Load()),
 		Pinned: replicas[api.StatusPinned], Pinning: replicas[api.StatusPinning],
 		Queued: replicas[api.StatusPinQueued], Failed: replicas[api.StatusPinError],
 		Total: api.Throughput{ReplicasPinned: completed, BytesIn: t.in.Load(), BytesOut: t.out.Load()},

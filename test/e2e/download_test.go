@@ -62,6 +62,42 @@ func TestDownloadsAndHealthCheck(t *testing.T) {
 	c.noPanic()
 }
 
+// Peers with external nodes serve each other's content, resolve names, and apply denylists.
+func TestDownloadsWithExternalNodes(t *testing.T) {
+	t.Parallel()
+	c := newComposed(t, 1, 1)
+	asked, holder := c.peers[0], c.peers[1]
+	files := map[string][]byte{"big": bytes.Repeat([]byte("external"), 200_000), "sub/a b%.txt": []byte("hello\n"), "sub/empty": {}}
+	root := addFiles(t, holder, files)
+	c.samePinset(time.Minute)
+	checkDownloads(t, asked, root, files)
+
+	response, err := asked.kubo(t.Context(), "name/publish", "arg", "/ipfs/"+root, "resolve", "false", "allow-offline", "true")
+	var name string
+	if err == nil {
+		err = kuboLines(response, func(published struct{ Name string }) error { name = published.Name; return nil })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := asked.mustCtl(time.Minute, "cat", "/ipns/"+name+"/sub/a b%.txt"); got != "hello" {
+		t.Errorf("by name: %q", got)
+	}
+
+	list := filepath.Join(t.TempDir(), "test.deny")
+	asked.env["CLUSTER_IPFS_GATEWAY_DENYLISTS"] = list
+	for _, want := range []string{"cannot load ipfs.gateway_denylists", "is on a denylist"} {
+		asked.kill()
+		asked.startReady()
+		if _, problems, err := asked.ctl(time.Minute, "cat", root+"/big"); exitCode(err) != 2 || !strings.Contains(problems, want) {
+			t.Errorf("want %q: %v: %s", want, err, problems)
+		}
+		if err := os.WriteFile(list, []byte("/ipfs/"+root+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // addFiles adds a directory with one copy, on p, and returns its CID.
 func addFiles(t *testing.T, p *testPeer, files map[string][]byte) string {
 	dir := filepath.Join(t.TempDir(), "site")
@@ -73,15 +109,7 @@ func addFiles(t *testing.T, p *testPeer, files map[string][]byte) string {
 			t.Fatal(err)
 		}
 	}
-	return p.mustCtl(time.Minute, "add", "-r", "-Q", "--wait", "--replication", "1", "--allocations", idOf(t, p).ID.String(), dir)
-}
-
-func idOf(t *testing.T, p *testPeer) api.ID {
-	id, err := p.rest.ID(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return id
+	return p.mustCtl(time.Minute, "add", "-r", "-Q", "--wait", "--replication", "1", "--name", "site", "--allocations", p.id.String(), dir)
 }
 
 func checkDownloads(t *testing.T, p *testPeer, root string, files map[string][]byte) {
@@ -95,7 +123,7 @@ func checkDownloads(t *testing.T, p *testPeer, root string, files map[string][]b
 	if got, problems, err := p.ctl(time.Minute, "cat", "--offset", "1MiB", "--length", "300000", root+"/big"); err != nil || got != string(files["big"][1<<20:][:300_000]) {
 		t.Errorf("cat: %d bytes, %v: %s", len(got), err, problems)
 	}
-	if got := p.mustCtl(time.Minute, "ls", root+"/sub"); !strings.Contains(got, " file 6 a b%.txt\n") || !strings.HasSuffix(got, " file 0 empty") {
+	if got := p.mustCtl(time.Minute, "ls", "--name", "site", "sub"); !strings.Contains(got, " file 6 a b%.txt\n") || !strings.HasSuffix(got, " file 0 empty") {
 		t.Errorf("ls: %s", got)
 	}
 	if _, problems, err := p.ctl(time.Minute, "cat", rawCid(t, 31, 0).String()); exitCode(err) != 2 || !strings.Contains(problems, "no peer of the cluster has") {
