@@ -72,6 +72,9 @@ func (s *Screen) Following(steps iter.Seq2[api.RepoGCStep, error]) iter.Seq2[api
 				fmt.Fprintf(s.Err, "\r%s: finding the blocks to keep\x1b[K", Truncate(peerName, progressNameWidth))
 			case step.State == api.GCCollecting && s.Terminal:
 				fmt.Fprintf(s.Err, "\r%s: %s so far\x1b[K", Truncate(peerName, progressNameWidth), freed(step))
+			case step.Error != "" && step.Blocks == 0 && s.Terminal:
+				fmt.Fprint(s.Err, "\r\x1b[K")
+				s.Notef("%s: failed", peerName)
 			case step.State != api.GCCollecting:
 				if s.Terminal {
 					fmt.Fprint(s.Err, "\r\x1b[K")

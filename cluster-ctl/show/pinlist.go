@@ -167,13 +167,15 @@ func sizeListing(namespaces bool) Listing[api.SizedPin] {
 		{Name: "CID", Fit: OwnLine, Cell: func(p api.SizedPin) string { return p.Cid.String() }},
 		{Name: "SIZE", Right: true, Cell: func(p api.SizedPin) string { return cmp.Or(formatOptional(p.Bytes, humanize.IBytes), "unknown") }},
 		{Name: "BLOCKS", Right: true, Cell: func(p api.SizedPin) string { return formatOptional(p.Blocks, comma) }},
-	}, Fields: []Field[api.SizedPin]{
+	}}
+	sizes := []Field[api.SizedPin]{
 		{"bytes", func(p api.SizedPin) string { return optionalNumber(p.Bytes) }},
 		{"blocks", func(p api.SizedPin) string { return optionalNumber(p.Blocks) }},
-	}}
-	for i, f := range pinFields() {
-		l.Fields = slices.Insert(l.Fields, i, Field[api.SizedPin]{f.Name, func(p api.SizedPin) string { return f.Value(p.Pin) }})
 	}
+	for _, f := range pinFields() {
+		l.Fields = append(l.Fields, Field[api.SizedPin]{f.Name, func(p api.SizedPin) string { return f.Value(p.Pin) }})
+	}
+	l.Fields = slices.Insert(l.Fields, 2, sizes...) // after the name, so that new fields of pins are last here too
 	if namespaces {
 		l.Columns = slices.Insert(l.Columns, 1, Column[api.SizedPin]{Name: "NAMESPACE", Fit: Wrapped,
 			Cell: func(p api.SizedPin) string { return namespaceName(p.Namespace) }})

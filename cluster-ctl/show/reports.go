@@ -83,6 +83,12 @@ func ScrubListing() Listing[api.Scrub] {
 	last := func(value func(api.ScrubResult) string) func(api.Scrub) string {
 		return func(s api.Scrub) string { return formatOptional(s.Last, value) }
 	}
+	known := func(s api.Scrub, n uint64) string {
+		if s.Error != "" {
+			return ""
+		}
+		return Number(n)
+	}
 	state := func(s api.Scrub) string { return string(s.State) }
 	return Listing[api.Scrub]{Text: func(w io.Writer, s api.Scrub) { Scrubs(w, []api.Scrub{s}) },
 		Columns: []Column[api.Scrub]{
@@ -100,12 +106,12 @@ func ScrubListing() Listing[api.Scrub] {
 			{"state", state},
 			{"began", func(s api.Scrub) string { return optionalTime(s.Began) }},
 			{"next", func(s api.Scrub) string { return optionalTime(s.Next) }},
-			{"read_pins", func(s api.Scrub) string { return Number(s.Read.Pins) }},
-			{"read_bytes", func(s api.Scrub) string { return Number(s.Read.Bytes) }},
-			{"held_pins", func(s api.Scrub) string { return Number(s.Held.Pins) }},
-			{"held_bytes", func(s api.Scrub) string { return Number(s.Held.Bytes) }},
-			{"pins_lost", func(s api.Scrub) string { return Number(s.PinsLost) }},
-			{"pins_unmended", func(s api.Scrub) string { return Number(s.PinsUnmended) }},
+			{"read_pins", func(s api.Scrub) string { return known(s, s.Read.Pins) }},
+			{"read_bytes", func(s api.Scrub) string { return known(s, s.Read.Bytes) }},
+			{"held_pins", func(s api.Scrub) string { return known(s, s.Held.Pins) }},
+			{"held_bytes", func(s api.Scrub) string { return known(s, s.Held.Bytes) }},
+			{"pins_lost", func(s api.Scrub) string { return known(s, s.PinsLost) }},
+			{"pins_unmended", func(s api.Scrub) string { return known(s, s.PinsUnmended) }},
 			{"last_ended", last(func(r api.ScrubResult) string { return Timestamp(r.Ended) })},
 			{"last_pins_lost", last(func(r api.ScrubResult) string { return Number(r.PinsLost) })},
 			{"error", func(s api.Scrub) string { return s.Error }},

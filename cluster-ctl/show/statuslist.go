@@ -146,7 +146,7 @@ func Pending(info api.GlobalPinInfo, target api.TrackerStatus) (peers []string, 
 		case p.Status.Match(target):
 			reached++
 		default:
-			peers = append(peers, p.label()+": "+joinSet(", ", p.Status.String(), p.progress(), Sentence(p.Error)))
+			peers = append(peers, p.label()+": "+joinSet(", ", p.Status.String(), p.progress(), Sentence(cmp.Or(string(p.Reason), p.Error))))
 		}
 	}
 	return peers, reached

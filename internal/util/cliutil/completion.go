@@ -58,7 +58,7 @@ func completionCommand(program string, usagef UsageErrorf, values map[string]str
 				if script, err = c.App.ToFishCompletion(); err != nil {
 					return fmt.Errorf("generate fish completion: %w", err)
 				}
-				script += values[shell]
+				script = hideSiblings(script, c.App.Commands) + values[shell]
 			default:
 				return usagef("unknown shell %q; use bash, zsh or fish", shell)
 			}
@@ -66,6 +66,19 @@ func completionCommand(program string, usagef UsageErrorf, values map[string]str
 			return err
 		},
 	}
+}
+
+// hideSiblings makes a fish script stop offering the subcommands of a group once one has been typed.
+func hideSiblings(script string, commands []*cli.Command) string {
+	for _, group := range commands {
+		var names []string
+		for _, sub := range group.Subcommands {
+			names = append(names, sub.Name)
+		}
+		condition := "__fish_seen_subcommand_from " + group.Name
+		script = strings.ReplaceAll(script, condition+"' -a ", condition+"; and not __fish_seen_subcommand_from "+strings.Join(names, " ")+"' -a ")
+	}
+	return script
 }
 
 // Manual returns the hidden command that prints the man page, which `make install` uses.
