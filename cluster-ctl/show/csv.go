@@ -43,8 +43,9 @@ func writeCSV[T any](w io.Writer, items iter.Seq2[T, error], fields []Field[T], 
 			out.Flush()
 		}
 	}
-	if out.Flush(); out.Error() != nil {
-		return fmt.Errorf("write result: %w", out.Error())
+	out.Flush()
+	if err := out.Error(); err != nil {
+		return fmt.Errorf("write result: %w", err)
 	}
 	return nil
 }
