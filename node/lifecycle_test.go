@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -215,11 +216,22 @@ func TestPrivateSwarm(t *testing.T) {
 }
 
 // TestNodesOpenTogether opens nodes concurrently, as 'cluster-service dev' does, for the race detector.
+// None stops before all are open: stopping reads a package variable of boxo that Kubo sets, to the same
+// value, whenever it builds a node.
 func TestNodesOpenTogether(t *testing.T) {
-	for range 6 {
-		t.Run("", func(t *testing.T) {
-			t.Parallel()
-			start(t, testConfig(t))
+	const nodes = 6
+	var opening, tests sync.WaitGroup
+	opening.Add(nodes)
+	for range nodes {
+		tests.Go(func() {
+			opened := sync.OnceFunc(opening.Done)
+			defer opened() // also if -run skips the subtest
+			t.Run("", func(t *testing.T) {
+				defer opening.Wait()
+				defer opened()
+				start(t, testConfig(t))
+			})
 		})
 	}
+	tests.Wait()
 }

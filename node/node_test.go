@@ -30,7 +30,7 @@ import (
 
 // TestMain raises the default of -parallel, because the parallel tests mostly wait for timeouts.
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "12"); err != nil {
+	if err := flag.Set("test.parallel", parallelTests); err != nil {
 		panic(err)
 	}
 	m.Run()
