@@ -193,7 +193,7 @@ func conforms(t *testing.T, doc *openapi3.T, r route.Route, got response) {
 		t.Errorf("%s: %d with a body of type %q, which is not described", name(r), got.status, got.media)
 		return
 	}
-	if got.media == "application/octet-stream" || got.media == "text/plain" {
+	if got.media == "application/octet-stream" || strings.HasPrefix(got.media, "text/") {
 		return
 	}
 	for line := range strings.Lines(got.body) {

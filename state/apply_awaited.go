@@ -34,7 +34,7 @@ func (t *tx) writeAwaited() error {
 // claimName identifies a claim by the fields of its events.
 type claimName struct{ namespace, cid, key string }
 
-// settlePins applies a SettlePinsCommand.
+// settlePins applies a SettlePinsCommand. A pin stops being awaited in the batch that has its event (INV-AWAITED).
 func (t *tx) settlePins(op *statepb.SettlePinsOp) (Result, error) {
 	for _, outcome := range op.Outcomes {
 		if kind := outcome.Type; kind != statepb.EventType_NO_EVENT && kind != statepb.EventType_PIN_PINNED && kind != statepb.EventType_PIN_FAILED {

@@ -11,8 +11,8 @@ import (
 // A poll asks the peers for the status of one pin. The rates limit the polls that find nothing new, so that
 // a backlog of any size costs little.
 const (
-	eagerRate  = 1000 // polls per second of the pins that are most likely to finish
-	eagerBurst = 2048
+	eagerRate = 400  // polls per second of the pins that are most likely to finish
+	maxEager  = 2048 // most such polls in one round
 	// refund is how many more polls each settled pin allows, so that polling keeps up with fast peers.
 	refund = 2
 	// sweepRate is the polls per second that visit all pins in turn, however long they have waited.
@@ -100,16 +100,17 @@ func (s *schedule) add(id api.EventID, namespace string, now time.Time) {
 // pick returns the positions of the spans to poll now, in ascending order, and marks them as polled.
 func (s *schedule) pick(now time.Time) (picked []int) {
 	elapsed := min(now.Sub(s.refilled), time.Minute).Seconds()
-	s.eager, s.sweep, s.refilled = min(s.eager+elapsed*eagerRate, eagerBurst), min(s.sweep+elapsed*sweepRate, sweepRate), now
+	s.eager = min(max(s.eager, min(s.eager+elapsed*eagerRate, eagerRate)), maxEager) // only refunds exceed a second's worth
+	s.sweep, s.refilled = min(s.sweep+elapsed*sweepRate, sweepRate), now
 	take := func(i int, budget *float64) {
 		picked, s.spans[i].polled = append(picked, i), now
 		*budget -= float64(s.spans[i].pins)
 	}
 	for _, i := range s.due(now) {
-		if s.eager <= 0 {
-			break
+		// A small span need not wait until the excess of a large one has been made up for.
+		if s.eager > 0 || s.spans[i].pins < bulkPins && s.eager > -2*spanPins {
+			take(i, &s.eager)
 		}
-		take(i, &s.eager)
 	}
 	start, _ := slices.BinarySearchFunc(s.spans, s.swept, func(sp span, id api.EventID) int { return cmp.Or(sp.first.Compare(id), -1) })
 	for n := 0; n < len(s.spans) && s.sweep > 0; n++ {
@@ -129,9 +130,9 @@ func (s *schedule) due(now time.Time) []int {
 		cost float64
 	}
 	var candidates []candidate
-	for i := 0; i < len(s.spans) && s.eager > 0; i++ {
+	for i := range s.spans {
 		sp := &s.spans[i]
-		if idle := now.Sub(sp.active); now.Sub(sp.polled) >= idle/backoffDivisor {
+		if idle := now.Sub(sp.active); (s.eager > 0 || sp.pins < bulkPins) && now.Sub(sp.polled) >= idle/backoffDivisor {
 			candidates = append(candidates, candidate{i, (idle + pollInterval).Seconds() * float64(min(sp.pins, bulkPins))})
 		}
 	}
