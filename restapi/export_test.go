@@ -17,6 +17,8 @@ func Routes() []route.Route {
 	config.Events = struct{ Events }{}
 	type summaries = Overview // a field named Overview would hide the method
 	config.Overview, config.Content = struct{ summaries }{}, struct{ Content }{}
+	type webhooks = Webhooks // a field named Webhooks would hide the method
+	config.Webhooks = struct{ webhooks }{}
 	for _, o := range (&server{config: config}).operations() {
 		out = append(out, o.Route)
 	}

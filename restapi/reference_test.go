@@ -42,7 +42,7 @@ func name(r route.Route) string { return r.Method + " " + r.Path }
 
 // example returns the path and query of a route's example request.
 func example(r route.Route) string {
-	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856",
+	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856", "{webhook}", exampleWebhookID,
 		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	if r.Example != "" {
 		path += "?" + r.Example
@@ -179,6 +179,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
+		Webhooks:     fakeWebhooks{service},
 		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL

@@ -56,7 +56,7 @@ var nullable = []string{"PinOptions.UserAllocations", "PinOptions.Metadata", "Pi
 var texts = map[reflect.Type]string{
 	reflect.TypeFor[time.Time](): "time", reflect.TypeFor[api.Cid](): "CID", reflect.TypeFor[peer.ID](): "peer ID",
 	reflect.TypeFor[multiaddr.Multiaddr](): "multiaddr", reflect.TypeFor[api.TrackerStatus](): "status", reflect.TypeFor[api.Code](): "code",
-	reflect.TypeFor[api.Scopes](): "scopes",
+	reflect.TypeFor[api.Scopes](): "scopes", reflect.TypeFor[api.EventID](): "event ID",
 }
 
 func (s *shapes) add(typ reflect.Type) string {

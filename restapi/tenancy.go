@@ -20,7 +20,7 @@ import (
 type Tenancy interface {
 	CreateNamespace(ctx context.Context, name string, settings api.NamespaceChange) (api.Namespace, error)
 	UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error)
-	// RemoveNamespace removes an empty namespace and its tokens. With force, it unpins everything first.
+	// RemoveNamespace removes an empty namespace, its tokens and its webhooks. With force, it unpins everything first.
 	RemoveNamespace(ctx context.Context, name string, force bool) error
 	Namespace(ctx context.Context, name string) (api.Namespace, error)
 	// Namespaces returns the namespaces that the caller may see, sorted by name.

@@ -83,6 +83,9 @@ func (s *server) createWebhook(w http.ResponseWriter, r *http.Request, q *query)
 		AllNamespaces: q.boolean("all-namespaces", false)}
 	var err error
 	webhook.Types, err = api.ParseEventTypes(q.text("type"))
+	if err == nil && len(webhook.Types) == 0 && q.text("type") != "" {
+		err = api.Errorf(api.CodeInvalid, "it names no event type; name one, or omit the parameter")
+	}
 	q.rejectWith("type", err)
 	if q.err == nil {
 		q.err = webhook.ValidateNew()
