@@ -61,16 +61,16 @@ type StoredWebhook struct {
 
 // WebhookStatus is the progress of the deliveries to a webhook. It is up to a second old.
 type WebhookStatus struct {
-	State       WebhookState `json:"state"`
-	Delivered   uint64       `json:"delivered"`              // messages that the endpoint accepted
-	Retrying    uint64       `json:"retrying"`               // failed messages that will be sent again
-	Abandoned   uint64       `json:"abandoned"`              // messages whose last retry failed, since the webhook was created
-	Cursor      EventID      `json:"cursor"`                 // every event up to this one was delivered, failed or is in a gap
-	LastSuccess time.Time    `json:"last_success,omitzero"`  // absent if no delivery has succeeded
-	LastFailure time.Time    `json:"last_failure,omitzero"`  // absent if no attempt has failed
-	LastError   string       `json:"last_error,omitempty"`   // why that attempt failed
-	Gaps        uint64       `json:"gaps"`                   // how often events left the event log before they were sent
-	LastGap     time.Time    `json:"last_gap_time,omitzero"` // when the last gap was noticed
+	State       WebhookState `json:"state"`                 // active, failing (the last attempt failed) or disabled (after a 410)
+	Delivered   uint64       `json:"delivered"`             // messages that the endpoint accepted
+	Retrying    uint64       `json:"retrying"`              // failed messages that will be sent again
+	Abandoned   uint64       `json:"abandoned"`             // messages whose last retry failed, since the webhook was created
+	Cursor      EventID      `json:"cursor"`                // every event up to this one was delivered, failed or is in a gap
+	LastSuccess time.Time    `json:"last_success,omitzero"` // absent if no delivery has succeeded
+	LastFailure time.Time    `json:"last_failure,omitzero"` // absent if no attempt has failed
+	LastError   string       `json:"last_error,omitempty"`  // why that attempt failed
+	Gaps        uint64       `json:"gaps"`                  // how often events left the event log before they were sent
+	LastGap     time.Time    `json:"last_gap,omitzero"`     // when the last gap was noticed
 }
 
 // WebhookFailure is a message that a webhook's endpoint has not accepted.

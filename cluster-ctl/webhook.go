@@ -28,8 +28,8 @@ func webhookAddCommand(p *program) *cli.Command {
 			"run 'CLUSTER_WEBHOOKS_ALLOW=127.0.0.1 cluster-service dev'.\n\n" +
 			"The event types are " + api.JoinEventTypes(api.EventTypes(), ", ") + ". Peer, alert and repair events concern the entire " +
 			"cluster, so only a webhook of the namespace 'default' can receive them.\n\n" +
-			"Examples:\n  cluster-ctl webhook add https://app.example/hooks --type pin.pinned,pin.failed\n" +
-			"  cluster-ctl webhook add https://ops.example/hooks --type alert,peer --name pager",
+			"Examples:\n  cluster-ctl webhook add https://app.example/hooks --type pin.pinned\n" +
+			"  cluster-ctl webhook add https://ops.example/hooks --type alert,peer",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "type", Usage: "send only these comma-separated event `TYPES` or groups", DefaultText: "pin,quota"},
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "label the webhook with `NAME`"},

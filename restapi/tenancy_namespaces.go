@@ -44,7 +44,7 @@ func (s *server) namespaceOperations() []operation {
 			Errors: withCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported), Example: "max-bytes=10GiB"}),
 		op("DELETE", path, s.removeNamespace, route.Route{
 			Scope: api.ScopeAdmin, Audited: true,
-			Summary: "Removes a namespace that has no pins, with its tokens and usage history.",
+			Summary: "Removes a namespace that has no pins, with its tokens, webhooks and usage history.",
 			Params:  []route.Param{{Name: "force", Kind: route.Bool, Description: "first unpin everything in the namespace"}},
 			Errors:  withCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeConflict)}),
 	}

@@ -111,7 +111,7 @@ func WebhookFailures() Listing[api.WebhookFailure] {
 	id, kind := func(f failure) string { return f.ID }, func(f failure) string { return string(f.Type) }
 	cid, attempts := func(f failure) string { return f.Cid.String() }, func(f failure) string { return Number(f.Attempts) }
 	last := func(f failure) string { return Timestamp(f.LastAttempt) }
-	next := func(f failure) string { return timeOr(f.NextAttempt, "abandoned") }
+	next := func(f failure) string { return cmp.Or(Timestamp(f.NextAttempt), "abandoned") }
 	return Listing[failure]{
 		Text: func(w io.Writer, f failure) {
 			fmt.Fprintf(w, "%s | %s | %s | Attempts: %d | Last: %s | Next: %s | %s\n",
