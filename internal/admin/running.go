@@ -69,10 +69,7 @@ func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(ui
 	if response.Trailer.Get(trailerPins) != strconv.Itoa(pins) {
 		return nil, fmt.Errorf("the peer's response was cut off after %d pins: %s", pins, response.Trailer.Get(trailerError))
 	}
-	if note := response.Header.Get(headerNote); note != "" {
-		return []string{note}, nil
-	}
-	return nil, nil
+	return response.Header.Values(headerNote), nil
 }
 
 func (p runningPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {

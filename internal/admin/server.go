@@ -140,6 +140,9 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerNote,
 			"this peer could not reach the leader, so the latest changes may be missing: "+strings.ReplaceAll(err.Error(), "\n", " "))
 	}
+	for _, note := range omittedWebhooksNote(s.Pinset(), r.PathValue("name")) {
+		w.Header().Add(headerNote, note)
+	}
 	out := bufio.NewWriterSize(w, 64<<10)
 	lines, pins, begun := restapi.NewPinLines(), 0, false
 	var line []byte

@@ -171,7 +171,11 @@ func checkWebhookSettled(t *testing.T, c *testCluster, hook api.Webhook) {
 			return nil
 		})
 		log, err := os.ReadFile(p.logAt)
-		if err != nil || strings.Contains(string(log)+p.mustService("state", "export"), strings.TrimPrefix(hook.Secret, "whsec_")) {
+		export := p.mustService("state", "export")
+		if !strings.Contains(export, "no webhooks (1 omitted)") {
+			t.Errorf("the export of %s does not say that it omits the webhook", p.name)
+		}
+		if err != nil || strings.Contains(string(log)+export, strings.TrimPrefix(hook.Secret, "whsec_")) {
 			t.Errorf("the log or export of %s has the secret, or cannot be read: %v", p.name, err)
 		}
 	}
