@@ -1,7 +1,7 @@
 package state
 
 import (
-	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -72,10 +72,11 @@ func (c WebhookProgressCommand) Version() uint32 { return api.EventsSince }
 
 // Encode returns the command as stored in the log.
 func (c PutWebhookCommand) Encode() []byte {
-	detail := c.Webhook.ID
-	if at, err := url.Parse(c.Webhook.URL); err == nil { // the path and query may hold a secret
-		detail += " " + at.Host
+	_, host, _ := strings.Cut(c.Webhook.URL, "://")
+	if end := strings.IndexAny(host, "/?#"); end >= 0 { // the path and query may hold a secret
+		host = host[:end]
 	}
+	detail := c.Webhook.ID + " " + host
 	op := &statepb.PutWebhookOp{Namespace: []byte(c.Webhook.Namespace), Id: []byte(c.Webhook.ID), Target: layout.WebhookTargetToProto(c.Webhook),
 		Limit: c.Limit, Detail: []byte(detail), At: c.At.Unix(), By: actor("webhook_create", c.By), Request: requestID(c.RequestID, c.By)}
 	return encode(&statepb.Command{Op: &statepb.Command_PutWebhook{PutWebhook: op}})

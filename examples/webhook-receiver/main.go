@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"time"
@@ -17,14 +17,17 @@ import (
 func main() {
 	listen := flag.String("listen", "127.0.0.1:8000", "`address` to listen on")
 	flag.Parse()
+	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	verifier, err := standardwebhooks.NewWebhook(os.Getenv("WEBHOOK_SECRET"))
 	if err != nil {
-		log.Fatalf("set WEBHOOK_SECRET to the secret that 'cluster-ctl webhook add' printed: %v", err)
+		log.Error("set WEBHOOK_SECRET to the secret that 'cluster-ctl webhook add' printed", "err", err)
+		os.Exit(1)
 	}
 	server := &http.Server{Addr: *listen, ReadTimeout: 15 * time.Second, Handler: receive(verifier, func(id string, e api.Event) {
-		log.Printf("%s %s %s %s %q", id, e.Type, e.Namespace, e.Cid, e.Name)
+		log.Info(string(e.Type), "id", id, "namespace", e.Namespace, "cid", e.Cid, "name", e.Name)
 	})}
-	log.Fatal(server.ListenAndServe())
+	log.Error("cannot serve", "err", server.ListenAndServe())
+	os.Exit(1)
 }
 
 // receive returns a handler that passes each authentic message to handle. An ID can arrive more than once.

@@ -30,7 +30,7 @@ func (d *Dispatcher) commit(ctx context.Context, skipped bool) {
 }
 
 // packProgress divides progress among commands that fit in a log entry. A webhook's status comes after its
-// failures, so that its cursor never passes a failure that is not stored.
+// failures, so that its cursor never passes a failure that is not stored (INV-CURSOR).
 func packProgress(all []state.WebhookProgress) (commands []state.WebhookProgressCommand) {
 	size := commandBytes
 	for _, p := range all {

@@ -253,7 +253,7 @@ func TestRemovedNamespaceGetsNoEventsOfItsSuccessor(t *testing.T) {
 	})
 }
 
-// No event is lost while leaders change, commits fail and the receiver fails, all at random.
+// INV-CURSOR: no event is lost while leaders change, commits fail and the receiver fails, all at random.
 func TestRandomFaults(t *testing.T) {
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

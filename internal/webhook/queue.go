@@ -145,7 +145,7 @@ func (q *queue) finish(d *delivery, result Result, now time.Time) (abandoned boo
 	return abandoned
 }
 
-// cursor returns the position up to which every event is delivered or in the failure list.
+// cursor returns the position up to which every event is delivered or in the failure list (INV-CURSOR).
 func (q *queue) cursor() api.EventID {
 	cursor := q.read
 	if len(q.events) > 0 {

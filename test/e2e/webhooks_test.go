@@ -96,8 +96,8 @@ func pinInline(t *testing.T, via *testPeer, first, last int) {
 	}
 }
 
-// A webhook gets the accepted and pinned events of every pin in the pinset, although the leader is killed
-// once while the receiver fails and once while it is delivering.
+// INV-CURSOR: a webhook gets the accepted and pinned events of every pin in the pinset, although the leader
+// is killed once while the receiver fails and once while it is delivering.
 func TestWebhookSurvivesLeaderChanges(t *testing.T) {
 	const perRound = 500
 	receiver := &signedReceiver{t: t, ids: map[string]string{}, accepted: map[string]bool{}}
