@@ -131,6 +131,14 @@ func TestRetrySchedule(t *testing.T) {
 	})
 }
 
+func TestEarlyRetriesDoNotLengthenTheDelay(t *testing.T) {
+	for age, want := range map[time.Duration]time.Duration{time.Second: 5 * time.Second, time.Minute: 5 * time.Minute, 100 * time.Hour: 24 * time.Hour} {
+		if got := retryDelay(20, age); got != want {
+			t.Errorf("after %s: %s, want %s", age, got, want)
+		}
+	}
+}
+
 // During an outage the endpoint gets a request a minute. Afterwards it gets everything, without waiting for
 // the retry schedule.
 func TestOutage(t *testing.T) {

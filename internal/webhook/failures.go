@@ -20,8 +20,17 @@ const (
 var retryDelays = [...]time.Duration{5 * time.Second, 30 * time.Second, 5 * time.Minute, 30 * time.Minute,
 	2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 14 * time.Hour, 20 * time.Hour, 24 * time.Hour}
 
-// retryPeriod is the least time for which a message is retried, even if early retries have used up
-// retryDelays, unless its place in the list is needed.
+// retryDelay returns the delay after a failed attempt of a message whose first attempt was age ago. Retries
+// ahead of their schedule do not advance it, so a short outage never causes a long delay.
+func retryDelay(attempts uint32, age time.Duration) time.Duration {
+	step := 0
+	for ; step < min(int(attempts), len(retryDelays))-1 && age >= retryDelays[step]; step++ {
+		age -= retryDelays[step]
+	}
+	return retryDelays[step]
+}
+
+// retryPeriod is the least time for which a message is retried, unless its place in the list is needed.
 const retryPeriod = 72 * time.Hour
 
 // failureList holds the messages that an endpoint has not accepted, and the changes to commit.
@@ -104,7 +113,7 @@ func (l *failureList) failed(f state.WebhookFailure, problem string, now time.Ti
 		}
 		return true
 	}
-	delay := retryDelays[min(int(f.Attempts), len(retryDelays))-1]
+	delay := retryDelay(f.Attempts, now.Sub(f.FirstAttempt))
 	f.NextAttempt = now.Add(delay + rand.N(delay/10)) // the jitter spreads the retries of messages that failed together
 	l.schedule(f)
 	return false
