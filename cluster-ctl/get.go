@@ -22,7 +22,7 @@ func getCommand(p *program) *cli.Command {
 		Usage:     "Download a stored file or directory",
 		ArgsUsage: "PATH",
 		Description: contentPathHelp + "\n\nThe download appears under its name only when it is complete, and is removed after an error " +
-			"or an interrupt. Nothing is written outside the target, and symlinks are created but never followed.\n\n" +
+			"or an interrupt. Stored names cannot lead outside the target, and symlinks are created but never followed.\n\n" +
 			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
 		Flags: []cli.Flag{
 			pinNameFlag(),
