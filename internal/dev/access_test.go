@@ -46,6 +46,8 @@ var (
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +
 			"POST /namespaces/{name}, PATCH /namespaces/{name}, DELETE /namespaces/{name}, POST /tokens, GET /tokens, DELETE /tokens/{id}",
+
+		"read|metrics": "GET /events",
 	}
 	pinsvcAccess = map[string]string{
 		"public":    "GET /health",
@@ -227,6 +229,8 @@ func (f *accessFixture) tableProbes(base string, routes []string, access map[str
 		method, path, _ := strings.Cut(route, " ")
 		p := probe{rule: rules[route], method: method, url: base + fill.Replace(path)}
 		switch {
+		case route == "GET /events":
+			p.url += "?oldest=true&follow=false"
 		case route == "POST /add":
 			p.media, p.body = formMedia, fileForm("new")
 		case base == f.pinsvc && method == "POST":
