@@ -147,6 +147,10 @@ func TestRedraw(t *testing.T) {
 	if got := draw("1\n2\n3\n4\n5\n"); strings.Count(got, "\n") != 3 || !strings.Contains(got, "2\x1b[K\n… and 3 more lines") {
 		t.Errorf("%q", got)
 	}
+	screen.Columns = func() int { return 3 }
+	if got := draw("abc\nab\n"); !strings.Contains(got, "abc\nab\x1b[K\n") {
+		t.Errorf("a line that fills the terminal: %q", got)
+	}
 	screen.JSON = true
 	if got := draw("{}\n"); got != "{}\n" {
 		t.Errorf("%q", got)

@@ -21,13 +21,15 @@ var listingCommands = []string{
 	"peers ls", "peers ls --wide", "pin ls", "pin ls --sort name --limit 2", "pin ls --sort size", "pin ls --name none", "pin ls --count",
 	"pin explain --name broken", "status", "changes", "usage", "scrub status", "repair status", "maintenance status",
 	"rebalance plan", "policy diff", "ipfs pins", "namespace ls", "token ls", "audit", "allocations simulate --from-cluster --pins 100",
+	"health alerts", "health alerts --history", "health metrics", "health bandwidth",
 }
 
 // onTerminal returns a function that runs commands on an 80-column terminal, against a cluster with a
 // few pins.
 func onTerminal(t *testing.T) func(args ...string) (code int, output string) {
 	cluster, tenancy := newFakeCluster(), newFakeTenancy()
-	server := httptest.NewServer(tenancy.authenticate(restapi.New(cluster, cluster, restapi.Config{Observer: cluster, Tenancy: tenancy})))
+	config := restapi.Config{Observer: cluster, AlertHistory: cluster.AlertHistory, Tenancy: tenancy}
+	server := httptest.NewServer(tenancy.authenticate(restapi.New(cluster, cluster, config)))
 	t.Cleanup(server.Close)
 	run := func(args ...string) (int, string) {
 		var out strings.Builder
@@ -39,7 +41,7 @@ func onTerminal(t *testing.T) func(args ...string) (code int, output string) {
 		run("pin", "add", "--no-status", "--protect", "--metadata", "k=v", "--name", name, rawCid(t, name).String())
 	}
 	run("namespace", "create", "acme", "--max-bytes", "1TiB", "--max-rate", "5")
-	run("maintenance", "on", "--peer", "peer2")
+	run("token", "create", "--namespace", "acme", "--scope", "read,pin", "--name", "uploads")
 	return run
 }
 

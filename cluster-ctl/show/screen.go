@@ -66,8 +66,14 @@ func (s *Screen) Redraw(draw func(*Screen) error) error {
 	if len(lines) > height {
 		lines = append(lines[:height-2], fmt.Sprintf("… and %d more lines\n", len(lines)-height+1))
 	}
-	// Move the cursor home and disable line wrap; clear the rest of each line and of the screen.
-	text := "\x1b[H\x1b[?7l" + strings.ReplaceAll(strings.Join(lines, ""), "\n", "\x1b[K\n") + "\x1b[J\x1b[?7h"
+	for i, line := range lines {
+		// Clear the rest of each line. At the right margin that would erase the last character.
+		if content, complete := strings.CutSuffix(line, "\n"); complete && (s.Width() == 0 || cells(content) < s.Width()) {
+			lines[i] = content + "\x1b[K\n"
+		}
+	}
+	// Move the cursor home, disable line wrap, and clear the rest of the screen.
+	text := "\x1b[H\x1b[?7l" + strings.Join(lines, "") + "\x1b[J\x1b[?7h"
 	_, err := io.WriteString(s.Out, text)
 	return err
 }
