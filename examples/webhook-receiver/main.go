@@ -24,7 +24,7 @@ func main() {
 		os.Exit(1)
 	}
 	server := &http.Server{Addr: *listen, ReadTimeout: 15 * time.Second, Handler: receive(verifier, func(id string, e api.Event) {
-		log.Info(string(e.Type), "id", id, "namespace", e.Namespace, "cid", e.Cid, "name", e.Name)
+		log.Info(string(e.Type), "id", id, "namespace", e.Namespace, "cid", e.Cid.String(), "name", e.Name)
 	})}
 	log.Error("cannot serve", "err", server.ListenAndServe())
 	os.Exit(1)

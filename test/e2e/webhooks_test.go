@@ -17,8 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs/go-cid"
-	"github.com/multiformats/go-multihash"
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -78,24 +76,6 @@ func (s *signedReceiver) await(n int) {
 	})
 }
 
-// pinInline pins the CIDs that contain the numbers from first to last, which every peer can pin at once.
-func pinInline(t *testing.T, via *testPeer, first, last int) {
-	t.Helper()
-	lines := func(yield func(api.BulkLine) bool) {
-		for i := first; i <= last; i++ {
-			hash, _ := multihash.Encode(fmt.Append(nil, i), multihash.IDENTITY) // cannot fail
-			if !yield(api.BulkLine{Line: i - first + 1, Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash))}) {
-				return
-			}
-		}
-	}
-	for result, err := range via.rest.Bulk(t.Context(), lines, fmt.Sprint("from ", first)) {
-		if err != nil || result.Err != nil {
-			t.Fatal(err, result.Err)
-		}
-	}
-}
-
 // INV-CURSOR: a webhook gets the accepted and pinned events of every pin in the pinset, although the leader
 // is killed once while the receiver fails and once while it is delivering.
 func TestWebhookSurvivesLeaderChanges(t *testing.T) {
@@ -108,6 +88,11 @@ func TestWebhookSurvivesLeaderChanges(t *testing.T) {
 		leader = c.leader()
 		return leader, c.peers[(slices.Index(c.peers, leader)+1)%len(c.peers)]
 	}
+	pinRound := func(via *testPeer, round int) {
+		if _, err := pinInline(t.Context(), via.rest, round*perRound, perRound); err != nil {
+			t.Fatal(err)
+		}
+	}
 	leader, via := roles()
 	var hook api.Webhook
 	err := json.Unmarshal([]byte(via.mustCtl(time.Minute, "--enc", "json", "webhook", "add", server.URL, "--type", "pin.accepted,pin.pinned")), &hook)
@@ -117,11 +102,11 @@ func TestWebhookSurvivesLeaderChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pinInline(t, via, 1, perRound)
+	pinRound(via, 0)
 	receiver.await(2 * perRound)
 
 	receiver.locked(func() { receiver.failing = true })
-	pinInline(t, via, perRound+1, 2*perRound)
+	pinRound(via, 1)
 	eventually(t, time.Minute, "the failures are listed", func(context.Context) error {
 		if out := via.mustCtl(time.Minute, "webhook", "failures", hook.ID); !strings.Contains(out, "500 Internal Server Error") {
 			return fmt.Errorf("the list is %q", out)
@@ -135,7 +120,7 @@ func TestWebhookSurvivesLeaderChanges(t *testing.T) {
 	receiver.await(4 * perRound)
 
 	leader, via = roles()
-	pinInline(t, via, 2*perRound+1, 3*perRound)
+	pinRound(via, 2)
 	receiver.await(4*perRound + 1)
 	leader.kill()
 	leader.startReady()
