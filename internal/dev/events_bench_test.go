@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	benchPairs       = flag.Int("pairs", 3, "pairs of measurements in the benchmarks of events")
+	benchPairs       = flag.Int("pairs", 5, "pairs of measurements in the benchmarks of events")
 	benchBulkPins    = flag.Uint64("bulk-pins", 100_000, "pins in each measurement of BenchmarkEventsBulk")
 	benchSubscribers = flag.Int("subscribers", 1000, "subscribers in BenchmarkEventsSubscribers")
 	benchPhase       = flag.Duration("phase", 3*time.Second, "length of each measurement of BenchmarkEventsSubscribers")
