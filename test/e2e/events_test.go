@@ -18,9 +18,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-// bulkPinInline pins count CIDs that contain their content, from the number first on, and returns those that the
+// pinInline pins count CIDs that contain their content, from the number first on, and returns those that the
 // cluster acknowledged.
-func bulkPinInline(ctx context.Context, c *client.Client, first, count int) (acknowledged []api.Cid, _ error) {
+func pinInline(ctx context.Context, c *client.Client, first, count int) (acknowledged []api.Cid, _ error) {
 	lines := func(yield func(api.BulkLine) bool) {
 		for i := first; i < first+count; i++ {
 			hash, _ := multihash.Encode(binary.BigEndian.AppendUint64(nil, uint64(i)), multihash.IDENTITY) // never fails
@@ -63,7 +63,7 @@ func TestEventsAcrossLeaderKill(t *testing.T) {
 	defer cancel()
 	var acknowledged []api.Cid
 	write := func(first, count int) {
-		more, err := bulkPinInline(ctx, writer, first, count)
+		more, err := pinInline(ctx, writer, first, count)
 		if acknowledged = append(acknowledged, more...); err != nil {
 			t.Fatal(err)
 		}
