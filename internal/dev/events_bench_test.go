@@ -3,8 +3,8 @@ package dev
 import (
 	"context"
 	"flag"
-	"io"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -85,6 +85,7 @@ func BenchmarkEventsSubscribers(b *testing.B) {
 	measure := func(subscribers int, query func(i int) string) float64 {
 		stop := subscribeMany(b, peers, subscribers, query)
 		defer stop()
+		runtime.GC() // of what connecting and the last measurement left
 		first, begun := key, time.Now()
 		for ; time.Since(begun) < *benchPhase; key++ {
 			must(c.Pin(b.Context(), rawCid(b, multihash.IDENTITY, key), api.PinOptions{}))(b)
@@ -117,7 +118,11 @@ func subscribeMany(b *testing.B, peers []Peer, count int, query func(i int) stri
 		}
 		readers.Go(func() {
 			defer response.Body.Close()
-			if _, err := io.Copy(io.Discard, response.Body); ctx.Err() == nil {
+			var err error
+			for buffer := make([]byte, 64<<10); err == nil; { // io.Discard reads only 8 KiB at a time
+				_, err = response.Body.Read(buffer)
+			}
+			if ctx.Err() == nil {
 				b.Errorf("the stream of subscriber %d ended: %v", i, err)
 			}
 		})

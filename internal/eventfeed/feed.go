@@ -94,7 +94,7 @@ func (f *Feed) publish(ctx context.Context) {
 		if last := f.log.LastEvent(); last != old.last {
 			f.recent.Store(f.extend(old, last))
 			close(old.replaced)
-			if !backoff.Sleep(ctx, min(max(time.Duration(f.subscribers.Load())*pausePerSubscriber, minPause), maxPause)) {
+			if !backoff.Sleep(ctx, f.pause()) {
 				return
 			}
 			continue
@@ -105,6 +105,11 @@ func (f *Feed) publish(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// pause returns the least time between two wakings of the subscribers.
+func (f *Feed) pause() time.Duration {
+	return min(max(time.Duration(f.subscribers.Load())*pausePerSubscriber, minPause), maxPause)
 }
 
 // extend returns old with the events up to last. If they cannot be read, or are too many to keep, the result

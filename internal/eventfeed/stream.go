@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"math/rand/v2"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // heartbeat is how often a stream sends its cursor. That keeps proxies from closing it, shows the client
@@ -86,6 +88,8 @@ func (s *stream) step(ctx context.Context, beat <-chan time.Time, check func(con
 	case <-ready:
 	}
 	if !behind {
+		// Spread the subscribers over the pause. If all ran at once, requests would wait for them.
+		backoff.Sleep(ctx, rand.N(s.feed.pause())) // if ctx is done, the next step says so
 		return nil
 	}
 	p := recent.pageAfter(s.cursor)

@@ -40,9 +40,10 @@ func (e Events) StreamEvents(ctx context.Context, q api.EventQuery) iter.Seq2[[]
 }
 
 // permittedTypes returns the event types to send: the requested ones, or all that the caller may see.
+// An empty result means every type.
 func permittedTypes(caller api.Caller, requested []api.EventType) ([]api.EventType, error) {
 	forbidden := func(t api.EventType) bool { return !caller.May(t.Scope()) }
-	if len(requested) == 0 {
+	if len(requested) == 0 && slices.ContainsFunc(api.EventTypes(), forbidden) {
 		if requested = slices.DeleteFunc(api.EventTypes(), forbidden); len(requested) == 0 {
 			requested = api.EventTypes()
 		}
