@@ -11,12 +11,23 @@ D    ?= 30m
 PREFIX ?= /usr/local
 IMAGE  ?= holdfast
 
+# For "make dist". CGO=1 links with this machine's C library, and so shares the build cache of other builds.
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
+VERSION   ?=
+CGO       ?= 0
+
 RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
 
-.PHONY: build image install compose test slow race e2e torture busy compat release-check sim fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e torture busy compat release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
+
+dist: ## reproducible archives, Debian packages and checksums for PLATFORMS, in dist/
+	go run ./tools/dist -platforms '$(PLATFORMS)' -version '$(VERSION)' -cgo=$(CGO)
+
+packages: ## build, install and run this machine's archive and Debian package, and "go install"
+	PACKAGES_CGO=$(CGO) go test -tags e2e -count 1 -timeout 30m -v ./test/packages
 
 image: ## the container image, from the Dockerfile
 	DOCKER_BUILDKIT=1 docker build --build-arg COMMIT=$(COMMIT) -t $(IMAGE) .

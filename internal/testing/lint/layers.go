@@ -118,6 +118,7 @@ var layers = []layer{
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
 	{pkg: "internal/pinwait", why: whySupport},
+	{pkg: "internal/release", may: []string{"internal/version"}, why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
 	{pkg: "internal/spool", why: whySupport},
 	{pkg: "internal/storage", may: storage, why: whySupport},
@@ -141,6 +142,7 @@ var layers = []layer{
 	{pkg: ".", why: "it only starts a peer",
 		may: []string{"client", "config", "internal/daemon", "internal/join", "internal/storage/datadir", "internal/version"}},
 	{pkg: "examples", may: []string{"client"}, why: "an example uses only what other programs can"},
+	{pkg: "tools", may: []string{"internal/release"}, why: "build tools are not part of the product"},
 	{pkg: "test", may: []string{"client", "config", "internal/version"}, why: "it uses the programs as users do"},
 
 	{pkg: "cluster-service", main: true, why: "a program only parses its arguments and starts things", may: []string{
