@@ -117,6 +117,7 @@ var layers = []layer{
 	{pkg: "internal/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
+	{pkg: "internal/pinindex", why: whySupport},
 	{pkg: "internal/pinwait", why: whySupport},
 	{pkg: "internal/release", may: []string{"internal/version"}, why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
