@@ -1,0 +1,101 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Metadata keys that mark the pins of this package. The value is the key of the claim.
+const (
+	metaIndex = "holdfast-pinset-index"
+	metaEntry = "holdfast-pinset-entry"
+)
+
+// A claimSet is the claims with one key in one namespace. Users cannot choose the key of a claim, so
+// removing these never removes a pin of theirs.
+type claimSet struct {
+	Deps
+	namespace, key string
+	label          string // metaIndex or metaEntry
+}
+
+func (s claimSet) get(c cid.Cid) (api.Claim, bool, error) {
+	claims, err := s.Pinset.ClaimsOf(s.namespace, c)
+	for _, claim := range claims {
+		if claim.ID.Key == s.key {
+			return claim, true, nil
+		}
+	}
+	return api.Claim{}, false, err
+}
+
+// put creates or replaces the claim on c.
+func (s claimSet) put(ctx context.Context, c cid.Cid, options api.PinOptions) error {
+	metadata := map[string]string{}
+	maps.Copy(metadata, options.Metadata)
+	metadata[s.label], options.Metadata = s.key, metadata
+	_, err := s.Cluster.Pin(ctx, api.PinRequest{Cid: api.NewCid(c), Claim: s.key, Options: options, Force: true})
+	return err
+}
+
+// putIndex pins the root of an index. With the previous root as its base, the holders read only the
+// blocks that differ.
+func (s claimSet) putIndex(ctx context.Context, root, previous cid.Cid, options api.PinOptions) error {
+	if _, exists, err := s.get(root); exists || err != nil {
+		return err
+	}
+	if previous.Defined() {
+		if _, exists, _ := s.get(previous); exists {
+			options.PinUpdate = api.NewCid(previous)
+		}
+	}
+	options.Mode, options.MaxSize, options.Protect = api.ModeRecursive, 0, true
+	return s.put(ctx, root, options)
+}
+
+// complete reports whether some peer has all blocks of the pin of c.
+func (s claimSet) complete(ctx context.Context, c cid.Cid) (bool, error) {
+	sizes, err := s.sizes(ctx, s.namespace, []api.Cid{api.NewCid(c)})
+	return len(sizes) > 0, err
+}
+
+// remove removes the claim on c, if there is one. Naming the revision exempts the request from the guard
+// against mass unpins, which nobody could confirm here.
+func (s claimSet) remove(ctx context.Context, c cid.Cid) error {
+	for {
+		pin, _, err := s.Pinset.Get(c)
+		if err != nil {
+			return err
+		}
+		if _, exists, err := s.get(c); !exists {
+			return err
+		}
+		_, err = s.Cluster.Unpin(ctx, api.UnpinRequest{Cid: api.NewCid(c), Claim: &s.key, Force: true, Revision: pin.Revision})
+		if errors.Is(err, api.ErrNotFound) {
+			return nil
+		}
+		if now, _, _ := s.Pinset.Get(c); api.CodeOf(err) != api.CodeConflict || now.Revision == pin.Revision {
+			return err
+		}
+	}
+}
+
+// removeExcept removes all claims of the set but those on keep.
+func (s claimSet) removeExcept(ctx context.Context, keep ...cid.Cid) error {
+	writes := batches[cid.Cid]{flush: func(cids []cid.Cid) error { return concurrently(ctx, cids, s.remove) }}
+	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+		if err == nil && claim.ID.Key == s.key && !slices.Contains(keep, claim.ID.Cid.Cid) {
+			err = writes.add(claim.ID.Cid.Cid)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return writes.finish()
+}

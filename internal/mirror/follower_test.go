@@ -1,0 +1,185 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/follow"
+	"github.com/holdfast-ipfs/holdfast/internal/pinindex"
+)
+
+type following struct {
+	*world
+	t      *testing.T
+	follow api.Follow
+	last   follow.Synced
+	now    time.Time
+}
+
+func newFollowing(t *testing.T, budget api.Bytes) *following {
+	return &following{world: newWorld(), t: t, now: time.Unix(2e9, 0), follow: api.Follow{ID: "f1", FollowSpec: api.FollowSpec{Options: api.PinOptions{MaxSize: budget}}}}
+}
+
+func (f *following) follower() Follower {
+	deps := f.deps()
+	deps.Wall = func() time.Time { return f.now }
+	return NewFollower(deps)
+}
+
+func (f *following) entries(n int, size uint64) (entries []pinindex.Entry) {
+	for range n {
+		entries = append(entries, pinindex.Entry{Cid: f.content(size), Size: size, Mode: api.ModeRecursive})
+	}
+	return entries
+}
+
+// publish makes an index the target, and returns its blocks, the root last.
+func (f *following) publish(entries ...pinindex.Entry) (written []cid.Cid) {
+	index, err := pinindex.Index{}.Update(f.t.Context(), f.Block, func(ctx context.Context, b blocks.Block) error {
+		written = append(written, b.Cid())
+		return f.PutBlocks(ctx, []blocks.Block{b})
+	}, entries, nil)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.follow.Target = api.NewCid(index.Root)
+	return written
+}
+
+// sync calls Sync often enough to finish two updates, and returns the last error.
+func (f *following) sync() (err error) {
+	for range 4 {
+		f.last, err = f.follower().Sync(f.t.Context(), f.follow, f.last.State)
+	}
+	return err
+}
+
+func (f *following) kept() []api.Claim {
+	return f.where(func(claim api.Claim) bool { return claim.ID.Key == "entryf1" })
+}
+
+func (f *following) want(when string, complete bool, entries ...pinindex.Entry) {
+	f.t.Helper()
+	kept := f.kept()
+	for _, e := range entries {
+		if !slices.ContainsFunc(kept, func(claim api.Claim) bool { return claim.ID.Cid.Cid == e.Cid }) {
+			f.t.Fatalf("%s: %s is not pinned", when, e.Cid)
+		}
+	}
+	if len(kept) != len(entries) || f.last.Complete != complete {
+		f.t.Fatalf("%s: %d pins, want %d; %+v", when, len(kept), len(entries), f.last)
+	}
+}
+
+func TestFailedUpdatesUnpinNothing(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	old, next := f.entries(3, 1000), f.entries(2, 1000)
+	f.publish(old...)
+	if err := f.sync(); err != nil {
+		t.Fatal(err)
+	}
+	for name, breakUpdate := range map[string]func(){
+		"missing block": func() { delete(f.blocks, f.publish(next...)[0]) },
+		"bad block":     func() { f.blocks[f.publish(next...)[0]] = []byte{0x80} },
+		"not an index":  func() { f.follow.Target = api.NewCid(old[0].Cid) },
+	} {
+		if breakUpdate(); f.sync() == nil {
+			t.Errorf("%s: no error", name)
+		}
+		f.want(name, false, old...)
+	}
+	f.missing[next[0].Cid] = true
+	f.publish(next...)
+	_ = f.sync()
+	f.want("content is missing", false, slices.Concat(old, next)...)
+	f.follow.Target = api.NewCid(old[0].Cid)
+	_ = f.sync()
+	f.want("superseded by an invalid target", false, slices.Concat(old, next)...)
+	f.publish(next[1])
+	_ = f.sync()
+	f.want("superseded", true, next[1])
+}
+
+// An update that fails at any write leaves nothing behind when another follows, and a user's pin of an
+// entry outlives the follow.
+func TestInterruptedUpdates(t *testing.T) {
+	for writes := range 12 {
+		f := newFollowing(t, 1<<20)
+		all := f.entries(9, 1000)
+		_, _ = f.Pin(t.Context(), api.PinRequest{Cid: api.NewCid(all[0].Cid)})
+		f.publish(all[:4]...)
+		_ = f.sync()
+		f.publish(all[3:7]...)
+		f.failFrom = len(f.changes) + writes
+		_ = f.sync()
+		f.publish(all[6:]...)
+		f.failFrom = 0
+		_ = f.sync()
+		if f.want("after the failure", true, all[6:]...); len(f.claims) != 5 {
+			t.Fatalf("%d claims, want three entries, an index and the user's", len(f.claims))
+		}
+		if err := f.follower().Remove(t.Context(), f.follow, f.last.State); err != nil || len(f.claims) != 1 {
+			t.Fatalf("%d claims are left: %v", len(f.claims), err)
+		}
+	}
+}
+
+func TestBudget(t *testing.T) {
+	f := newFollowing(t, 110_000)
+	f.publish(f.entries(30, 10_000)...)
+	if err := f.sync(); err != nil || f.last.Entries != (api.FollowEntries{Published: 30, Kept: 10, KeptBytes: 100_000}) {
+		t.Fatalf("%+v, %v", f.last, err)
+	}
+	next := f.entries(10, 10_000)
+	f.missing[next[0].Cid] = true
+	f.publish(next...)
+	_ = f.sync()
+	f.want("no room for both versions", false, next...)
+	delete(f.missing, next[0].Cid)
+	f.follow.Options.MaxSize = 55_000
+	if err := f.sync(); err != nil || len(f.kept()) != 5 {
+		t.Errorf("half the budget keeps %d pins: %v", len(f.kept()), err)
+	}
+	f.follow.Options.MaxSize = 100
+	if err := f.sync(); api.CodeOf(err) != api.CodeTooLarge {
+		t.Errorf("no room for the index: %v", err)
+	}
+}
+
+func TestUnderstatedSizes(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	honest, understated := f.entries(2, 1000), f.entries(statusBatch+50, 1<<30)
+	for i := range understated {
+		understated[i].Size = 10
+	}
+	f.publish(append(understated[:1:1], honest...)...)
+	if err := f.sync(); err == nil || f.last.Entries.Kept != 2 {
+		t.Errorf("%+v, %v", f.last, err)
+	}
+	f.want("one understated size", true, honest...)
+
+	before := len(f.changes)
+	f.publish(understated...)
+	_ = f.sync()
+	if writes := len(f.changes) - before; writes > 2*statusBatch+10 || len(f.kept()) > 0 {
+		t.Errorf("%d writes and %d pins, want one batch pinned and unpinned", writes, len(f.kept()))
+	}
+}
+
+// A later pass restores an entry that a user has unpinned.
+func TestRepair(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	entries := f.entries(2, 1000)
+	f.publish(entries...)
+	_ = f.sync()
+	delete(f.claims, f.kept()[0].ID)
+	f.now = f.now.Add(repairInterval)
+	_ = f.sync()
+	f.want("after the repair", true, entries...)
+}

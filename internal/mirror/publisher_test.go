@@ -1,0 +1,91 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinindex"
+)
+
+// lead starts a new leader's loop.
+func (w *world) lead(t *testing.T) (p *Publisher, stop func()) {
+	p = NewPublisher(w.deps(), w, []byte("secret"))
+	ctx, cancel := context.WithCancel(t.Context())
+	go p.Lead(ctx)
+	return p, func() { cancel(); synctest.Wait() }
+}
+
+// wantPublished waits, and checks the names in the index that the IPNS record points to.
+func (w *world) wantPublished(t *testing.T, want ...string) api.NameRecord {
+	t.Helper()
+	time.Sleep(time.Minute + tick/3)
+	synctest.Wait()
+	var names []string
+	index, err := pinindex.Open(t.Context(), w.Block, cid.MustParse(string(w.record.Value)))
+	if err == nil {
+		err = index.Each(t.Context(), w.Block, func(e pinindex.Entry) error { names = append(names, e.Name); return nil })
+	}
+	if slices.Sort(names); err != nil || !slices.Equal(names, want) {
+		t.Fatalf("published %q, want %q: %v", names, want, err)
+	}
+	return w.record
+}
+
+func TestPublisher(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := newWorld(), t.Context()
+		pin := func(name string, missing bool) api.Cid {
+			c := api.NewCid(w.content(100))
+			w.missing[c.Cid] = missing
+			_, _ = w.Pin(ctx, api.PinRequest{Cid: c, Options: api.PinOptions{Name: name, Metadata: map[string]string{"k": "private"}}})
+			return c
+		}
+		a, b := pin("a", false), pin("b", true)
+		p, stop := w.lead(t)
+		publication, err := p.Publish(ctx)
+		first := w.wantPublished(t, "a")
+		if err != nil || first.Name != publication.Name {
+			t.Fatalf("%+v, %v", publication, err)
+		}
+		w.missing[b.Cid] = false
+		w.wantPublished(t, "a", "b")
+		pin("c", false)
+		w.wantPublished(t, "a", "b", "c")
+		if indexes := w.where(func(c api.Claim) bool { return c.ID.Key == "published" }); len(indexes) != 2 || w.scans != 1 {
+			t.Errorf("%d indexes are pinned after %d scans", len(indexes), w.scans)
+		}
+
+		stop()
+		w.missing[b.Cid] = true // its holders are down
+		_, _ = w.Unpin(ctx, api.UnpinRequest{Cid: a, Claim: new("")})
+		p, stop = w.lead(t)
+		defer stop()
+		second := w.wantPublished(t, "b", "c")
+		time.Sleep(renewInterval)
+		renewed := w.wantPublished(t, "b", "c")
+		if second.Name != first.Name || second.Sequence <= first.Sequence || !renewed.Expires.After(second.Expires) {
+			t.Errorf("records %+v, %+v, %+v", first, second, renewed)
+		}
+
+		err = p.Unpublish(ctx)
+		if w.wantPublished(t, "b", "c"); err != nil || len(w.claims) != 2 {
+			t.Errorf("%d claims are left: %v", len(w.claims), err)
+		}
+		_, _ = p.Publish(ctx)
+		if again := w.wantPublished(t, "c"); again.Name != first.Name || again.Sequence <= second.Sequence {
+			t.Errorf("published again as %+v", again)
+		}
+		for _, data := range w.blocks {
+			if strings.Contains(string(data), "private") {
+				t.Error("the index has metadata")
+			}
+		}
+	})
+}

@@ -1,0 +1,180 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
+)
+
+// world is a cluster with one namespace and its network. A pin is complete at once, unless its content is
+// missing or exceeds its max-size.
+type world struct {
+	mu       sync.Mutex
+	claims   map[api.ClaimID]api.Claim
+	changes  []api.Change // the change at log index i is changes[i-1]
+	blocks   map[cid.Cid][]byte
+	sizeOf   map[cid.Cid]uint64
+	missing  map[cid.Cid]bool
+	record   api.NameRecord
+	failFrom int // the number of changes from which writes fail; 0 means never
+	scans    int
+}
+
+func newWorld() *world {
+	return &world{claims: map[api.ClaimID]api.Claim{}, blocks: map[cid.Cid][]byte{}, sizeOf: map[cid.Cid]uint64{}, missing: map[cid.Cid]bool{}}
+}
+
+func (w *world) deps() Deps {
+	return Deps{Cluster: w, Pinset: w, Node: w, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+}
+
+func (w *world) lock() (unlock func()) {
+	w.mu.Lock()
+	return w.mu.Unlock
+}
+
+// content returns the CID of new content of the given size.
+func (w *world) content(size uint64) cid.Cid {
+	defer w.lock()()
+	c := blocks.NewBlock(fmt.Append(nil, len(w.sizeOf))).Cid()
+	w.sizeOf[c] = size
+	return c
+}
+
+func (w *world) write(c api.Cid, change func()) (api.PinResult, error) {
+	defer w.lock()()
+	if w.failFrom > 0 && len(w.changes) >= w.failFrom {
+		return api.PinResult{}, api.Errorf(api.CodeNoLeader, "no leader")
+	}
+	change()
+	w.changes = append(w.changes, api.Change{Index: uint64(len(w.changes) + 1), Cid: c})
+	return api.PinResult{}, nil
+}
+
+func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error) {
+	id := api.ClaimID{Cid: req.Cid, Key: req.Claim}
+	return w.write(req.Cid, func() { w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options} })
+}
+
+func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	return w.write(req.Cid, func() { delete(w.claims, api.ClaimID{Cid: req.Cid, Key: *req.Claim}) })
+}
+
+func (w *world) where(match func(api.Claim) bool) []api.Claim {
+	defer w.lock()()
+	return slices.DeleteFunc(slices.Collect(maps.Values(w.claims)), func(claim api.Claim) bool { return !match(claim) })
+}
+
+// each yields what convert returns for the claims that match.
+func each[T any](w *world, match func(api.Claim) bool, convert func(api.Claim) T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for _, claim := range w.where(match) {
+			if !yield(convert(claim), nil) {
+				return
+			}
+		}
+	}
+}
+
+// status needs the lock.
+func (w *world) status(claim api.Claim) api.PinInfoShort {
+	c := claim.ID.Cid.Cid
+	switch limit := uint64(claim.Options.MaxSize); {
+	case w.missing[c]:
+		return api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonNoProviders}
+	case limit > 0 && w.sizeOf[c] > limit:
+		return api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonTooLarge}
+	}
+	return api.PinInfoShort{Status: api.StatusPinned, Bytes: w.sizeOf[c]}
+}
+
+func (w *world) StatusAll(_ context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	return each(w, func(claim api.Claim) bool {
+		return slices.Contains(q.Cids, claim.ID.Cid) || w.status(claim).Status&q.Filter != 0
+	}, func(claim api.Claim) api.GlobalPinInfo {
+		defer w.lock()()
+		return api.GlobalPinInfo{Cid: claim.ID.Cid, PeerMap: map[string]api.PinInfoShort{"peer": w.status(claim)}}
+	})
+}
+
+func (w *world) Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error] {
+	w.scans++
+	return each(w, func(api.Claim) bool { return true }, func(claim api.Claim) api.SizedPin {
+		defer w.lock()()
+		pin := api.SizedPin{Pin: api.Pin{Cid: claim.ID.Cid, PinOptions: claim.Options}}
+		if status := w.status(claim); status.Status == api.StatusPinned {
+			pin.Bytes = &status.Bytes
+		}
+		return pin
+	})
+}
+
+func (w *world) NewestClaims(_ context.Context, filter api.PinFilter) iter.Seq2[api.Claim, error] {
+	return each(w, func(claim api.Claim) bool { return filter.Selects(api.Pin{PinOptions: claim.Options}) },
+		func(claim api.Claim) api.Claim { return claim })
+}
+
+func (w *world) ClaimsOf(_ string, c cid.Cid) ([]api.Claim, error) {
+	return w.where(func(claim api.Claim) bool { return claim.ID.Cid.Cid == c }), nil
+}
+
+func (w *world) Get(c cid.Cid) (api.Pin, bool, error) {
+	claims, _ := w.ClaimsOf("", c)
+	if len(claims) == 0 {
+		return api.Pin{}, false, nil
+	}
+	return api.Pin{Cid: api.NewCid(c), PinOptions: claims[0].Options, Revision: 1}, true, nil
+}
+
+func (w *world) View(_ string, c cid.Cid) (api.Pin, bool, error) { return w.Get(c) }
+func (w *world) Barrier(context.Context) error                   { return nil }
+func (w *world) HasClaims() bool                                 { return true }
+func (w *world) Lease(context.Context) (func(), error)           { return func() {}, nil }
+func (w *world) Namespaces() []api.Namespace                     { return []api.Namespace{{Name: api.DefaultNamespace}} }
+
+func (w *world) Namespace(name string) (api.Namespace, bool) {
+	return api.Namespace{Name: name}, name == api.DefaultNamespace
+}
+
+func (w *world) Applied() uint64 {
+	defer w.lock()()
+	return uint64(len(w.changes))
+}
+
+func (w *world) NamespaceChanges(_ string, since uint64, _ int) ([]api.Change, error) {
+	defer w.lock()()
+	return slices.Clone(w.changes[since:]), nil
+}
+
+func (w *world) Block(_ context.Context, c cid.Cid) ([]byte, error) {
+	defer w.lock()()
+	if data, found := w.blocks[c]; found {
+		return data, nil
+	}
+	return nil, api.ErrNotFound
+}
+
+func (w *world) PutBlocks(_ context.Context, batch []blocks.Block) error {
+	defer w.lock()()
+	for _, block := range batch {
+		w.blocks[block.Cid()] = block.RawData()
+	}
+	return nil
+}
+
+func (w *world) PutNameRecord(_ context.Context, name string, data []byte) (err error) {
+	defer w.lock()()
+	w.record, err = ipnsrecord.Verify(name, data)
+	return err
+}
