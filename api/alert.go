@@ -35,7 +35,7 @@ type AlertRecord struct {
 // RaisedByLeader reports whether the named alert concerns the cluster rather than one peer, and so
 // is raised by the current leader.
 func RaisedByLeader(name string) bool {
-	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins},
+	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins, AlertFollow},
 		name)
 }
 

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,12 +130,18 @@ func (s FollowSpec) Normalized() (_ FollowSpec, err error) {
 		return s, Errorf(CodeInvalid, "the interval must be from 1s to 24h")
 	case !o.ExpireAt.IsZero() || o.Protect || o.PinUpdate.Defined() || len(o.UserAllocations) > 0 || o.Mode != "" && o.Mode != ModeRecursive:
 		return s, Errorf(CodeInvalid, "a follow pins entire versions and removes them itself; omit mode, expiry, protect, pin-update and user-allocations")
+	case slices.ContainsFunc(slices.Collect(maps.Keys(o.Metadata)), isReservedMetadata):
+		return s, Errorf(CodeInvalid, "the metadata of a follow cannot have the keys %s and %s, or keys that begin with holdfast-", MetaFilesOf, MetaFilesIn)
 	case s.Pinset && o.MaxSize == 0:
 		return s, Errorf(CodeInvalid, "a followed pinset needs a disk budget; set max-size")
 	case len(o.Query().Encode()) > maxFollowOptions:
 		return s, Errorf(CodeInvalid, "the pin options of a follow may have %d bytes in all; shorten the name, metadata or origins", maxFollowOptions)
 	}
 	return s, s.Options.Validate()
+}
+
+func isReservedMetadata(key string) bool {
+	return key == MetaFilesOf || key == MetaFilesIn || strings.HasPrefix(key, "holdfast-")
 }
 
 // ParseIPNSName returns the canonical form of an IPNS key or a DNSLink domain, which may be prefixed with
@@ -191,5 +199,6 @@ type FollowRequest struct {
 
 // FollowResult is the leader's response to a FollowRequest.
 type FollowResult struct {
-	Health map[string]FollowHealth // by Follow.ID
+	Health  map[string]FollowHealth // by Follow.ID
+	Pending bool                    // the check or removal is still running
 }

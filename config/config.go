@@ -106,6 +106,8 @@ type Config struct {
 
 	WebhooksAllow []string // IP addresses and ranges; see WebhookRanges
 
+	FollowDNSServer string // IP address and port; empty means the resolver of a public or external node
+
 	TracingEndpoint    string  // URL of an OTLP/HTTP collector; "": no tracing
 	TracingSampleRatio float64 // fraction of requests that are traced
 	TracingHeaders     secret  // NAME=VALUE list; see TracingExport

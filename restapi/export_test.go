@@ -19,6 +19,8 @@ func Routes() []route.Route {
 	config.Overview, config.Content = struct{ summaries }{}, struct{ Content }{}
 	type webhooks = Webhooks // a field named Webhooks would hide the method
 	config.Webhooks = struct{ webhooks }{}
+	type follows = Follows
+	config.Follows = struct{ follows }{}
 	for _, o := range (&server{config: config}).operations() {
 		out = append(out, o.Route)
 	}

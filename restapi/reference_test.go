@@ -43,6 +43,7 @@ func name(r route.Route) string { return r.Method + " " + r.Path }
 // example returns the path and query of a route's example request.
 func example(r route.Route) string {
 	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856", "{webhook}", exampleWebhookID,
+		"{follow}", "docs.example.org",
 		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	if r.Example != "" {
 		path += "?" + r.Example
@@ -180,6 +181,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
 		Webhooks:     fakeWebhooks{service},
+		Follows:      fakeFollows{service},
 		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL

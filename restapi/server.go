@@ -39,6 +39,8 @@ type Config struct {
 	Tenancy Tenancy
 	// Webhooks, if not nil, enables the routes for webhooks.
 	Webhooks Webhooks
+	// Follows, if not nil, enables the routes for followed names.
+	Follows Follows
 	// Uploads, if not nil, enables upload URLs and resumable uploads.
 	Uploads Uploads
 	// Events, if not nil, enables GET /events.

@@ -65,6 +65,7 @@ var accessRules = map[string]rule{
 	"Cluster.Rebalance":          {roles: members, doc: "reports, plans, starts or cancels a rebalance"},
 	"Cluster.CreateToken":        {roles: members, doc: "registers a join token"},
 	"Cluster.Join":               {roles: members, doc: "forwards a join request to the leader"},
+	"Follows.Do":                 {roles: members, doc: "adds, checks or removes a follow, or reports the results of the latest checks"},
 	// Messages from a member to the leader about itself.
 	"Cluster.Decline":   {roles: members, selfOnly: true, doc: "reports that the caller cannot hold a pin, so that it is reallocated"},
 	"Cluster.PutMember": {roles: members, selfOnly: true, doc: "updates the name, addresses and version in the caller's member record"},

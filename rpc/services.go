@@ -115,6 +115,7 @@ type Services struct {
 	Node    Node
 	Events  Events
 	Tracing Tracing // nil if tracing is off
+	Follows Follows // may be nil
 }
 
 // Reply carries a result or a coded error.

@@ -128,6 +128,7 @@ func (s Services) objects() map[string]any {
 		serviceMonitor: &monitorService{handler: s.Monitor},
 		serviceNode:    &nodeService{handler: s.Node},
 		serviceTracing: &tracingService{handler: s.Tracing},
+		serviceFollows: &followsService{handler: s.Follows},
 	}
 }
 

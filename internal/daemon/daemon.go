@@ -23,6 +23,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/eventfeed"
+	"github.com/holdfast-ipfs/holdfast/internal/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
@@ -98,6 +99,8 @@ type Daemon struct {
 	tracer        *tracing.Tracer          // nil unless configured
 	webhooks      *webhook.Dispatcher
 	webhookSender *webhook.Sender
+	followLeader  *follow.Leader
+	follows       *follow.Service
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	httpTraffic   overview.Traffic

@@ -178,6 +178,7 @@ func (d *Daemon) openHandlers() {
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),
 		Webhooks: service.Webhooks(d.webhookSender),
+		Follows:  service.Follows(d.follows),
 		Uploads:  d.uploads,
 		Overview: d.overview,
 		Content:  d.contentReader(service),

@@ -311,6 +311,7 @@ func (d *Daemon) openCluster() (err error) {
 		return err
 	}
 	d.initGC()
+	d.openFollows()
 	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}
 	if err := d.openAdder(); err != nil {
 		return err
@@ -324,6 +325,7 @@ func (d *Daemon) openCluster() (err error) {
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},
 		Events:  events,
 		Tracing: d.rpcTracing(),
+		Follows: d.followLeader,
 	}, d.roleOf)
 	return err
 }

@@ -20,10 +20,11 @@ func (d *Daemon) openWebhooks(g *group) error {
 	return nil
 }
 
-// lead runs the leader's loops and delivers webhooks until ctx is cancelled.
+// lead runs the leader's loops, delivers webhooks and follows names until ctx is cancelled.
 func (d *Daemon) lead(ctx context.Context) {
 	var deliveries sync.WaitGroup
 	deliveries.Go(func() { d.webhooks.Lead(ctx) })
+	deliveries.Go(func() { d.leadFollows(ctx) })
 	d.cluster.Lead(ctx)
 	deliveries.Wait()
 }

@@ -56,6 +56,7 @@ var alertKinds = map[string]alertKind{
 	api.AlertPinsUnmended:  {summary: "PEER has lost blocks that no peer can supply", remedy: "Start the missing peers, or add the content again.", critical: true},
 	api.AlertUnproven:      {summary: "a holder failed a storage proof", remedy: "The replica is repaired automatically. If it recurs, check that holder's disk or drain it."},
 	api.AlertPinsUnusable:  {summary: "PEER is allocated content that cannot be pinned", remedy: "Unpin that content."},
+	api.AlertFollow:        {summary: "a followed name has been failing for over an hour", remedy: "See the error in 'cluster-ctl follow ls'. Contact the publisher, raise the limit, or remove the follow."},
 }
 
 // alertProblem returns the health problem of an alert, which may be of a kind that only a newer peer knows.

@@ -105,7 +105,7 @@ var layers = []layer{
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
 	{pkg: "internal/telemetry", why: whyFeature},
-	{pkg: "internal/tenancy", may: []string{"cluster", "state", "internal/auth", "internal/eventfeed", "internal/webhook"}, why: "it only narrows the cluster to one namespace"},
+	{pkg: "internal/tenancy", may: []string{"cluster", "state", "internal/auth", "internal/eventfeed", "internal/follow", "internal/webhook"}, why: "it only narrows the cluster to one namespace"},
 	{pkg: "internal/tracing", may: []string{"rpc", "internal/auth", "internal/httpx", "internal/tracing/span"}, why: whyFeature},
 	{pkg: "internal/tracing/span", why: "the core packages import it"},
 	{pkg: "internal/upload", may: with(storage, "internal/auth", "internal/httpx"), why: whyFeature},

@@ -1,0 +1,190 @@
+package follow
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// stallTime is how long a fetch may make no progress before its follow counts as failing.
+const stallTime = 10 * time.Minute
+
+// fetchProgress is how far the fetch of a version had come when that last changed.
+type fetchProgress struct {
+	cid   api.Cid
+	bytes uint64
+	at    time.Time
+}
+
+// reconcile takes the next steps to make the pins of a follow match its record. Each step is one write,
+// and any leader can continue after any of them. poll reports that the holders must be asked again soon.
+func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error) {
+	switch {
+	case !r.Target.Defined():
+		return false, nil
+	case r.Pinset:
+		return w.syncPinset(ctx, r)
+	}
+	versions, err := w.pinTarget(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	newest := versions[0]
+	if newest.complete() && len(versions) <= r.Keep {
+		return false, nil
+	}
+	size, complete, err := w.progressOf(ctx, r, newest)
+	if !complete {
+		return true, err
+	}
+	if !newest.complete() {
+		newest.Completed, newest.Bytes = w.deps.now(), size
+		if _, err := w.deps.pinVersion(ctx, r, newest); err != nil {
+			return false, err
+		}
+		w.deps.Logger.Info("a new version of a followed name is complete", "namespace", r.namespace, "name", r.name, "cid", newest.Cid)
+	}
+	return false, w.deps.unpinVersions(ctx, versions[min(r.Keep, len(versions)):])
+}
+
+// pinTarget makes the target the newest version, and returns it followed by the complete older ones.
+func (w *worker) pinTarget(ctx context.Context, r *record) ([]version, error) {
+	all, err := w.deps.versions(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	target := version{FollowVersion: api.FollowVersion{Cid: r.Target}}
+	var older []version
+	for _, v := range all {
+		if v.Cid == r.Target {
+			target = v
+		} else if v, err = w.settleOlder(ctx, r, v); err != nil {
+			return nil, err
+		} else if v.complete() {
+			older = append(older, v)
+		}
+	}
+	isNewest := target.claim.ID.Defined() && (len(older) == 0 || older[0].Number < target.Number)
+	if !isNewest {
+		if target.Seen, target.Number = r.Seen, 1; len(all) > 0 {
+			target.Number = all[0].Number + 1
+		}
+	}
+	versions := slices.Insert(older, 0, target)
+	for i, v := range versions {
+		if v.Options != digest(r.Options) || i == 0 && !isNewest {
+			if versions[i], err = w.deps.pinVersion(ctx, r, v); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return versions, nil
+}
+
+// settleOlder handles a version that was superseded while it was being fetched: it marks it as complete if
+// it has finished since, and otherwise unpins it.
+func (w *worker) settleOlder(ctx context.Context, r *record, v version) (version, error) {
+	if v.complete() {
+		return v, nil
+	}
+	found, err := w.deps.Cluster.ClaimStatus(ctx, v.claim)
+	if err != nil {
+		return v, err
+	}
+	if size, complete, _ := assess(found, v.claim); complete {
+		v.Completed, v.Bytes = w.deps.now(), size
+		return w.deps.pinVersion(ctx, r, v)
+	}
+	return v, w.deps.unpinVersions(ctx, []version{v})
+}
+
+// progressOf asks the holders of a version whether it is complete. An error says why it cannot complete.
+func (w *worker) progressOf(ctx context.Context, r *record, v version) (size uint64, complete bool, err error) {
+	found, err := w.deps.Cluster.ClaimStatus(ctx, v.claim)
+	if err != nil {
+		return 0, false, err
+	}
+	if size, complete, err = assess(found, v.claim); complete || err != nil {
+		return size, complete, err
+	}
+	if w.fetch.cid != v.Cid || w.fetch.bytes < size {
+		w.fetch = fetchProgress{cid: v.Cid, bytes: size, at: time.Now()}
+	}
+	if time.Since(w.fetch.at) >= stallTime {
+		return size, false, fmt.Errorf("%s has been stuck at %s; check that the publisher of %s is online, and see 'cluster-ctl status %[1]s'",
+			v.Cid, api.Bytes(w.fetch.bytes), r.name)
+	}
+	return size, false, nil
+}
+
+// assess returns the most bytes that a holder has of a claim, and whether the claim has its minimum of
+// replicas and has been charged to its namespace. An error says why it has failed.
+func assess(found api.FoundPin, claim api.Claim) (size uint64, complete bool, err error) {
+	var failure api.PinInfoShort
+	for _, holder := range found.Status.PeerMap {
+		size = max(size, holder.Bytes)
+		if holder.Status == api.StatusPinError && holder.Error > failure.Error { // the same one each time
+			failure = holder
+		}
+	}
+	status, limit := api.ServiceStatusOf(found.Pin, found.Status), claim.Options.MaxSize
+	switch {
+	case limit > 0 && size > uint64(limit): // also if another claim on the CID let the fetch go on
+		return size, false, api.Errorf(api.CodeTooLarge, "%s is larger than max-size %s; add the follow again with a higher limit", claim.ID.Cid, limit)
+	case status == api.ServiceFailed:
+		return size, false, fmt.Errorf("cannot fetch %s: %s", claim.ID.Cid, failure.Error)
+	}
+	return size, status == api.ServicePinned && !claim.Pending, nil
+}
+
+// syncPinset lets the handler apply a published pinset, and stores its result.
+func (w *worker) syncPinset(ctx context.Context, r *record) (poll bool, err error) {
+	if w.deps.Pinsets == nil {
+		return false, errNoPinsets()
+	}
+	synced, failure := w.deps.Pinsets.Sync(ctx, r.describe(nil, r.health()), r.Synced.State)
+	if failure != nil && synced == (Synced{}) {
+		return false, failure
+	}
+	_, err = w.deps.update(ctx, r.namespace, r.name, func(r *record) {
+		if r.Synced = synced; !synced.Complete {
+			r.SyncedAt = time.Time{}
+		} else if r.SyncedAt.IsZero() {
+			r.SyncedAt = w.deps.now()
+		}
+	})
+	if failure != nil {
+		return false, failure
+	}
+	return !synced.Complete, err
+}
+
+func errNoPinsets() error {
+	return api.Errorf(api.CodeUnsupported, "the leader cannot follow published pinsets")
+}
+
+// remove unpins what a follow has pinned, and then removes its record.
+func (w *worker) remove(ctx context.Context, r *record) error {
+	versions, err := w.deps.versions(ctx, r)
+	if err == nil {
+		err = w.deps.unpinVersions(ctx, versions)
+	}
+	if err == nil && r.Pinset && w.deps.Pinsets != nil {
+		err = w.deps.Pinsets.Remove(ctx, r.describe(nil, r.health()), r.Synced.State)
+	}
+	if err != nil {
+		return err
+	}
+	return w.deps.removeRecord(ctx, r.namespace, r.name)
+}
+
+func (d *Deps) removeRecord(ctx context.Context, namespace, name string) error {
+	stored, exists, err := d.records().Get(namespace, name)
+	if !exists {
+		return err
+	}
+	return d.records().Remove(ctx, stored)
+}

@@ -1,0 +1,132 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// healthTimeout limits the wait for the leader in a listing, which also works without it.
+const healthTimeout = 2 * time.Second
+
+// Service reads follows from this peer's pinset, and sends changes to the leader. It acts in the namespace
+// of the caller in each context, and does not check the caller's scopes.
+type Service struct {
+	deps Deps
+	ask  func(context.Context, api.FollowRequest) (api.FollowResult, error)
+}
+
+// NewService returns a Service. ask calls Leader.Do on the leader.
+func NewService(deps Deps, ask func(context.Context, api.FollowRequest) (api.FollowResult, error)) *Service {
+	return &Service{deps: deps, ask: ask}
+}
+
+// Add follows a name, or replaces the settings of its follow.
+func (s *Service) Add(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
+	spec, err := spec.Normalized()
+	if err != nil {
+		return api.Follow{}, err
+	}
+	result, err := s.change(ctx, api.FollowRequest{Op: api.FollowOpAdd, Spec: spec})
+	if err != nil {
+		return api.Follow{}, err
+	}
+	return s.get(ctx, spec.Name, result.Health)
+}
+
+// Check resolves a followed name now. A failed lookup is a result, not an error.
+func (s *Service) Check(ctx context.Context, name string) (api.Follow, error) {
+	result, err := s.change(ctx, api.FollowRequest{Op: api.FollowOpCheck, Spec: api.FollowSpec{Name: name}})
+	if err != nil {
+		return api.Follow{}, err
+	}
+	f, err := s.get(ctx, name, result.Health)
+	if result.Pending && (f.State == api.FollowCurrent || f.State == api.FollowFailing) {
+		f.State = api.FollowResolving // the state before the check is not its result
+	}
+	return f, err
+}
+
+// Remove ends a follow. Unless keepPins is set, its versions are unpinned, which may continue afterwards.
+func (s *Service) Remove(ctx context.Context, name string, keepPins bool) error {
+	_, err := s.change(ctx, api.FollowRequest{Op: api.FollowOpRemove, Spec: api.FollowSpec{Name: name}, KeepPins: keepPins})
+	return err
+}
+
+func (s *Service) change(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
+	req.By = api.CallerOf(ctx)
+	result, err := s.ask(ctx, req)
+	if err == nil {
+		err = s.deps.Cluster.Barrier(ctx)
+	}
+	return result, err
+}
+
+// health asks the leader for the results of its checks. It returns nil if the leader does not respond.
+func (s *Service) health(ctx context.Context) map[string]api.FollowHealth {
+	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
+	defer cancel()
+	result, _ := s.ask(ctx, api.FollowRequest{Op: api.FollowOpHealth, By: api.CallerOf(ctx)})
+	return result.Health
+}
+
+// Get returns the follow of a name in canonical form.
+func (s *Service) Get(ctx context.Context, name string) (api.Follow, error) {
+	return s.get(ctx, name, s.health(ctx))
+}
+
+func (s *Service) get(ctx context.Context, name string, health map[string]api.FollowHealth) (api.Follow, error) {
+	r, err := s.deps.load(api.CallerOf(ctx).In(), name)
+	if err != nil {
+		return api.Follow{}, err
+	}
+	return s.describe(ctx, r, health)
+}
+
+func (s *Service) describe(ctx context.Context, r *record, all map[string]api.FollowHealth) (api.Follow, error) {
+	health, known := all[r.ID]
+	if !known {
+		health = r.health()
+	}
+	versions, err := s.deps.versions(ctx, r)
+	return r.describe(versions, health), err
+}
+
+// List returns the follows of the caller's namespace, which may be api.AllNamespaces, by namespace and name.
+func (s *Service) List(ctx context.Context) (follows []api.Follow, err error) {
+	var records []*record
+	in := api.CallerOf(ctx).In()
+	for _, namespace := range s.deps.Pinset.Namespaces() {
+		if in != namespace.Name && in != api.AllNamespaces {
+			continue
+		}
+		stored, err := s.deps.records().List(ctx, namespace.Name)
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range stored {
+			r, err := decode(one)
+			if err != nil {
+				return nil, err
+			}
+			records = append(records, r)
+		}
+	}
+	if len(records) == 0 {
+		return nil, nil
+	}
+	slices.SortFunc(records, func(a, b *record) int {
+		return cmp.Or(cmp.Compare(a.namespace, b.namespace), cmp.Compare(a.name, b.name))
+	})
+	health := s.health(ctx)
+	follows = make([]api.Follow, len(records))
+	for i, r := range records {
+		if follows[i], err = s.describe(ctx, r, health); err != nil {
+			return nil, err
+		}
+	}
+	return follows, nil
+}

@@ -1,0 +1,230 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+const (
+	// The holders of an incomplete version are polled with a delay that grows from firstPoll to maxPoll.
+	firstPoll, maxPoll = 50 * time.Millisecond, 5 * time.Second
+	// A failed check is repeated with a delay that grows from firstRetry to maxRetry, or to the follow's interval.
+	firstRetry, maxRetry = 2 * time.Second, 5 * time.Minute
+	// republishInterval is how often signed records are put again. Kubo uses 4 hours.
+	republishInterval = time.Hour
+	// alertAfter is how long a follow must have been failing to raise the alert.
+	alertAfter = time.Hour
+	// maxErrorBytes limits the text of a follow's last error.
+	maxErrorBytes = 400
+)
+
+// auditUser is the user under which the audit log has the changes that follows make.
+const auditUser = "(follow)"
+
+// worker keeps one follow up to date on the leader. Only it writes that follow's record and versions.
+type worker struct {
+	deps            *Deps
+	namespace, name string
+	lookups         chan struct{} // a semaphore that the namespace's workers share
+	wake            chan struct{} // capacity 1; a check was requested
+	republish       chan struct{} // capacity 1; the routing system may lack a signed record
+	cancel          context.CancelFunc
+	done            chan struct{} // closed when run has returned
+
+	// Only run uses these.
+	nextCheck   time.Time
+	checkErr    error
+	poll, retry time.Duration
+	fetch       fetchProgress
+
+	mu      sync.Mutex
+	id      string // of the follow; empty until its record has been read
+	health  api.FollowHealth
+	checked chan struct{} // if a check was requested, it is closed after the next one
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// requestCheck returns a channel that is closed once a check that starts after this call has been handled.
+func (w *worker) requestCheck() <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.checked == nil {
+		w.checked = make(chan struct{})
+	}
+	signal(w.wake)
+	return w.checked
+}
+
+func (w *worker) status() (id string, health api.FollowHealth) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.id, w.health
+}
+
+// run works until ctx is cancelled or the follow no longer exists.
+func (w *worker) run(ctx context.Context) {
+	ctx = api.WithCaller(ctx, api.Caller{Namespace: w.namespace, User: auditUser})
+	var republisher sync.WaitGroup
+	republisher.Go(func() { w.keepRecords(ctx) })
+	defer republisher.Wait()
+	defer w.cancel()
+	for ctx.Err() == nil {
+		r, err := w.deps.load(w.namespace, w.name)
+		if errors.Is(err, api.ErrNotFound) {
+			return
+		}
+		wait := maxRetry
+		if err == nil {
+			wait = w.round(ctx, r)
+		} else {
+			w.deps.Logger.Error("cannot read a follow", "namespace", w.namespace, "err", err)
+		}
+		timer := time.NewTimer(wait)
+		select {
+		case <-timer.C:
+		case <-w.wake:
+		case <-ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+// round checks the name if that is due, updates the pins, and returns how long to wait.
+func (w *worker) round(ctx context.Context, r *record) time.Duration {
+	w.mu.Lock()
+	if w.id != r.ID {
+		w.id, w.health = r.ID, r.health()
+	}
+	requested := w.checked
+	w.checked = nil
+	w.mu.Unlock()
+	if r.Removing {
+		if err := w.remove(ctx, r); err != nil {
+			w.report(ctx, err, false)
+			return maxPoll
+		}
+		return 0
+	}
+	due := requested != nil || !time.Now().Before(w.nextCheck)
+	if due {
+		r, w.checkErr = w.check(ctx, r)
+	}
+	poll, err := w.reconcile(ctx, r)
+	if errors.Is(err, api.ErrConflict) { // the pin got other holders meanwhile
+		poll, err = true, nil
+	}
+	w.report(ctx, cmp.Or(w.checkErr, err), due)
+	if requested != nil {
+		close(requested)
+	}
+	return w.schedule(r.spec().Interval(), due, poll, w.checkErr != nil || err != nil && !poll)
+}
+
+// schedule sets the time of the next check, and returns the time until the next round.
+func (w *worker) schedule(interval time.Duration, checked, poll, failed bool) time.Duration {
+	if checked {
+		w.nextCheck = time.Now().Add(interval)
+	}
+	if !failed {
+		w.retry = 0
+	} else if checked || w.retry == 0 {
+		w.retry = min(max(2*w.retry, firstRetry), maxRetry, interval)
+		w.nextCheck = time.Now().Add(w.retry)
+	}
+	if !poll {
+		w.poll = 0
+		return time.Until(w.nextCheck)
+	}
+	w.poll = min(max(w.poll*3/2, firstPoll), maxPoll)
+	return min(w.poll, time.Until(w.nextCheck))
+}
+
+// check resolves the name and stores what has changed. It returns the stored record, even with an error.
+func (w *worker) check(ctx context.Context, r *record) (*record, error) {
+	select {
+	case w.lookups <- struct{}{}:
+	case <-ctx.Done():
+		return r, ctx.Err()
+	}
+	found, err := w.deps.resolve(ctx, r)
+	<-w.lookups
+	if err != nil {
+		signal(w.republish)
+		return r, err
+	}
+	next, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
+		if r.Path, r.Keys = found.path, found.keys; r.Target != found.target {
+			r.Target, r.Seen, r.SyncedAt, w.poll = found.target, w.deps.now(), time.Time{}, 0
+		}
+	})
+	if err != nil {
+		return r, err
+	}
+	if !slices.EqualFunc(r.Keys, next.Keys, func(a, b signedRecord) bool { return slices.Equal(a.Data, b.Data) }) {
+		signal(w.republish)
+	}
+	return next, nil
+}
+
+// report records the outcome of a round. It writes to the log only when the alert starts and ends.
+func (w *worker) report(ctx context.Context, failure error, checked bool) {
+	if ctx.Err() != nil {
+		return
+	}
+	_, before := w.status()
+	now, health := w.deps.now(), api.FollowHealth{LastCheck: before.LastCheck}
+	if checked {
+		health.LastCheck = now
+	}
+	if failure != nil {
+		text := failure.Error()
+		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
+		if before.LastError == "" {
+			w.deps.Logger.Warn("a follow is failing; its versions stay pinned", "namespace", w.namespace, "name", w.name, "err", health.LastError)
+		}
+	}
+	w.mu.Lock()
+	w.health = health
+	w.mu.Unlock()
+	_, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
+		if failure == nil || r.FailingSince.IsZero() && now.Sub(health.FailingSince) >= alertAfter {
+			r.FailingSince, r.LastError = health.FailingSince, health.LastError
+		}
+	})
+	if err != nil { // the next round tries again
+		w.deps.Logger.Debug("cannot store the health of a follow", "namespace", w.namespace, "name", w.name, "err", err)
+	}
+}
+
+// keepRecords puts the signed records of the follow at once, on request and periodically, until ctx is cancelled.
+func (w *worker) keepRecords(ctx context.Context) {
+	for {
+		wait := maxRetry
+		if r, err := w.deps.load(w.namespace, w.name); err == nil && w.deps.putRecords(ctx, r) {
+			wait = republishInterval
+		}
+		if !backoff.Sleep(ctx, time.Second) { // merges frequent requests
+			return
+		}
+		select {
+		case <-time.After(wait):
+		case <-w.republish:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

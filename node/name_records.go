@@ -1,0 +1,95 @@
+package node
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ipfs/boxo/ipns"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+func routingKey(name string) (string, error) {
+	key, err := ipns.NameFromString(name)
+	if err != nil {
+		return "", api.Errorf(api.CodeInvalid, "%q is not an IPNS key: %w", name, err)
+	}
+	return string(key.RoutingKey()), nil
+}
+
+// NameRecord returns the newest signed record of /ipns/KEY that the routing system finds before ctx
+// ends. It uses no cache. The error code is not_found if there is none.
+func (n *Node) NameRecord(ctx context.Context, name string) (record []byte, err error) {
+	key, err := routingKey(name)
+	if err != nil {
+		return nil, err
+	}
+	o, ctx, done, err := n.ops.begin(ctx, "look up "+name)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	found, err := o.core.Routing.SearchValue(ctx, key)
+	if err == nil {
+		for record = range found { // each is newer than the one before
+		}
+	}
+	switch {
+	case record != nil:
+		return record, nil
+	case n.config.Routing == RoutingNone:
+		return nil, api.Errorf(api.CodeNotFound, "no peer of this cluster has an unexpired IPNS record of %s; "+
+			"a name that is published elsewhere needs the setting ipfs.public", name)
+	}
+	return nil, api.Errorf(api.CodeNotFound, "found no unexpired IPNS record of %s; check that its owner still publishes it", name)
+}
+
+// PutNameRecord stores a signed record of /ipns/KEY on this node and in the routing system, which
+// rejects an invalid or outdated one. It needs no private key.
+func (n *Node) PutNameRecord(ctx context.Context, name string, record []byte) error {
+	key, err := routingKey(name)
+	if err != nil {
+		return err
+	}
+	o, ctx, done, err := n.ops.begin(ctx, "put the record of "+name)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := o.core.Routing.PutValue(ctx, key, record); err != nil {
+		return api.Errorf(api.CodeUnavailable, "put the IPNS record of %s: %w", name, withCause(ctx, err))
+	}
+	return nil
+}
+
+// LookupTXT returns the TXT records of a domain, from the resolver that the node uses for DNSLink.
+func (n *Node) LookupTXT(ctx context.Context, domain string) ([]string, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "look up "+domain)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	return o.core.DNSResolver.LookupTXT(ctx, domain)
+}
+
+// DialOrigins tries once to connect to the origins that the node admits, as it does for a pin.
+func (n *Node) DialOrigins(ctx context.Context, origins []multiaddr.Multiaddr) {
+	infos, err := peer.AddrInfosFromP2pAddrs(origins...)
+	if err != nil || len(infos) == 0 {
+		return
+	}
+	o, ctx, done, err := n.ops.begin(ctx, "dial origins")
+	if err != nil {
+		return
+	}
+	defer done()
+	var dials sync.WaitGroup
+	for _, info := range infos {
+		if info.ID != o.core.Identity && n.peers.admits(info.ID) {
+			dials.Go(func() { n.peers.dial(ctx, o, info) })
+		}
+	}
+	dials.Wait()
+}
