@@ -162,6 +162,8 @@ func TestSystemdRecipe(t *testing.T) {
 	first.sh("ip address add 10.0.0.1/24 dev eth0; ip link set eth0 up")
 	second.sh("ip address add 10.0.0.2/24 dev eth0; ip link set eth0 up")
 
+	first.follow(recipe(t, "### From a checkout")...)
+	second.follow(recipe(t, "### From a checkout")...)
 	if out := first.follow(recipe(t, "## One machine")...); !strings.Contains(out, "environment CLUSTER_IPFS_PUBLIC") {
 		t.Errorf("config show does not print the service's settings:\n%s", out)
 	}
