@@ -18,7 +18,7 @@ import (
 )
 
 // supported are the platforms besides linux/amd64, on which everything else is tested.
-var supported = []string{"linux/arm64", "linux/arm", "linux/386", "darwin/arm64", "freebsd/amd64"}
+var supported = []string{"linux/arm64", "linux/arm", "linux/386", "darwin/arm64", "freebsd/amd64", "windows/amd64"}
 
 // pkg is the part of the output of 'go list' that type checking needs.
 type pkg struct {
@@ -49,7 +49,11 @@ func TestPlatforms(t *testing.T) {
 // list returns the packages of this module and their dependencies, each after those it imports.
 func list(t *testing.T, system, arch string) (all []pkg) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly,Standard", "./...")
+	packages := "./..."
+	if system == "windows" { // only the client is released for it
+		packages = "./cluster-ctl"
+	}
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap,DepOnly,Standard", packages)
 	cmd.Dir, cmd.Stderr = "../..", t.Output()
 	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
 	out, err := cmd.Output()
