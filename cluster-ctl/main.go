@@ -114,6 +114,7 @@ func (p *program) app() *cli.App {
 		eventsCommand(p),
 		recoverCommand(p),
 		importPinsCommand(p),
+		pinsetCommand(p),
 		followCommand(p),
 		namespaceCommand(p),
 		tokenCommand(p),

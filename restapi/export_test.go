@@ -17,6 +17,8 @@ func Routes() []route.Route {
 	config.Events = struct{ Events }{}
 	type summaries = Overview // a field named Overview would hide the method
 	config.Overview, config.Content = struct{ summaries }{}, struct{ Content }{}
+	type publications = Publications
+	config.Publications = struct{ publications }{}
 	type webhooks = Webhooks // a field named Webhooks would hide the method
 	config.Webhooks = struct{ webhooks }{}
 	type follows = Follows

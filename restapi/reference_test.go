@@ -180,6 +180,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
+		Publications: fakePublications{service},
 		Webhooks:     fakeWebhooks{service},
 		Follows:      fakeFollows{service},
 		AlertHistory: func() []api.AlertRecord { return nil }}))

@@ -45,6 +45,7 @@ func (s *server) operations() []operation {
 		s.repairOperations(), s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(),
 		s.eventOperations(),
 		s.overviewOperations(), s.contentOperations(),
+		s.publicationOperations(),
 		s.webhookOperations(),
 		s.followOperations(),
 		s.tenancyOperations(), s.uploadOperations())

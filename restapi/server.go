@@ -37,6 +37,8 @@ type Config struct {
 	Content Content
 	// Tenancy, if not nil, enables the routes for namespaces, API tokens and the audit log.
 	Tenancy Tenancy
+	// Publications, if not nil, enables the routes for published pinsets.
+	Publications Publications
 	// Webhooks, if not nil, enables the routes for webhooks.
 	Webhooks Webhooks
 	// Follows, if not nil, enables the routes for followed names.

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/follow"
+	"github.com/holdfast-ipfs/holdfast/internal/mirror"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
@@ -26,6 +27,7 @@ const followLeaderWait = 10 * time.Second
 func (d *Daemon) openFollows() {
 	c := d.opts.Config
 	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Wall: d.seams.Wall, Logger: d.loggerFor("follow")}
+	deps.Pinsets = mirror.NewFollower(d.mirrorDeps())
 	if names, ok := d.node.(nameNode); ok {
 		deps.Names = names
 		if c.IPFSPublic || c.IPFSNode != "" { // a private peer queries only a server that its operator has named

@@ -175,6 +175,8 @@ func (d *Daemon) openHandlers() {
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.seams.Wall})
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
+		Publications: d.publisher(),
+
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),
 		Webhooks: service.Webhooks(d.webhookSender),

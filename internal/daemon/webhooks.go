@@ -25,6 +25,7 @@ func (d *Daemon) lead(ctx context.Context) {
 	var deliveries sync.WaitGroup
 	deliveries.Go(func() { d.webhooks.Lead(ctx) })
 	deliveries.Go(func() { d.leadFollows(ctx) })
+	deliveries.Go(func() { d.leadPublications(ctx) })
 	d.cluster.Lead(ctx)
 	deliveries.Wait()
 }

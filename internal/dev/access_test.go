@@ -29,7 +29,7 @@ var (
 		"any":      "GET /id, GET /version, GET /capabilities",
 		"password": "POST /token",
 		"read": "GET /allocations, GET /pinlist, GET /allocations/{cid}, GET /pins, GET /pins/{cid}, GET /changes, GET /usage, " +
-			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, " +
+			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
 			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
@@ -42,7 +42,7 @@ var (
 		"admin": "GET /peers, POST /peers, DELETE /peers/{peer}, POST /peers/{peer}/promote, POST /peers/{peer}/demote, " +
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
-			"POST /ipfs/pins/handover, GET /repair, " +
+			"POST /ipfs/pins/handover, GET /repair, POST /publications, DELETE /publications, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +
 			"POST /namespaces/{name}, PATCH /namespaces/{name}, DELETE /namespaces/{name}, POST /tokens, GET /tokens, DELETE /tokens/{id}",

@@ -74,7 +74,9 @@ func (b *builder) write(ctx context.Context, commit func(pinindex.Index) error) 
 }
 
 func (b *builder) flush(ctx context.Context) error {
-	write := func(ctx context.Context, block blocks.Block) error { return b.Node.PutBlocks(ctx, []blocks.Block{block}) }
+	write := func(ctx context.Context, block blocks.Block) error {
+		return b.Node.PutBlocks(ctx, []blocks.Block{block})
+	}
 	index, err := b.index.Update(ctx, b.read, write, b.put, b.remove)
 	b.index, b.put, b.remove = index, nil, nil
 	return err

@@ -1,0 +1,27 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/internal/mirror"
+)
+
+func (d *Daemon) mirrorDeps() mirror.Deps {
+	return mirror.Deps{Cluster: d.cluster, Pinset: d.state, Node: d.node, Wall: d.seams.Wall, Logger: d.loggerFor("mirror")}
+}
+
+// publisher returns a Publisher of pinsets. It keeps no state between calls, so the routes and the leader
+// each have their own.
+func (d *Daemon) publisher() *mirror.Publisher {
+	names, _ := d.node.(mirror.Names)
+	return mirror.NewPublisher(d.mirrorDeps(), names, d.opts.Cluster.Secret)
+}
+
+// leadPublications keeps the published pinsets current, once the node is ready, until ctx is cancelled.
+func (d *Daemon) leadPublications(ctx context.Context) {
+	select {
+	case <-d.node.Ready():
+		d.publisher().Lead(ctx)
+	case <-ctx.Done():
+	}
+}
