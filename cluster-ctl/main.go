@@ -116,6 +116,7 @@ func (p *program) app() *cli.App {
 		importPinsCommand(p),
 		pinsetCommand(p),
 		followCommand(p),
+		distCommand(p),
 		namespaceCommand(p),
 		tokenCommand(p),
 		webhookCommand(p),

@@ -15,6 +15,7 @@ func Routes() []route.Route {
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
 		Uploads: struct{ Uploads }{}}
 	config.Events = struct{ Events }{}
+	config.Names = struct{ Names }{}
 	type summaries = Overview // a field named Overview would hide the method
 	config.Overview, config.Content = struct{ summaries }{}, struct{ Content }{}
 	type publications = Publications

@@ -44,6 +44,7 @@ func name(r route.Route) string { return r.Method + " " + r.Path }
 func example(r route.Route) string {
 	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856", "{webhook}", exampleWebhookID,
 		"{follow}", "docs.example.org",
+		"{key}", "website",
 		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	if r.Example != "" {
 		path += "?" + r.Example
@@ -181,6 +182,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
 		Publications: fakePublications{service},
+		Names:        fakeNames{fakeContent{service}},
 		Webhooks:     fakeWebhooks{service},
 		Follows:      fakeFollows{service},
 		AlertHistory: func() []api.AlertRecord { return nil }}))

@@ -46,6 +46,7 @@ func (s *server) operations() []operation {
 		s.eventOperations(),
 		s.overviewOperations(), s.contentOperations(),
 		s.publicationOperations(),
+		s.nameOperations(),
 		s.webhookOperations(),
 		s.followOperations(),
 		s.tenancyOperations(), s.uploadOperations())

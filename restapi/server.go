@@ -35,6 +35,8 @@ type Config struct {
 	Overview Overview
 	// Content, if not nil, enables the routes that list and download content.
 	Content Content
+	// Names, if not nil, enables the routes that publish IPNS names.
+	Names Names
 	// Tenancy, if not nil, enables the routes for namespaces, API tokens and the audit log.
 	Tenancy Tenancy
 	// Publications, if not nil, enables the routes for published pinsets.

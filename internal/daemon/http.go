@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/names"
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -184,6 +185,7 @@ func (d *Daemon) openHandlers() {
 		Uploads:  d.uploads,
 		Overview: d.overview,
 		Content:  d.contentReader(service),
+		Names:    names.New(d.node.RPC()),
 		Auditor:  d.cluster,
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),

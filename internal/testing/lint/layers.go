@@ -101,6 +101,7 @@ var layers = []layer{
 	{pkg: "internal/follow", may: []string{"internal/claimrecord", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/gc", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/mirror", may: []string{"internal/claimrecord", "internal/follow", "internal/pinindex", "node/ipnsrecord"}, why: whyFeature},
+	{pkg: "internal/names", why: whyFeature},
 	{pkg: "internal/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
@@ -152,6 +153,7 @@ var layers = []layer{
 		"internal/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
 		"allocator", "client", "cluster-ctl", "internal/parse", "internal/pinwait", "internal/proof", "internal/util", "internal/version"}},
+	{pkg: "cluster-ctl/internal/dist", may: []string{"internal/parse"}, why: "it reaches the cluster only through the client"},
 	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
 	{pkg: "cluster-ctl/show", why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},

@@ -1,0 +1,66 @@
+package dist
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// readName returns the name of the site's key, or the zero value if the peer has no such key.
+func (u *update) readName(ctx context.Context) (api.Name, error) {
+	if u.options.IPNSKey == "" {
+		return api.Name{}, nil
+	}
+	name, err := u.Cluster.Name(ctx, u.options.IPNSKey)
+	if errors.Is(err, api.ErrNotFound) {
+		return api.Name{}, nil
+	}
+	return name, explainNameError(err)
+}
+
+// claimName records the key's name in the catalog, and creates the key of a site that has no name yet.
+// It refuses to move a site to another name, where its users would not find the new releases.
+func (u *update) claimName(ctx context.Context, name api.Name, c *catalog) (_ api.Name, err error) {
+	key := u.options.IPNSKey
+	if key == "" {
+		return name, nil
+	}
+	if c.Name != "" && c.Name != name.Name && !u.options.NewName {
+		if name, err = u.readName(ctx); err != nil { // a concurrent publisher may just have created the key
+			return name, err
+		}
+		if name.Path = ""; c.Name != name.Name {
+			return name, fmt.Errorf("the site is published as %s, but this peer does not have that key as %q; "+
+				"use --host with the peer that has it, or --new-name if the key is lost", c.Name, key)
+		}
+	}
+	if name.Name == "" {
+		name, err = u.Cluster.PublishName(ctx, key, api.NameUpdate{})
+		name.Path = "" // a target that was read after the pins may be newer than the head
+	}
+	c.Name = name.Name
+	return name, explainNameError(err)
+}
+
+// pointName updates the name, unless its target has changed since it was read.
+func (u *update) pointName(ctx context.Context, name api.Name, root api.Cid) error {
+	if name.Name == "" || string(name.Path) == "/ipfs/"+root.String() {
+		return nil
+	}
+	if _, err := u.Cluster.PublishName(ctx, name.Key, api.NameUpdate{Cid: root, Previous: name.Path}); err != nil {
+		return fmt.Errorf("the new root %s is pinned, but %s may still point to the old one; run the command again: %w", root, name.Name, err)
+	}
+	return nil
+}
+
+func explainNameError(err error) error {
+	switch api.CodeOf(err) {
+	case api.CodeForbidden:
+		return fmt.Errorf("%w; an IPNS name needs the scope node, and --no-ipns publishes without one", err)
+	case api.CodeNotFound, api.CodeUnsupported:
+		return fmt.Errorf("%w; upgrade the peer, or publish with --no-ipns", err)
+	}
+	return err
+}
