@@ -18,7 +18,7 @@ CGO       ?= 0
 
 RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
 
-.PHONY: build dist packages image install compose test slow race e2e torture busy compat release-check sim fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e torture busy compat bacalhau release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -68,6 +68,9 @@ e2e: build ## real processes, one package at a time: they share ports and cores
 compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; they are separate modules
 	cd test/compat/clusterclient && go test -count 1 -timeout 15m .
 	cd test/compat/kuboclient && go test -count 1 -timeout 15m .
+
+bacalhau: build ## a job of a real Bacalhau, in a network namespace; BACALHAU names a prebuilt program
+	cd test/compat/bacalhau && go test -count 1 -timeout 60m -v .
 
 release-check: ## the API, data and clients of earlier releases against this tree
 	.ci/build-releases $(RELEASES_DIR)
