@@ -10,6 +10,8 @@ API:
 DisableAnalytics: true
 UpdateConfig:
   Interval: 0s
+JobAdmissionControl:
+  RejectNetworkedJobs: true # the proxy needs no credentials, so jobs must not reach it
 Engines:
   Disabled: [docker]
 InputSources:
