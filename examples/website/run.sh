@@ -15,7 +15,7 @@ trap cleanup EXIT
 
 # Once, as the operator: a namespace with a quota, a token for CI, and the key of the name.
 cluster-ctl namespace create "$site" --max-bytes 1GiB >/dev/null
-token=$(cluster-ctl token create --namespace "$site" --scope add,read --name ci -Q)
+token=$(cluster-ctl token create --namespace "$site" --scope add --name ci -Q)
 name=/ipns/$(ipfs "key/gen?arg=$site" | jq -er .Id)
 
 in_ci() { CLUSTER_TOKEN=$token CLUSTER_FORCE_HTTP=true "$@"; } # dev has no TLS
