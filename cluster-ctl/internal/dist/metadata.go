@@ -38,6 +38,9 @@ func parseMetadata(text string) (metadata, error) {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = errors.New("the JSON object is incomplete")
 		}
+		if errors.As(err, new(*json.SyntaxError)) {
+			err = fmt.Errorf("%w; JSON allows no comments, and no comma after the last field", err)
+		}
 		line, _ := textfile.Position(text, int(decoder.InputOffset()))
 		return m, fmt.Errorf("line %d: %w", line, err)
 	}
@@ -72,8 +75,11 @@ func decodeFields(decoder *json.Decoder, fields map[string]*string) error {
 			return err
 		}
 		*field = strings.TrimSpace(*field)
-		if len(*field) > maxMetadataValue || strings.ContainsFunc(*field, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
-			return fmt.Errorf("%s must be at most %d bytes of text without control characters", key, maxMetadataValue)
+		if len(*field) > maxMetadataValue {
+			return fmt.Errorf("%s has more than %d bytes; shorten it", key, maxMetadataValue)
+		}
+		if strings.ContainsFunc(*field, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }) {
+			return fmt.Errorf("%s has control characters, such as colour codes; remove them", key)
 		}
 	}
 	if _, err := decoder.Token(); err != nil {

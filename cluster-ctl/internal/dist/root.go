@@ -78,27 +78,33 @@ func (s Site) storedFiles(ctx context.Context, before snapshot, after catalog) (
 	return stored, nil
 }
 
-// pinOptions returns the options of a new root: those requested, or else the replication of the old one.
+// pinOptions returns the options of a new root. It keeps the placement of the old root, and the
+// replication factors that were last requested. Without any, it follows the cluster's policy.
 func (s Site) pinOptions(requested api.PinOptions, before snapshot, generation int) api.PinOptions {
 	options := requested
-	var parents []string
-	for _, head := range before.heads {
-		parents = append(parents, head.Cid.String())
-	}
+	options.Name, options.Mode = "dist:"+s.Name, api.ModeRecursive
+	options.Metadata = map[string]string{metaSite: s.Name, metaGeneration: strconv.Itoa(generation)}
 	if len(before.heads) > 0 {
 		old := before.heads[0]
 		options.Require, options.Avoid, options.SpreadBy = old.Require, old.Avoid, old.SpreadBy
-		if options.ReplicationFactorMin == 0 && options.ReplicationFactorMax == 0 {
+		if !hasFactors(options) && old.Metadata[metaReplication] != "" {
 			options.ReplicationFactorMin, options.ReplicationFactorMax = old.ReplicationFactorMin, old.ReplicationFactorMax
 		}
-		if old.Namespace == "" && s.Administrator {
+		if s.Administrator {
 			options.UserAllocations = old.Allocations // they have most of the blocks
 		}
+		var parents []string
+		for _, head := range before.heads {
+			parents = append(parents, head.Cid.String())
+		}
+		options.Metadata[metaParents] = strings.Join(parents, " ")
 	}
-	options.Name, options.Mode = "dist:"+s.Name, api.ModeRecursive
-	options.Metadata = map[string]string{metaSite: s.Name, metaGeneration: strconv.Itoa(generation), metaParents: strings.Join(parents, " ")}
-	if len(parents) == 0 {
-		delete(options.Metadata, metaParents)
+	if hasFactors(options) {
+		options.Metadata[metaReplication] = "chosen"
 	}
 	return options
+}
+
+func hasFactors(o api.PinOptions) bool {
+	return o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0
 }

@@ -10,15 +10,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // Metadata keys of a root's pin.
 const (
-	metaSite       = "dist-site"
-	metaGeneration = "dist-generation"
-	metaParents    = "dist-parents" // the roots that it replaces, separated by spaces
+	metaSite        = "dist-site"
+	metaGeneration  = "dist-generation"
+	metaParents     = "dist-parents"     // the roots that it replaces, separated by spaces
+	metaReplication = "dist-replication" // present if a publisher has chosen the replication factors
 )
 
 // maxTextFile limits the size of the JSON and checksum files, which are read into memory.
@@ -58,7 +60,8 @@ type snapshot struct {
 	catalog catalog   // of all heads together
 }
 
-func (s Site) read(ctx context.Context) (snapshot, error) {
+// read returns the state of the site. published is what its IPNS name points to, or "".
+func (s Site) read(ctx context.Context, published api.Path) (snapshot, error) {
 	state := snapshot{catalog: catalog{Format: catalogFormat, Site: s.Name}}
 	for pin, err := range s.Cluster.Allocations(ctx, api.PinFilter{Meta: map[string]string{metaSite: s.Name}}) {
 		if err != nil {
@@ -67,13 +70,19 @@ func (s Site) read(ctx context.Context) (snapshot, error) {
 		state.pins = append(state.pins, pin)
 	}
 	state.heads = headsOf(state.pins)
+	// If the current root was unpinned or has lost its metadata, only the name still leads to its releases.
+	if root, err := api.DecodeCid(strings.TrimPrefix(string(published), "/ipfs/")); err == nil && !slices.ContainsFunc(state.heads, isKept) &&
+		!slices.ContainsFunc(state.pins, func(pin api.Pin) bool { return pin.Cid == root }) {
+		state.heads = slices.Insert(state.heads, 0, api.Pin{Cid: root, PinOptions: api.PinOptions{ExpireAt: time.Now()}})
+	}
 	for _, head := range state.heads {
 		c, err := readJSON[catalog](ctx, s.Cluster, head.Cid.String()+"/"+catalogFile)
 		if err == nil {
 			err = c.validate()
 		}
 		if err != nil {
-			return state, fmt.Errorf("cannot read the root %s of the site %s: %w", head.Cid, s.Name, err)
+			return state, fmt.Errorf("cannot read the root %s of the site %s: %w; if that root is lost, start another site with --site",
+				head.Cid, s.Name, err)
 		}
 		for i := range c.Entries {
 			c.Entries[i].root = head.Cid
@@ -106,6 +115,8 @@ func headsOf(pins []api.Pin) []api.Pin {
 
 func expires(pin api.Pin) bool { return !pin.ExpireAt.IsZero() }
 
+func isKept(pin api.Pin) bool { return !expires(pin) }
+
 func generationOf(pin api.Pin) int {
 	generation, _ := strconv.Atoi(pin.Metadata[metaGeneration]) // a pin without one comes last
 	return generation
@@ -124,7 +135,7 @@ type Listed struct {
 
 // Releases returns the site's releases by product, oldest first.
 func (s Site) Releases(ctx context.Context) ([]Listed, error) {
-	state, err := s.read(ctx)
+	state, err := s.read(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +152,7 @@ func (s Site) Releases(ctx context.Context) ([]Listed, error) {
 
 // Root returns the site's current root.
 func (s Site) Root(ctx context.Context) (api.Cid, error) {
-	state, err := s.read(ctx)
+	state, err := s.read(ctx, "")
 	switch {
 	case err != nil:
 		return api.Cid{}, err

@@ -18,7 +18,7 @@ type Options struct {
 	IPNSKey string         // the key of the peer's node that names the site; "" publishes no name
 	NewName bool           // accept a key that does not belong to the site's IPNS name
 	KeepOld time.Duration  // how long a replaced root stays pinned
-	Pin     api.PinOptions // the replication factors; if unset, those of the old root
+	Pin     api.PinOptions // the replication factors; if unset, those last chosen for the site
 }
 
 // Result describes a site after a change.
@@ -73,7 +73,7 @@ func (u *update) round(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	state, err := u.read(ctx)
+	state, err := u.read(ctx, name.Path)
 	if err != nil {
 		return false, err
 	}
