@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// pollInterval is the pause between rounds while pins are awaited. Each round writes at most one log entry.
+// pollInterval is the pause between rounds while pins are awaited.
 const pollInterval = 100 * time.Millisecond
 
 // Log commits commands.
@@ -96,12 +96,32 @@ func (s *Settler) round(ctx context.Context, now time.Time) error {
 			cmd.Outcomes, r.progress = append(cmd.Outcomes, outcome), true
 		}
 	}
-	if cmd.At = s.Wall(); len(cmd.Outcomes) > 0 {
+	if err := s.commit(ctx, cmd); err != nil {
+		return err
+	}
+	s.schedule.update(picked, results, now)
+	return nil
+}
+
+const (
+	// commandBytes is the estimated size at which a command is full. A log entry holds 512 KiB.
+	commandBytes = 256 << 10
+	// outcomeBytes is more than an outcome takes in a command, without its message.
+	outcomeBytes = 64
+)
+
+// commit records the outcomes of cmd, in as many commands as their size needs.
+func (s *Settler) commit(ctx context.Context, cmd state.SettlePinsCommand) error {
+	for rest := cmd.Outcomes; len(rest) > 0; {
+		count := 0
+		for size := 0; count < len(rest) && size < commandBytes; count++ {
+			size += outcomeBytes + len(rest[count].Message)
+		}
+		cmd.Outcomes, cmd.At, rest = rest[:count], s.Wall(), rest[count:]
 		if _, err := s.Log.Propose(ctx, cmd); err != nil {
 			return err
 		}
 	}
-	s.schedule.update(picked, results, now)
 	return nil
 }
 
