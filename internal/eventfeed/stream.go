@@ -23,7 +23,7 @@ var errStopped = errors.New("iteration stopped by the caller")
 // q.NoFollow is set there always is one. check runs with each heartbeat, and ends the stream if it fails.
 func (f *Feed) Stream(ctx context.Context, q api.EventQuery, check func(context.Context) error) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		s := &stream{feed: f, filter: q.EventFilter, cursor: q.After, yield: yield}
+		s := &stream{feed: f, filter: q.EventFilter, cursor: q.After, created: f.log.NamespaceCreated(q.Namespace), yield: yield}
 		err := s.run(ctx, q, check)
 		if api.CodeOf(err) == api.CodeGone {
 			f.dropped.Add(1)
@@ -39,7 +39,9 @@ type stream struct {
 	feed   *Feed
 	filter api.EventFilter
 	cursor api.EventID // every selected event up to here has been sent
-	yield  func([]byte, error) bool
+	// created is the log index that created the filter's namespace. Earlier events belong to a removed one.
+	created uint64
+	yield   func([]byte, error) bool
 }
 
 func (s *stream) run(ctx context.Context, q api.EventQuery, check func(context.Context) error) error {
@@ -104,9 +106,12 @@ func (s *stream) step(ctx context.Context, beat <-chan time.Time, check func(con
 
 // send writes the selected events of a page that follow the cursor, and advances the cursor.
 func (s *stream) send(p *page) error {
-	created := s.feed.log.NamespaceCreated(s.filter.Namespace)
+	// The token of a removed namespace's subscriber may not have been checked again yet.
+	if s.feed.log.NamespaceCreated(s.filter.Namespace) > s.created {
+		return api.Errorf(api.CodeNotFound, "the namespace %s was removed; subscribe again for the events of the new one with that name", s.filter.Namespace)
+	}
 	text, count, err := p.selected(func(e *api.Event) bool {
-		return s.filter.Selects(e) && e.ID.Compare(s.cursor) > 0 && (e.Namespace == "" || e.ID.Index > created)
+		return s.filter.Selects(e) && e.ID.Compare(s.cursor) > 0 && (e.Namespace == "" || e.ID.Index > s.created)
 	})
 	if s.cursor = p.last; err != nil || count == 0 {
 		return err
