@@ -9,7 +9,7 @@ import (
 // EventID identifies an event and is the cursor from which a stream resumes. It means the same on every
 // peer of a cluster. Its text form is opaque, and sorts in the order of the events.
 type EventID struct {
-	Cluster  uint32 // hash of the cluster's ID, by which a cursor from another cluster is recognized; never 0
+	Cluster  uint32 // identifies the cluster, and changes when it is recovered after a loss of quorum; never 0
 	Index    uint64 // log index of the entry that caused the event; 0 in the cursor before the first event
 	Position uint32 // position among the events of that entry
 }

@@ -217,6 +217,9 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return t.settlePins(op.SettlePins)
 	case *statepb.Command_RecordEvents:
 		return t.recordEvents(op.RecordEvents)
+	case *statepb.Command_RenewEventIds:
+		t.meta.EventIdSalt = op.RenewEventIds.Salt
+		return Result{}, nil
 	}
 	return t.runWebhookCommand(c)
 }

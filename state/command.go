@@ -307,7 +307,7 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_Claim, *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
 		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit, *statepb.Command_TrimAudit:
 		return api.NamespacesSince
-	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents,
+	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents, *statepb.Command_RenewEventIds,
 		*statepb.Command_PutWebhook, *statepb.Command_RetryWebhook, *statepb.Command_RemoveWebhook, *statepb.Command_WebhookProgress:
 		return api.EventsSince
 	case *statepb.Command_Unpin:

@@ -74,6 +74,8 @@ func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 		parts = append(parts, op.SetPolicy, op.SetPolicy.GetPolicy())
 	case *statepb.Command_SettlePins:
 		parts = appendEach(append(parts, op.SettlePins), op.SettlePins.Outcomes)
+	case *statepb.Command_RenewEventIds:
+		parts = append(parts, op.RenewEventIds)
 	case *statepb.Command_RecordEvents:
 		parts = append(parts, op.RecordEvents)
 		for _, event := range op.RecordEvents.Events {

@@ -205,6 +205,7 @@ func goldenCommands9() []goldenCommand {
 			Put: []state.WebhookFailure{webhookFailure("m1", epoch.Add(time.Hour)), webhookFailure("m2", time.Time{})}}}}},
 		{"retry-webhook", state.RetryWebhookCommand{Namespace: "a", ID: "one", By: api.Caller{User: "ann"}, At: epoch, RequestID: "retry"}},
 		{"remove-webhook", state.RemoveWebhookCommand{Namespace: "default", ID: "two", By: api.Caller{User: "ann"}, At: epoch, RequestID: "remove"}},
+		{"renew-event-ids", state.RenewEventIDsCommand{Salt: 7}},
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 
 // eventID returns the ID of the event at a log index and position.
 func (s *cachedState) eventID(index uint64, position uint32) api.EventID {
-	return api.EventID{Cluster: max(1, uint32(xxhash.Sum64String(s.cluster))), Index: index, Position: position}
+	return api.EventID{Cluster: max(1, uint32(xxhash.Sum64String(s.cluster))^s.meta.EventIdSalt), Index: index, Position: position}
 }
 
 // LastEvent returns the ID of the latest event or, if there never was one, the cursor before the first. It
@@ -51,8 +51,8 @@ func (r *reader) NamespaceCreated(name string) uint64 {
 // none although more follow; there are no more only if next equals LastEvent. A zero cursor starts with the
 // oldest event. A filter by namespace omits the events of a removed namespace that had its name.
 //
-// Errors: gone, if events after the cursor were trimmed; invalid, if it is from another cluster;
-// unavailable, if this pinset has not reached it.
+// Errors: gone, if events after the cursor were trimmed; invalid, if it is from another cluster or
+// from before a recovery; unavailable, if this pinset has not reached it.
 func (r *reader) Events(after api.EventID, filter api.EventFilter, limit int) (events []api.Event, next api.EventID, err error) {
 	last := r.LastEvent() // before the snapshot, which may have events that are not published yet
 	switch {
@@ -60,7 +60,8 @@ func (r *reader) Events(after api.EventID, filter api.EventFilter, limit int) (e
 		return nil, after, nil
 	case after.IsZero():
 	case after.Cluster != last.Cluster:
-		return nil, after, api.Errorf(api.CodeInvalid, "event ID %s is from another cluster; subscribe without it", after)
+		return nil, after, api.Errorf(api.CodeInvalid, "event ID %s is from another cluster, or from before a recovery of this one; "+
+			"subscribe without it, then list the pins to learn what changed", after)
 	case after.Compare(last) > 0:
 		return nil, after, api.Errorf(api.CodeUnavailable, "this peer has not reached event %s yet; retry later or use another peer", after)
 	}

@@ -19,7 +19,7 @@ func TestPage(t *testing.T) {
 		op := ops.Get(i)
 		name := ""
 		for word := range strings.SplitSeq(string(op.Name()), "_") {
-			name += strings.Replace(strings.ToUpper(word[:1])+word[1:], "Api", "API", 1)
+			name += strings.NewReplacer("Api", "API", "Ids", "IDs").Replace(strings.ToUpper(word[:1]) + word[1:])
 		}
 		_, does, said := strings.Cut(cmp.Or(commands[name+"Command"], messages[name+"Op"]), " ")
 		if !said {

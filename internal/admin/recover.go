@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -109,6 +110,9 @@ func (r *Recovery) Recover() error {
 	}
 	if len(commands) == 0 && !r.Folder.Cluster.Recovered.IsZero() {
 		return nil // already recovered
+	}
+	if r.state.Version() >= api.EventsSince {
+		commands = append(commands, state.RenewEventIDsCommand{Salt: rand.Uint32()}.Encode())
 	}
 	if len(commands) > 0 {
 		if err := r.log.ForceMembers(self, commands); err != nil {

@@ -74,8 +74,8 @@ func (s *Service) eventCursor(ctx context.Context, q api.EventQuery) (api.EventI
 		return api.EventID{}, err
 	}
 	if q.After.Compare(s.pinset.LastEvent()) > 0 {
-		return api.EventID{}, api.Errorf(api.CodeInvalid, "event ID %s is later than the cluster's last event: it is wrong, or the cluster "+
-			"was recovered from an earlier state; subscribe without it, then list the pins to learn what changed", q.After)
+		return api.EventID{}, api.Errorf(api.CodeInvalid, "event ID %s is later than the cluster's last event; "+
+			"subscribe without it, then list the pins to learn what changed", q.After)
 	}
 	return q.After, nil
 }

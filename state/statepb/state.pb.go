@@ -361,7 +361,7 @@ func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookStatus_State.Descriptor instead.
 func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61, 0}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -394,6 +394,7 @@ type Command struct {
 	//	*Command_TrimAudit
 	//	*Command_SettlePins
 	//	*Command_RecordEvents
+	//	*Command_RenewEventIds
 	//	*Command_PutWebhook
 	//	*Command_RetryWebhook
 	//	*Command_RemoveWebhook
@@ -654,6 +655,15 @@ func (x *Command) GetRecordEvents() *RecordEventsOp {
 	return nil
 }
 
+func (x *Command) GetRenewEventIds() *RenewEventIDsOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RenewEventIds); ok {
+			return x.RenewEventIds
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutWebhook() *PutWebhookOp {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PutWebhook); ok {
@@ -786,6 +796,10 @@ type Command_RecordEvents struct {
 	RecordEvents *RecordEventsOp `protobuf:"bytes,24,opt,name=record_events,json=recordEvents,proto3,oneof"` // since version 9
 }
 
+type Command_RenewEventIds struct {
+	RenewEventIds *RenewEventIDsOp `protobuf:"bytes,25,opt,name=renew_event_ids,json=renewEventIds,proto3,oneof"` // since version 9
+}
+
 type Command_PutWebhook struct {
 	PutWebhook *PutWebhookOp `protobuf:"bytes,30,opt,name=put_webhook,json=putWebhook,proto3,oneof"` // since version 9
 }
@@ -847,6 +861,8 @@ func (*Command_TrimAudit) isCommand_Op() {}
 func (*Command_SettlePins) isCommand_Op() {}
 
 func (*Command_RecordEvents) isCommand_Op() {}
+
+func (*Command_RenewEventIds) isCommand_Op() {}
 
 func (*Command_PutWebhook) isCommand_Op() {}
 
@@ -4739,6 +4755,7 @@ type Meta struct {
 	LastEventPosition  uint32 `protobuf:"varint,25,opt,name=last_event_position,json=lastEventPosition,proto3" json:"last_event_position,omitempty"`
 	AwaitedPins        uint64 `protobuf:"varint,26,opt,name=awaited_pins,json=awaitedPins,proto3" json:"awaited_pins,omitempty"`
 	LastSuperseding    uint64 `protobuf:"varint,27,opt,name=last_superseding,json=lastSuperseding,proto3" json:"last_superseding,omitempty"` // last log index that removed a claim or accepted an existing one again
+	EventIdSalt        uint32 `protobuf:"fixed32,28,opt,name=event_id_salt,json=eventIdSalt,proto3" json:"event_id_salt,omitempty"`          // of the last RenewEventIDsOp
 	WebhookRevision    uint64 `protobuf:"varint,30,opt,name=webhook_revision,json=webhookRevision,proto3" json:"webhook_revision,omitempty"` // last log index that created, retried or removed a webhook
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -4963,9 +4980,60 @@ func (x *Meta) GetLastSuperseding() uint64 {
 	return 0
 }
 
+func (x *Meta) GetEventIdSalt() uint32 {
+	if x != nil {
+		return x.EventIdSalt
+	}
+	return 0
+}
+
 func (x *Meta) GetWebhookRevision() uint64 {
 	if x != nil {
 		return x.WebhookRevision
+	}
+	return 0
+}
+
+type RenewEventIDsOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Salt          uint32                 `protobuf:"fixed32,1,opt,name=salt,proto3" json:"salt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewEventIDsOp) Reset() {
+	*x = RenewEventIDsOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewEventIDsOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewEventIDsOp) ProtoMessage() {}
+
+func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewEventIDsOp.ProtoReflect.Descriptor instead.
+func (*RenewEventIDsOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *RenewEventIDsOp) GetSalt() uint32 {
+	if x != nil {
+		return x.Salt
 	}
 	return 0
 }
@@ -4986,7 +5054,7 @@ type PutWebhookOp struct {
 
 func (x *PutWebhookOp) Reset() {
 	*x = PutWebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4998,7 +5066,7 @@ func (x *PutWebhookOp) String() string {
 func (*PutWebhookOp) ProtoMessage() {}
 
 func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5011,7 +5079,7 @@ func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
 func (*PutWebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PutWebhookOp) GetNamespace() []byte {
@@ -5084,7 +5152,7 @@ type WebhookOp struct {
 
 func (x *WebhookOp) Reset() {
 	*x = WebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5096,7 +5164,7 @@ func (x *WebhookOp) String() string {
 func (*WebhookOp) ProtoMessage() {}
 
 func (x *WebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5109,7 +5177,7 @@ func (x *WebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
 func (*WebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WebhookOp) GetNamespace() []byte {
@@ -5156,7 +5224,7 @@ type WebhookProgressOp struct {
 
 func (x *WebhookProgressOp) Reset() {
 	*x = WebhookProgressOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5168,7 +5236,7 @@ func (x *WebhookProgressOp) String() string {
 func (*WebhookProgressOp) ProtoMessage() {}
 
 func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5181,7 +5249,7 @@ func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
 func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
@@ -5205,7 +5273,7 @@ type WebhookProgress struct {
 
 func (x *WebhookProgress) Reset() {
 	*x = WebhookProgress{}
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5285,7 @@ func (x *WebhookProgress) String() string {
 func (*WebhookProgress) ProtoMessage() {}
 
 func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5230,7 +5298,7 @@ func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
 func (*WebhookProgress) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WebhookProgress) GetNamespace() []byte {
@@ -5287,7 +5355,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5367,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5380,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Webhook) GetTarget() *WebhookTarget {
@@ -5352,7 +5420,7 @@ type WebhookTarget struct {
 
 func (x *WebhookTarget) Reset() {
 	*x = WebhookTarget{}
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5364,7 +5432,7 @@ func (x *WebhookTarget) String() string {
 func (*WebhookTarget) ProtoMessage() {}
 
 func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5377,7 +5445,7 @@ func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
 func (*WebhookTarget) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WebhookTarget) GetUrl() []byte {
@@ -5448,7 +5516,7 @@ type WebhookStatus struct {
 
 func (x *WebhookStatus) Reset() {
 	*x = WebhookStatus{}
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5528,7 @@ func (x *WebhookStatus) String() string {
 func (*WebhookStatus) ProtoMessage() {}
 
 func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5541,7 @@ func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
 func (*WebhookStatus) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WebhookStatus) GetState() WebhookStatus_State {
@@ -5573,7 +5641,7 @@ type WebhookFailure struct {
 
 func (x *WebhookFailure) Reset() {
 	*x = WebhookFailure{}
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5585,7 +5653,7 @@ func (x *WebhookFailure) String() string {
 func (*WebhookFailure) ProtoMessage() {}
 
 func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5598,7 +5666,7 @@ func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
 func (*WebhookFailure) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WebhookFailure) GetId() []byte {
@@ -5682,7 +5750,7 @@ var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xf4\r\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xbf\x0e\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -5712,7 +5780,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"trim_audit\x18\x16 \x01(\v2\x1b.holdfast.state.TrimAuditOpH\x00R\ttrimAudit\x12?\n" +
 	"\vsettle_pins\x18\x17 \x01(\v2\x1c.holdfast.state.SettlePinsOpH\x00R\n" +
 	"settlePins\x12E\n" +
-	"\rrecord_events\x18\x18 \x01(\v2\x1e.holdfast.state.RecordEventsOpH\x00R\frecordEvents\x12?\n" +
+	"\rrecord_events\x18\x18 \x01(\v2\x1e.holdfast.state.RecordEventsOpH\x00R\frecordEvents\x12I\n" +
+	"\x0frenew_event_ids\x18\x19 \x01(\v2\x1f.holdfast.state.RenewEventIDsOpH\x00R\rrenewEventIds\x12?\n" +
 	"\vput_webhook\x18\x1e \x01(\v2\x1c.holdfast.state.PutWebhookOpH\x00R\n" +
 	"putWebhook\x12@\n" +
 	"\rretry_webhook\x18\x1f \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\fretryWebhook\x12B\n" +
@@ -6057,7 +6126,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\xba\a\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\xde\a\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -6093,8 +6162,11 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"last_event\x18\x18 \x01(\x04R\tlastEvent\x12.\n" +
 	"\x13last_event_position\x18\x19 \x01(\rR\x11lastEventPosition\x12!\n" +
 	"\fawaited_pins\x18\x1a \x01(\x04R\vawaitedPins\x12)\n" +
-	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding\x12)\n" +
-	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\"\xf2\x01\n" +
+	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding\x12\"\n" +
+	"\revent_id_salt\x18\x1c \x01(\aR\veventIdSalt\x12)\n" +
+	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\"%\n" +
+	"\x0fRenewEventIDsOp\x12\x12\n" +
+	"\x04salt\x18\x01 \x01(\aR\x04salt\"\xf2\x01\n" +
 	"\fPutWebhookOp\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x125\n" +
@@ -6223,7 +6295,7 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                 // 0: holdfast.state.Type
 	(Mode)(0),                 // 1: holdfast.state.Mode
@@ -6285,14 +6357,15 @@ var file_state_statepb_state_proto_goTypes = []any{
 	(*Outcomes)(nil),          // 57: holdfast.state.Outcomes
 	(*Outcome)(nil),           // 58: holdfast.state.Outcome
 	(*Meta)(nil),              // 59: holdfast.state.Meta
-	(*PutWebhookOp)(nil),      // 60: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),         // 61: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil), // 62: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),   // 63: holdfast.state.WebhookProgress
-	(*Webhook)(nil),           // 64: holdfast.state.Webhook
-	(*WebhookTarget)(nil),     // 65: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),     // 66: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),    // 67: holdfast.state.WebhookFailure
+	(*RenewEventIDsOp)(nil),   // 60: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),      // 61: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),         // 62: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil), // 63: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),   // 64: holdfast.state.WebhookProgress
+	(*Webhook)(nil),           // 65: holdfast.state.Webhook
+	(*WebhookTarget)(nil),     // 66: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),     // 67: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),    // 68: holdfast.state.WebhookFailure
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
@@ -6318,70 +6391,71 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	28, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
 	29, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
 	31, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	60, // 23: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
-	61, // 24: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
-	61, // 25: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
-	62, // 26: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
-	34, // 27: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	32, // 28: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	32, // 29: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	49, // 30: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	49, // 31: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 32: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	50, // 33: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	51, // 34: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	53, // 35: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	34, // 36: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	35, // 37: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	20, // 38: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	32, // 39: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	22, // 40: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 41: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	38, // 42: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	32, // 43: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	32, // 44: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	39, // 45: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	32, // 46: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 47: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 48: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	30, // 49: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 50: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	45, // 51: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 52: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 53: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	33, // 54: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 55: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	34, // 56: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	38, // 57: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	40, // 58: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	42, // 59: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	43, // 60: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	32, // 61: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	45, // 62: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 63: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	46, // 64: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	48, // 65: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 66: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	50, // 67: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	52, // 68: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	50, // 69: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	51, // 70: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	53, // 71: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	58, // 72: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	65, // 73: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	32, // 74: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	32, // 75: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	63, // 76: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	66, // 77: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	67, // 78: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	65, // 79: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	66, // 80: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	5,  // 81: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	60, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
+	61, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	62, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	62, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	63, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	34, // 28: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	32, // 29: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	32, // 30: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	49, // 31: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	49, // 32: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 33: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	50, // 34: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	51, // 35: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	53, // 36: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	34, // 37: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	35, // 38: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	20, // 39: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	32, // 40: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	22, // 41: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 42: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	38, // 43: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	32, // 44: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	32, // 45: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	39, // 46: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	32, // 47: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 48: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 49: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	30, // 50: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 51: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	45, // 52: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 53: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 54: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	33, // 55: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 56: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	34, // 57: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	38, // 58: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	40, // 59: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	42, // 60: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	43, // 61: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	32, // 62: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	45, // 63: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 64: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	46, // 65: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	48, // 66: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 67: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	50, // 68: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	52, // 69: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	50, // 70: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	51, // 71: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	53, // 72: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	58, // 73: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	66, // 74: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	32, // 75: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	32, // 76: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	64, // 77: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	67, // 78: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	68, // 79: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	66, // 80: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	67, // 81: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	5,  // 82: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	83, // [83:83] is the sub-list for method output_type
+	83, // [83:83] is the sub-list for method input_type
+	83, // [83:83] is the sub-list for extension type_name
+	83, // [83:83] is the sub-list for extension extendee
+	0,  // [0:83] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -6413,6 +6487,7 @@ func file_state_statepb_state_proto_init() {
 		(*Command_TrimAudit)(nil),
 		(*Command_SettlePins)(nil),
 		(*Command_RecordEvents)(nil),
+		(*Command_RenewEventIds)(nil),
 		(*Command_PutWebhook)(nil),
 		(*Command_RetryWebhook)(nil),
 		(*Command_RemoveWebhook)(nil),
@@ -6422,16 +6497,16 @@ func file_state_statepb_state_proto_init() {
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[33].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[59].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[60].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[61].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[62].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
