@@ -122,7 +122,7 @@ func sentence(text string) string {
 	if first != "" && strings.Trim(strings.TrimRight(first, ":,;"), "abcdefghijklmnopqrstuvwxyz") == "" {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	if text == "" || strings.HasSuffix(text, ".") {
+	if text == "" || strings.HasSuffix(text, ".") || strings.HasSuffix(text, "…") {
 		return text
 	}
 	return text + "."

@@ -17,7 +17,7 @@ const (
 
 type overviewData struct {
 	api.Overview
-	Up           uint64 // peers
+	Up           int // peers
 	Leader       string
 	States       []segment
 	Charts       []chart

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptrace"
 	"runtime/debug"
 	"sync/atomic"
 )
@@ -46,9 +47,16 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		defer close(done)
 		t.serve(out, in)
 	}()
+	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.WroteHeaders != nil {
+		trace.WroteHeaders() // tells the client that a failed request may have taken effect
+	}
 	<-out.begun
+	body := responseBody{reader, cancel, done}
+	if ctx.Err() != nil {
+		return nil, errors.Join(context.Cause(ctx), body.Close())
+	}
 	return &http.Response{StatusCode: out.status, Status: http.StatusText(out.status), Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: out.sent, ContentLength: -1, Request: r, Body: responseBody{reader, cancel, done}}, nil
+		Header: out.sent, ContentLength: -1, Request: r, Body: body}, nil
 }
 
 // serve runs the handler and ends the response. Like net/http, it turns a panic into a broken response.

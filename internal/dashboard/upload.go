@@ -54,6 +54,7 @@ func (v *request) upload() error {
 
 // addFiles makes one pin of each top-level file or directory, or with the field "wrap" one of all.
 func (v *request) addFiles(data *uploadData) error {
+	v.r.Body = strictBody{v.r.Body}
 	parts, err := v.r.MultipartReader()
 	if err != nil {
 		return api.Errorf(api.CodeInvalid, "an upload must be multipart/form-data: %w", err)
@@ -86,6 +87,18 @@ func (v *request) addFiles(data *uploadData) error {
 	return nil
 }
 
+// strictBody reports its end as an error. A complete form ends with a line before that, and
+// mime/multipart would take an end inside a part's header for the end of the form.
+type strictBody struct{ io.ReadCloser }
+
+func (b strictBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return n, err
+}
+
 // uploadReader reads the upload form: the options, and then one part for each file.
 type uploadReader struct {
 	parts      *multipart.Reader
@@ -100,7 +113,7 @@ type uploadReader struct {
 func (u *uploadReader) advance() (err error) {
 	for u.file = nil; u.file == nil; {
 		part, err := u.parts.NextPart()
-		if err == io.EOF { // a truncated body wraps io.EOF
+		if err == io.EOF {
 			return nil
 		}
 		if err != nil {

@@ -110,5 +110,5 @@ func (v *request) usageCSV() error {
 		link = "/namespaces/" + name + "/usage"
 	}
 	since := v.period().since.Format(time.DateOnly)
-	return v.sendFile(withParams(link, "format", "csv", "since", since), "usage-since-"+since+".csv")
+	return v.sendFile(withParams(link, "format", "csv", "since", since), "usage.csv")
 }

@@ -27,33 +27,24 @@
       if (value === null) element.removeAttribute(name);
       else element.setAttribute(name, value);
     }
+    updateChildren(element, [...fresh.childNodes]);
+  }
+
+  // updateChildren pairs nodes by their name and ID, and those without an ID in their order.
+  function updateChildren(element, wanted) {
     const key = node => `${node.nodeName}#${node.getAttribute?.('id') ?? ''}`;
-    let current = element.firstChild;
-    const wanted = [...fresh.childNodes];
-    for (const node of wanted) {
-      let match = current;
-      // Only a node with an ID is looked for further on. Skipping ahead for others could discard the focus.
-      while (match && key(match) !== key(node)) match = key(node).endsWith('#') ? null : match.nextSibling;
-      if (!match && current?.id && !wanted.some(other => key(other) === key(current))) {
-        const gone = current;
-        current = current.nextSibling;
-        gone.remove();
-      }
-      if (!match) {
-        element.insertBefore(node, current);
-        continue;
-      }
-      while (current !== match) {
-        current = current.nextSibling;
-        current.previousSibling.remove();
-      }
-      current = match.nextSibling;
-      update(match, node);
-    }
-    while (current) {
-      const gone = current;
-      current = current.nextSibling;
-      gone.remove();
+    const existing = Map.groupBy(element.childNodes, key);
+    const children = wanted.map(node => {
+      const match = existing.get(key(node))?.shift();
+      if (match) update(match, node);
+      return match ?? node;
+    });
+    existing.forEach(unused => unused.forEach(node => node.remove()));
+    // Moving a node would take the focus from it, so the others move around the one that has it.
+    let next = element.firstChild;
+    for (const child of children) {
+      if (child === next || child.contains(document.activeElement)) next = child.nextSibling;
+      else element.insertBefore(child, next);
     }
   }
 
@@ -79,8 +70,7 @@
       return true;
     }
     const content = fresh.getElementById('page');
-    const passing = response.status >= 500 || response.status === 429 || !content;
-    if (passing) {
+    if (response.status >= 500 || response.status === 429 || !content) { // probably temporary
       if (!document.getElementById('error')) {
         showStale(fresh.querySelector('#error p, [role=alert]')?.textContent ?? `The peer responded with status ${response.status}.`);
       }
