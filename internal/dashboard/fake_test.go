@@ -151,7 +151,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		UptimeSeconds: &seconds, DrainPinsLeft: &n, MaintenanceUntil: &now, Lag: &api.Lag{}, Alerts: []string{api.AlertDiskLow}}
 	rebalance := api.Rebalance{Ended: &now, PinsToMove: &n, BytesToMove: &n, Note: name, Peers: []api.PeerLevel{{PeerName: name, PlannedBytes: &n}}}
 	drain := api.Drain{Draining: true, Problems: []api.DrainProblem{{Cid: testCid(0), Error: name}}, Warnings: []string{name}}
-	overview := api.Overview{Replicas: api.ReplicaCounts{Pinned: 1e6, Failed: 1},
+	overview := api.Overview{Capacity: api.Capacity{UsedBytes: n, FreeBytes: n}, Replicas: api.ReplicaCounts{Pinned: 1e6, Failed: 1},
 		Health: api.Verdict{Status: api.HealthCritical, Summary: name, Activities: []api.Activity{{Summary: name, Waiting: []string{name}}},
 			Problems: []api.HealthProblem{{Peer: testPeer(0), Summary: name, Message: name, Remedy: "run 'cluster-ctl " + name, Since: now}}},
 		Repair: &api.Repair{Sources: []api.RepairSource{{Reason: api.RepairLost, PinsLeft: &n, SecondsLeft: &seconds}}},

@@ -17,7 +17,7 @@ const (
 
 type overviewData struct {
 	api.Overview
-	Up           int // peers
+	Up, Unknown  int // peers in these states
 	Leader       string
 	States       []segment
 	Charts       []chart
@@ -62,8 +62,11 @@ func (v *request) overview() error {
 		Day: history == api.HistoryDay, Moves: movesOf(o.Repair), Members: len(o.Peers)}
 	var attention, rest []api.PeerOverview
 	for _, p := range o.Peers {
-		if p.State == api.PeerUp {
+		switch p.State {
+		case api.PeerUp:
 			data.Up++
+		case api.PeerUnknown:
+			data.Unknown++
 		}
 		if p.Role == "leader" {
 			data.Leader = p.Name
