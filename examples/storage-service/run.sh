@@ -14,11 +14,11 @@ cleanup() {
 trap cleanup EXIT
 
 (cd "$here" && go build -o "$work/service")
-admin=$(cluster-ctl --enc json token create --namespace default --scope admin --expire-in 1h)
+admin=$(cluster-ctl --enc json token create --namespace default --scope admin)
 CLUSTER_TOKEN=$(echo "$admin" | jq -r .secret) "$work/service" &
 service=$!
 
-account=$(curl -fs --retry 10 --retry-delay 1 --retry-connrefused -X POST 127.0.0.1:8000/signup)
+account=$(curl -fsS --retry 10 --retry-delay 1 --retry-connrefused -X POST 127.0.0.1:8000/signup)
 token=$(echo "$account" | jq -er .token)
 customer=$(echo "$account" | jq -er .customer)
 url=$(curl -fsS --oauth2-bearer "$token" -X POST '127.0.0.1:8000/uploads?name=readme' | jq -er .url)
