@@ -1,4 +1,2 @@
-// This program adds a file with package client, waits for its replicas, lists, reads and unpins it.
-//
-//	go run ./examples/go
+// Go is the example of package client. It adds a file, waits for its replicas, lists, reads and unpins it.
 package main

@@ -1,4 +1,3 @@
-// Wordcount is a WASI program that counts the words of each file in /inputs.
-//
-//	GOOS=wasip1 GOARCH=wasm go build ./examples/bacalhau/wordcount
+// Wordcount is a WASI program that counts the words of each file in /inputs. Build it with
+// GOOS=wasip1 GOARCH=wasm.
 package main
