@@ -1,0 +1,206 @@
+package follow
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// nextCheck is a time within which a follow with the default interval is checked.
+const nextCheck = api.DefaultFollowInterval + time.Second
+
+// following runs test with a follow whose first version, "a", has the sequence 5.
+func following(t *testing.T, keep int, test func(*testing.T, *world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.publish(5, pathOf("a"))
+		w.add(api.FollowSpec{Name: w.name, Keep: keep})
+		w.after(0, w.name, api.FollowCurrent, "a")
+		test(t, w)
+	})
+}
+
+func TestKeepsTheNewestVersions(t *testing.T) {
+	following(t, 2, func(_ *testing.T, w *world) {
+		for i, want := range [][]string{{"b", "a"}, {"c", "b"}, {"b", "c"}, {"d", "b"}} {
+			w.publish(uint64(6+i), pathOf(want[0]))
+			w.after(nextCheck, w.name, api.FollowCurrent, want...)
+		}
+		w.add(api.FollowSpec{Name: w.name, Keep: 1})
+		w.after(0, w.name, api.FollowCurrent, "d")
+	})
+}
+
+func TestNeverGoesBack(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		w.publish(4, pathOf("older"))
+		w.after(nextCheck, w.name, api.FollowFailing, "a")
+		time.Sleep(49 * time.Hour) // the stored record expires
+		w.publish(4, pathOf("older"))
+		w.elect()
+		w.add(api.FollowSpec{Name: w.name, Keep: 3})
+		if f := w.after(nextCheck, w.name, api.FollowFailing, "a"); !strings.Contains(f.LastError, "sequence 4") {
+			t.Error(f.LastError)
+		}
+	})
+}
+
+func TestRecordsOfOneSequenceAreOrderedByExpiry(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		time.Sleep(time.Second)
+		earlier := w.publish(5, pathOf("earlier"))
+		time.Sleep(time.Second)
+		w.publish(5, pathOf("later"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "later")
+		w.locked(func() { w.offered = earlier })
+		w.after(nextCheck, w.name, api.FollowCurrent, "later")
+	})
+}
+
+func TestIgnoresAForgedRecord(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		forged := bytes.ReplaceAll(w.publish(6, pathOf("b")), []byte(pathOf("b")), []byte(pathOf("c")))
+		w.locked(func() { w.offered = forged })
+		w.after(nextCheck, w.name, api.FollowFailing, "a")
+	})
+}
+
+func TestKeepsTheOldVersionUntilANewOneIsComplete(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		w.locked(func() { w.missing[content("b")], w.missing[content("c")] = true, true })
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowFetching, "b", "a")
+		if f := w.after(stallTime+nextCheck, w.name, api.FollowFailing, "b", "a"); !strings.Contains(f.LastError, "stuck") {
+			t.Error(f.LastError)
+		}
+		w.publish(7, pathOf("c"))
+		w.after(nextCheck, w.name, api.FollowFetching, "c", "a")
+		w.elect()
+		w.locked(func() { clear(w.missing) })
+		w.after(maxPoll, w.name, api.FollowCurrent, "c")
+	})
+}
+
+func TestWritesNothingWhileNothingChanges(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		var before int
+		w.locked(func() { before = w.writes })
+		w.elect()
+		if f := w.after(24*time.Hour, w.name, api.FollowCurrent, "a"); time.Since(f.LastCheck) > nextCheck {
+			t.Errorf("the last check was at %s", f.LastCheck)
+		}
+		w.locked(func() {
+			if w.writes != before {
+				t.Errorf("%d writes", w.writes-before)
+			}
+		})
+	})
+}
+
+func TestPublisherIsLost(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		var record []byte
+		var before int
+		w.locked(func() { record, w.offered, w.put, before = w.offered, nil, nil, w.writes })
+		if w.after(alertAfter/2, w.name, api.FollowFailing, "a"); len(w.leader.Conditions()) > 0 {
+			t.Error("the alert is early")
+		}
+		w.after(alertAfter, w.name, api.FollowFailing, "a")
+		if w.elect(); len(w.leader.Conditions()) != 1 {
+			t.Error("the next leader does not continue the alert")
+		}
+		w.after(48*time.Hour, w.name, api.FollowFailing, "a")
+		w.locked(func() {
+			if len(w.put) < 48 || !bytes.Equal(w.put[len(w.put)-1], record) || w.writes != before+1 {
+				t.Errorf("the record was put %d times, with %d writes to the log", len(w.put), w.writes-before)
+			}
+			w.put = nil
+		})
+		w.after(2*time.Hour, w.name, api.FollowFailing, "a")
+		w.locked(func() {
+			if len(w.put) > 0 {
+				t.Error("an expired record was put")
+			}
+		})
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "b")
+		if w.elect(); len(w.leader.Conditions()) > 0 {
+			t.Error("the alert continues")
+		}
+	})
+}
+
+func TestContinuesAfterAnyFailedWrite(t *testing.T) {
+	for every := 2; every <= 5; every++ {
+		following(t, 2, func(t *testing.T, w *world) {
+			w.locked(func() { w.failEvery = every })
+			previous := "a"
+			for i := range 4 {
+				w.publish(uint64(6+i), pathOf(fmt.Sprint(i)))
+				w.elect()
+				w.after(nextCheck, w.name, api.FollowCurrent, fmt.Sprint(i), previous)
+				previous = fmt.Sprint(i)
+			}
+			for w.service.Remove(t.Context(), w.name, false) != nil { // the failure was injected
+			}
+			time.Sleep(time.Minute)
+			if left := w.claimsWhere(func(api.Claim) bool { return true }); len(left) > 0 {
+				t.Errorf("claims are left: %+v", left)
+			}
+		})
+	}
+}
+
+func TestDNSLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "/ipns/site.test"
+		w := newWorld(t)
+		link := func(texts ...string) { w.locked(func() { w.txt["_dnslink.site.test."] = texts }) }
+		link("secret=1", "dnslink="+w.name+"/docs")
+		w.publish(5, pathOf("a"))
+		w.add(api.FollowSpec{Name: name})
+		if f := w.after(0, name, api.FollowCurrent, pathOf("a")+"/docs"); f.Record.Sequence != 5 {
+			t.Errorf("%+v", f.Record)
+		}
+		link("dnslink=" + pathOf("b"))
+		if f := w.after(nextCheck, name, api.FollowCurrent, "b"); f.Record != nil {
+			t.Errorf("%+v", f.Record)
+		}
+		w.publish(4, pathOf("older"))
+		for text, want := range map[string]string{
+			"dnslink=" + w.name:                         "sequence 4",
+			"dnslink=" + name:                           "more than 4 names",
+			"dnslink=/ipns/localhost":                   "invalid name",
+			"dnslink=/ipfs/nonsense":                    "not a valid",
+			"dnslink=/ipfs/" + strings.Repeat("a", 600): "more than 512",
+			"secret=1":                                  "no TXT record",
+		} {
+			link(text)
+			if f := w.after(nextCheck, name, api.FollowFailing, "b"); !strings.Contains(f.LastError, want) || strings.Contains(f.LastError, "secret") {
+				t.Errorf("%.40s: %s", text, f.LastError)
+			}
+		}
+	})
+}
+
+func TestChecksOfTenantsAreLimited(t *testing.T) {
+	following(t, 2, func(t *testing.T, w *world) {
+		ctx := api.WithCaller(t.Context(), api.Caller{Token: "id", Scopes: api.NewScopes(api.ScopePin)})
+		if _, err := w.service.Check(ctx, w.name); api.CodeOf(err) != api.CodeRateLimited {
+			t.Errorf("a check right after another: %v", err)
+		}
+		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name, Keep: 1}); api.CodeOf(err) != api.CodeForbidden {
+			t.Errorf("keeping fewer versions without the scope unpin: %v", err)
+		}
+		time.Sleep(tenantCheckGap)
+		w.publish(6, pathOf("b"))
+		if f, err := w.service.Check(ctx, w.name); err != nil || f.Target != content("b") {
+			t.Errorf("%+v, %v", f, err)
+		}
+	})
+}

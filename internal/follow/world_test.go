@@ -1,0 +1,208 @@
+package follow
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
+)
+
+// world is a cluster with the default namespace only, with a routing system and DNS.
+type world struct {
+	t       *testing.T
+	key     crypto.PrivKey
+	name    string // of key
+	leader  *Leader
+	service *Service
+	resign  func()
+
+	mu        sync.Mutex
+	claims    map[api.ClaimID]api.Claim
+	revisions map[cid.Cid]uint64
+	writes    int
+	failEvery int              // if set, every nth write fails
+	missing   map[api.Cid]bool // content that cannot be fetched
+	offered   []byte           // the record that lookups of name find
+	put       [][]byte
+	txt       map[string][]string
+}
+
+func newWorld(t *testing.T) *world {
+	key, _, err := crypto.GenerateEd25519Key(rand.NewChaCha8([32]byte{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, _ := peer.IDFromPrivateKey(key)
+	name, _ := api.ParseIPNSName(id.String())
+	w := &world{t: t, key: key, name: name, claims: map[api.ClaimID]api.Claim{}, revisions: map[cid.Cid]uint64{},
+		missing: map[api.Cid]bool{}, txt: map[string][]string{}, resign: func() {}}
+	w.elect()
+	t.Cleanup(func() { w.resign() })
+	return w
+}
+
+// elect replaces the leader with one that remembers nothing.
+func (w *world) elect() {
+	w.resign()
+	deps := Deps{Cluster: w, Pinset: w, Names: w, DNS: w.lookupTXT, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	leader := NewLeader(deps)
+	w.leader, w.service = leader, NewService(deps, leader.Do)
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { leader.Lead(ctx) })
+	w.resign = func() { cancel(); running.Wait() }
+	synctest.Wait()
+}
+
+func (w *world) locked(do func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	do()
+}
+
+func content(text string) api.Cid {
+	sum, _ := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
+	return api.Cid{Cid: cid.NewCidV1(cid.Raw, sum)}
+}
+
+func pathOf(text string) string { return "/ipfs/" + content(text).String() }
+
+// publish offers a record that is valid for 48 hours, and returns it.
+func (w *world) publish(sequence uint64, path string) []byte {
+	record, err := ipnsrecord.Sign(w.key, api.Path(path), sequence, time.Now().Add(48*time.Hour), time.Minute)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.locked(func() { w.offered = record })
+	return record
+}
+
+func (w *world) add(spec api.FollowSpec) {
+	w.t.Helper()
+	if _, err := w.service.Add(w.t.Context(), spec); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// after lets time pass, and expects a state and the versions with these texts, newest first.
+func (w *world) after(wait time.Duration, name string, state api.FollowState, texts ...string) api.Follow {
+	w.t.Helper()
+	time.Sleep(wait)
+	synctest.Wait()
+	f, err := w.service.Get(w.t.Context(), name)
+	if err != nil || f.State != state || !slices.EqualFunc(f.Versions, texts, func(v api.FollowVersion, text string) bool { return v.Cid == content(text) }) {
+		w.t.Fatalf("want %s with %q, got %+v, %v", state, texts, f, err)
+	}
+	return f
+}
+
+func (w *world) write(c api.Cid, revision uint64, change func()) (err error) {
+	w.locked(func() {
+		switch w.writes++; {
+		case w.failEvery > 0 && w.writes%w.failEvery == 0:
+			err = api.Errorf(api.CodeUnavailable, "injected failure")
+		case revision != 0 && revision != w.revisions[c.Cid]:
+			err = api.ErrConflict
+		default:
+			w.revisions[c.Cid]++
+			change()
+		}
+	})
+	return err
+}
+
+func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error) {
+	claim := api.Claim{Namespace: api.DefaultNamespace, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: req.Options}
+	return api.PinResult{Claim: &claim}, w.write(req.Cid, req.Revision, func() { w.claims[claim.ID] = claim })
+}
+
+func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	return api.PinResult{}, w.write(req.Cid, req.Revision, func() { delete(w.claims, api.ClaimID{Cid: req.Cid, Key: *req.Claim}) })
+}
+
+func (w *world) ClaimStatus(_ context.Context, claim api.Claim) (found api.FoundPin, _ error) {
+	holder := api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}
+	w.locked(func() {
+		if w.missing[claim.ID.Cid] {
+			holder = api.PinInfoShort{Status: api.StatusPinning}
+		}
+	})
+	found.Status.PeerMap = map[string]api.PinInfoShort{"holder": holder}
+	return found, nil
+}
+
+func (w *world) Get(c cid.Cid) (pin api.Pin, exists bool, _ error) {
+	w.locked(func() { pin.Revision, exists = w.revisions[c] })
+	return pin, exists, nil
+}
+
+func (w *world) claimsWhere(match func(api.Claim) bool) (out []api.Claim) {
+	w.locked(func() {
+		for _, claim := range w.claims {
+			if match(claim) {
+				out = append(out, claim)
+			}
+		}
+	})
+	return out
+}
+
+func (w *world) ClaimsOf(_ string, c cid.Cid) ([]api.Claim, error) {
+	return w.claimsWhere(func(claim api.Claim) bool { return claim.ID.Cid.Cid == c }), nil
+}
+
+func (w *world) NewestClaims(_ context.Context, filter api.PinFilter) iter.Seq2[api.Claim, error] {
+	search := api.PinSearch{Meta: filter.Meta}
+	return func(yield func(api.Claim, error) bool) {
+		for _, claim := range w.claimsWhere(func(c api.Claim) bool { return search.Selects(api.Pin{Cid: c.ID.Cid, PinOptions: c.Options}) }) {
+			if !yield(claim, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (w *world) NameRecord(context.Context, string) (record []byte, err error) {
+	if w.locked(func() { record = w.offered }); record == nil {
+		return nil, api.Errorf(api.CodeNotFound, "no record")
+	}
+	return record, nil
+}
+
+func (w *world) PutNameRecord(_ context.Context, _ string, record []byte) error {
+	w.locked(func() { w.put = append(w.put, record) })
+	return nil
+}
+
+func (w *world) lookupTXT(_ context.Context, name string) (texts []string, _ error) {
+	if w.locked(func() { texts = w.txt[name] }); texts == nil {
+		return nil, &net.DNSError{IsNotFound: true}
+	}
+	return texts, nil
+}
+
+// Resolve pretends that every path leads to the content whose text is that path.
+func (w *world) Resolve(_ context.Context, path api.Path) (cid.Cid, error) {
+	return content(string(path)).Cid, nil
+}
+
+func (w *world) DialOrigins(context.Context, []multiaddr.Multiaddr) {}
+func (w *world) Barrier(context.Context) error                      { return nil }
+func (w *world) RecordAudit(context.Context, string, string) error  { return nil }
+func (w *world) HasClaims() bool                                    { return true }
+func (w *world) Namespaces() []api.Namespace                        { return []api.Namespace{{Name: api.DefaultNamespace}} }
