@@ -7,12 +7,16 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	blocks "github.com/ipfs/go-block-format"
+
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinindex"
 )
 
 // collaborating returns the settings of peers that accept other clusters, but know only the nodes that a
@@ -122,4 +126,47 @@ func TestCollaborativeCluster(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// A follower stops fetching content that is larger than its publisher says, and keeps the rest.
+func TestUnderstatedSize(t *testing.T) {
+	t.Parallel()
+	origin := newCluster(t, 1, collaborating())
+	source := origin.peers[0]
+	var entries []pinindex.Entry
+	for i, size := range []int{1000, 16 << 20} {
+		content := make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(content) // never fails
+		c, err := source.addBytes(t.Context(), content, api.NewAddParams())
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries = append(entries, pinindex.Entry{Cid: c.Cid, Size: 2000, Mode: api.ModeRecursive})
+	}
+	index, err := pinindex.Index{}.Update(t.Context(), nil, func(_ context.Context, b blocks.Block) error {
+		if answer := source.proxied("block/put?cid-codec=dag-cbor", string(b.RawData())); !strings.Contains(answer, b.Cid().String()) {
+			return fmt.Errorf("block/put: %s", answer)
+		}
+		return nil
+	}, entries, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer := source.proxied("name/publish?allow-offline=true&arg=/ipfs/"+index.Root.String(), "")
+	name := regexp.MustCompile(`k51\w+`).FindString(answer)
+	if name == "" {
+		t.Fatalf("name/publish: %s", answer)
+	}
+	follower := followPinset(t, origin, name, "1MB")
+	eventually(t, time.Minute, "the follower refuses the large pin", func(ctx context.Context) error {
+		f, err := follower.rest.Follow(ctx, name)
+		if err == nil && (!strings.Contains(f.LastError, "larger than its published size") || f.Entries.Kept != 1) {
+			err = fmt.Errorf("%s with %+v: %s", f.State, f.Entries, f.LastError)
+		}
+		return err
+	})
+	waitStatus(t, follower, api.NewCid(entries[0].Cid), api.StatusPinned)
+	if refs, err := follower.localRefs(t.Context()); err != nil || len(refs) > 10 {
+		t.Errorf("the follower has fetched %d blocks, of 64 in the large pin: %v", len(refs), err)
+	}
 }
