@@ -119,6 +119,7 @@ func (p *program) app() *cli.App {
 		distCommand(p),
 		namespaceCommand(p),
 		tokenCommand(p),
+		orbitDBCommand(p),
 		webhookCommand(p),
 		auditCommand(p),
 		group("ipfs", "Manage the peers' IPFS nodes", ipfsGCCommand(p), ipfsPinsCommand(p), ipfsUnpinCommand(p)),

@@ -14,6 +14,7 @@ func Routes() []route.Route {
 	var out []route.Route
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
 		Uploads: struct{ Uploads }{}}
+	config.OrbitDB = struct{ OrbitDB }{}
 	config.Events = struct{ Events }{}
 	config.Names = struct{ Names }{}
 	type summaries = Overview // a field named Overview would hide the method

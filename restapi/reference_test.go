@@ -46,6 +46,7 @@ func example(r route.Route) string {
 		"{follow}", "docs.example.org",
 		"{key}", "website",
 		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
+	path = strings.Replace(path, "{manifest}", exampleManifest, 1)
 	if r.Example != "" {
 		path += "?" + r.Example
 	}
@@ -179,6 +180,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
+		OrbitDB:  fakeOrbitDB{},
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
 		Publications: fakePublications{service},

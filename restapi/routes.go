@@ -43,6 +43,7 @@ func withCodes(codes []api.Code, more ...api.Code) []api.Code { return slices.Co
 func (s *server) operations() []operation {
 	return slices.Concat(s.pinOperations(), s.unpinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(),
 		s.repairOperations(), s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(),
+		s.orbitDBOperations(),
 		s.eventOperations(),
 		s.overviewOperations(), s.contentOperations(),
 		s.publicationOperations(),

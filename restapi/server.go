@@ -45,6 +45,8 @@ type Config struct {
 	Webhooks Webhooks
 	// Follows, if not nil, enables the routes for followed names.
 	Follows Follows
+	// OrbitDB, if not nil, enables the routes for OrbitDB databases.
+	OrbitDB OrbitDB
 	// Uploads, if not nil, enables upload URLs and resumable uploads.
 	Uploads Uploads
 	// Events, if not nil, enables GET /events.

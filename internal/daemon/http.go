@@ -182,6 +182,7 @@ func (d *Daemon) openHandlers() {
 		Events:   tenancy.NewEvents(service, d.events),
 		Webhooks: service.Webhooks(d.webhookSender),
 		Follows:  service.Follows(d.follows),
+		OrbitDB:  d.orbitDB(service),
 		Uploads:  d.uploads,
 		Overview: d.overview,
 		Content:  d.contentReader(service),

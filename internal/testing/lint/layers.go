@@ -102,6 +102,7 @@ var layers = []layer{
 	{pkg: "internal/gc", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/mirror", may: []string{"internal/claimrecord", "internal/follow", "internal/pinindex", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/names", why: whyFeature},
+	{pkg: "internal/orbitdb", may: []string{"internal/dag"}, why: whyFeature},
 	{pkg: "internal/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},

@@ -1,0 +1,177 @@
+package orbitdb
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Cluster reads and changes the pins of the caller's namespace. See tenancy.Service.
+type Cluster interface {
+	ReadAt(context.Context, api.ReadPoint) (uint64, error)
+	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
+	ClaimsEnabled() bool
+	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
+	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
+}
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Cluster Cluster
+	Node    Node
+	// Namespace returns the quota and usage of a namespace.
+	Namespace func(name string) (api.Namespace, bool)
+}
+
+// Service pins databases in the namespace of the caller in each context. It is safe for concurrent use.
+type Service struct {
+	deps  Deps
+	walks chan struct{} // semaphore
+}
+
+// maxWalks is the number of requests that walk a log at once on one peer.
+const maxWalks = 4
+
+// New returns a Service that keeps its state in the pins of deps.Cluster.
+func New(deps Deps) *Service { return &Service{deps: deps, walks: make(chan struct{}, maxWalks)} }
+
+// metaAddress is the metadata key that marks the pin of an index. Its value, like the pin's name, is
+// the database's address.
+const metaAddress = "holdfast-orbitdb"
+
+// pinsOf returns the pins of a database's indexes.
+func (s *Service) pinsOf(ctx context.Context, address string) (pins []api.Pin, err error) {
+	for pin, err := range s.deps.Cluster.Allocations(ctx, api.PinFilter{Name: address, Meta: map[string]string{metaAddress: address}}) {
+		if err != nil {
+			return nil, err
+		}
+		pins = append(pins, pin)
+	}
+	return pins, nil
+}
+
+// currentPins is pinsOf after all acknowledged writes.
+func (s *Service) currentPins(ctx context.Context, address string) ([]api.Pin, error) {
+	if _, err := s.deps.Cluster.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+		return nil, err
+	}
+	return s.pinsOf(ctx, address)
+}
+
+// completeIndexes reads those of the indexes that some peer has in full. The others belong to
+// unfinished updates, or have all their holders down.
+func (s *Service) completeIndexes(ctx context.Context, blocks *store, pins []api.Pin) (out []index, err error) {
+	for _, pin := range pins {
+		info, err := s.deps.Cluster.Status(ctx, pin.Cid, false)
+		if err != nil && !errors.Is(err, api.ErrNotFound) {
+			return nil, err
+		}
+		for _, holder := range info.PeerMap {
+			if holder.Status != api.StatusPinned {
+				continue
+			}
+			x, err := readIndex(ctx, blocks, pin.Name, pin.Cid)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, x)
+			break
+		}
+	}
+	return out, nil
+}
+
+// Get returns a database with its heads.
+func (s *Service) Get(ctx context.Context, manifest api.Cid) (api.OrbitDB, error) {
+	address := api.OrbitDBAddress(manifest)
+	pins, err := s.pinsOf(ctx, address)
+	if err != nil {
+		return api.OrbitDB{}, err
+	}
+	if len(pins) == 0 {
+		return api.OrbitDB{}, notPinned(address)
+	}
+	return s.describe(ctx, pins)
+}
+
+func notPinned(address string) error {
+	return api.Errorf(api.CodeNotFound, "%s is not pinned in this namespace; 'cluster-ctl orbitdb ls' lists the databases", address)
+}
+
+// describe returns the database that pins keep. It leaves out an incomplete index, whose heads a client
+// might be unable to restore, unless none is complete.
+func (s *Service) describe(ctx context.Context, pins []api.Pin) (_ api.OrbitDB, err error) {
+	blocks := &store{node: s.deps.Node}
+	var indexes []index
+	if len(pins) > 1 {
+		if indexes, err = s.completeIndexes(ctx, blocks, pins); err != nil {
+			return api.OrbitDB{}, err
+		}
+	}
+	if len(indexes) == 0 {
+		for _, pin := range pins {
+			x, err := readIndex(ctx, blocks, pin.Name, pin.Cid)
+			if err != nil {
+				return api.OrbitDB{}, err
+			}
+			indexes = append(indexes, x)
+		}
+	}
+	return newSets(blocks).describe(ctx, indexes)
+}
+
+// List yields the databases in the order of their addresses. One that cannot be read has an Error.
+func (s *Service) List(ctx context.Context) iter.Seq2[api.OrbitDB, error] {
+	return func(yield func(api.OrbitDB, error) bool) {
+		byAddress := map[string][]api.Pin{}
+		for pin, err := range s.deps.Cluster.Allocations(ctx, api.PinFilter{NamePrefix: "/orbitdb/"}) {
+			if err != nil {
+				yield(api.OrbitDB{}, err)
+				return
+			}
+			if pin.Metadata[metaAddress] == pin.Name {
+				byAddress[pin.Name] = append(byAddress[pin.Name], pin)
+			}
+		}
+		for _, address := range slices.Sorted(maps.Keys(byAddress)) {
+			db, err := s.describe(ctx, byAddress[address])
+			if err != nil {
+				db = api.OrbitDB{OrbitDBLog: api.OrbitDBLog{Address: address, Heads: []string{}}, Error: err.Error()}
+				for _, pin := range byAddress[address] {
+					db.Indexes = append(db.Indexes, pin.Cid)
+				}
+			}
+			if err := ctx.Err(); !yield(db, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Unpin removes all indexes of a database. force and confirm are as in api.UnpinRequest.
+func (s *Service) Unpin(ctx context.Context, manifest api.Cid, force bool, confirm string) error {
+	address := api.OrbitDBAddress(manifest)
+	pins, err := s.currentPins(ctx, address)
+	switch {
+	case err != nil:
+		return err
+	case len(pins) == 0:
+		return notPinned(address)
+	case !force && slices.ContainsFunc(pins, func(pin api.Pin) bool { return pin.Protect }):
+		return api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl orbitdb unpin --force', or force=true in the REST API", address)
+	}
+	slices.SortFunc(pins, func(a, b api.Pin) int { return a.Timestamp.Compare(b.Timestamp) }) // after a failure, the newest remains
+	for _, pin := range pins {
+		_, err := s.deps.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Force: force, Confirm: confirm})
+		if err != nil && !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}
