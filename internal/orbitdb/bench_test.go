@@ -93,7 +93,8 @@ func BenchmarkWalk(b *testing.B) {
 	for i := range *benchEntries {
 		log.Put(ann, i, strings.Repeat("v", 1024))
 	}
-	head, later := log.Heads[0], log.Fill(ann, 10)
+	head := log.Heads[0]
+	later := log.Fill(ann, 10)
 	build := func(base index, head string) index {
 		x, err := newBuilder(&store{node: n}, base, unlimited).build(b.Context(), mustHash(log.Address), []hash{mustHash(head)}, nil)
 		if err != nil {

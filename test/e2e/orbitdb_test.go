@@ -15,7 +15,6 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/orbitlog"
@@ -30,7 +29,7 @@ func TestOrbitDBOutlivesItsWriter(t *testing.T) {
 	reader, _ := openOutsideNode(t)
 	c := newCluster(t, 3, map[string]string{"CLUSTER_IPFS_ADMIT": writer.ID().String() + "," + reader.ID().String()})
 	writer.Peer(withoutAddresses(orbitDBNodes(t, c.peers...)))
-	origin := fmt.Sprintf("%s/p2p/%s", writer.Addresses()[0].Decapsulate(multiaddr.StringCast("/p2p/"+writer.ID().String())), writer.ID())
+	origin := writer.Addresses()[0].String()
 	store := orbitlog.Store(func(b blocks.Block) {
 		if err := writer.PutBlocks(t.Context(), []blocks.Block{b}); err != nil {
 			t.Fatal(err)
