@@ -18,6 +18,10 @@ const (
 	// sweepRate is the polls per second that visit all pins in turn, however long they have waited.
 	sweepRate = 256
 	sweepGap  = 250 * time.Millisecond // least time before the sweep polls a pin again
+	// After dormantAfter without progress the gap is dormantGap, so that a few pins that nobody provides
+	// do not keep the peers busy.
+	dormantAfter = 10 * time.Minute
+	dormantGap   = 10 * time.Second
 )
 
 const (
@@ -45,6 +49,14 @@ type span struct {
 	pins        int
 	active      time.Time // acceptance, or the last progress in or next to the span
 	polled      time.Time // zero if never
+}
+
+// sweepable reports whether the sweep may poll the span again.
+func (sp span) sweepable(now time.Time) bool {
+	if now.Sub(sp.active) >= dormantAfter {
+		return now.Sub(sp.polled) >= dormantGap
+	}
+	return now.Sub(sp.polled) >= sweepGap
 }
 
 // remaining is a pin that is still awaited after a poll.
@@ -114,7 +126,7 @@ func (s *schedule) pick(now time.Time) (picked []int) {
 	}
 	start, _ := slices.BinarySearchFunc(s.spans, s.swept, func(sp span, id api.EventID) int { return cmp.Or(sp.first.Compare(id), -1) })
 	for n := 0; n < len(s.spans) && s.sweep > 0; n++ {
-		if i := (start + n) % len(s.spans); now.Sub(s.spans[i].polled) >= sweepGap {
+		if i := (start + n) % len(s.spans); s.spans[i].sweepable(now) {
 			take(i, &s.sweep)
 			s.swept = s.spans[i].last
 		}

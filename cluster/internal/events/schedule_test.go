@@ -84,6 +84,18 @@ func TestQuietClusterSettlesPromptly(t *testing.T) {
 	m.wantDelay(t, 20, 30, 400*time.Millisecond)
 }
 
+func TestDormantPinIsPolledRarely(t *testing.T) {
+	var m model
+	m.accept("a", 1, 1, in(time.Hour))
+	m.run(dormantAfter)
+	m.polls = 0
+	m.run(time.Hour)
+	m.wantDelay(t, 0, 1, dormantGap)
+	if limit := int(time.Hour / dormantGap); int(m.polls) > limit {
+		t.Errorf("%d polls, want at most %d", m.polls, limit)
+	}
+}
+
 func TestPollsFollowABulkWrite(t *testing.T) {
 	const count, rate = 200_000, 5000
 	var m model
