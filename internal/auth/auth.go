@@ -104,6 +104,17 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 	return administrator(r, user), nil
 }
 
+// RecheckUser returns an error if the current Config no longer admits a request that p admitted as user,
+// without an API token. It hashes no password.
+func (p *Policy) RecheckUser(r *http.Request, user string) *api.Error {
+	current := p.shared.Policy()
+	password, known := p.Users[user]
+	if current == p || !current.Required() || known && current.Users[user] == password || current.Clients.accepts(r.TLS, time.Now()) {
+		return nil
+	}
+	return api.Errorf(api.CodeUnauthorized, "unauthorized: the credentials of this request are no longer valid")
+}
+
 func administrator(r *http.Request, user string) api.Caller {
 	return api.Caller{User: user, From: origin(r), Scopes: api.NewScopes(api.ScopeAdmin)}
 }

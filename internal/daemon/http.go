@@ -103,6 +103,7 @@ func (d *Daemon) listeners() []listener {
 		Health:         restapi.NewHealth(d),
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
+		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" },
 		// An idle bulk write holds no resources, so it needs no body timeout.
 		NoBodyTimeout: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" },
 	}}, {&d.proxy, httpserver.API{

@@ -113,11 +113,14 @@ func (g *guard) serveProtected(w http.ResponseWriter, r *http.Request, policy *a
 			return
 		}
 	}
-	if caller.Token != "" {
-		g.serveWhileValid(w, r, caller.Token, g.next, g.api.Deny)
-		return
+	switch {
+	case caller.Token != "":
+		g.serveWhileValid(w, r, func() *api.Error { return g.auth.Recheck(caller.Token) }, g.next, g.api.Deny)
+	case g.api.Endless != nil && g.api.Endless(r):
+		g.serveWhileValid(w, r, func() *api.Error { return policy.RecheckUser(r, caller.User) }, g.next, g.api.Deny)
+	default:
+		g.next.ServeHTTP(w, r)
 	}
-	g.next.ServeHTTP(w, r)
 }
 
 func (g *guard) serveToken(w http.ResponseWriter, r *http.Request, policy *auth.Policy) {

@@ -282,6 +282,34 @@ func TestRevocationBreaksStreams(t *testing.T) {
 	}
 }
 
+func TestChangedUsersBreakEndlessStreams(t *testing.T) {
+	for name, test := range map[string]struct {
+		users map[string]string
+		path  string
+		want  int
+	}{
+		"user removed":     {map[string]string{"bob": "right"}, "/endless", http.StatusUnauthorized},
+		"password changed": {map[string]string{"ann": "new"}, "/endless", http.StatusUnauthorized},
+		"user added":       {map[string]string{"ann": "right", "bob": "new"}, "/endless", http.StatusOK},
+		"other request":    {map[string]string{"ann": "new"}, "/upload", http.StatusOK},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			authenticator, _ := withReplica(withAnn)
+			endless := func(r *http.Request) bool { return r.URL.Path == "/endless" }
+			handler := protect(authenticator, API{Deny: DenyREST, Endless: endless}, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				authenticator.Set(auth.Config{Users: test.users})
+				select {
+				case <-r.Context().Done():
+				case <-time.After(time.Minute):
+				}
+			}))
+			if got := serveOne(handler, bearerRequest("GET", test.path, "right")).Code; got != test.want {
+				t.Errorf("%s: status %d, want %d", name, got, test.want)
+			}
+		})
+	}
+}
+
 func TestRequestRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		authenticator, d := withReplica(withAnn)

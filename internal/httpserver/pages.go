@@ -97,7 +97,7 @@ func (s *Sessions) Admit(w http.ResponseWriter, r *http.Request, next http.Handl
 		g.delayRefusal(w, r, refusal, limit)
 		deny(w, refusal.Err)
 	case caller.Token != "":
-		g.serveWhileValid(w, r, caller.Token, next, deny)
+		g.serveWhileValid(w, r, func() *api.Error { return g.auth.Recheck(caller.Token) }, next, deny)
 	default:
 		next.ServeHTTP(w, r)
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 )
 
-// recheckInterval is how often the API token of a running request is checked.
+// recheckInterval is how often the credentials of a running request are checked.
 const recheckInterval = time.Second
 
-// serveWhileValid serves a request, and ends it if its API token stops being valid.
-func (g *guard) serveWhileValid(w http.ResponseWriter, r *http.Request, token string, next http.Handler,
+// serveWhileValid serves a request, and ends it if check reports that its credentials are no longer valid.
+func (g *guard) serveWhileValid(w http.ResponseWriter, r *http.Request, check func() *api.Error, next http.Handler,
 	deny func(http.ResponseWriter, *api.Error)) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	watch := &tokenWatch{check: func() *api.Error { return g.auth.Recheck(token) }, cancel: cancel,
+	watch := &tokenWatch{check: check, cancel: cancel,
 		request: newActiveRequest(w, r, func() {})}
 	watch.start()
 	defer watch.stop() // also if the handler panics

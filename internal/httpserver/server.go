@@ -54,6 +54,9 @@ type API struct {
 	// NoBodyTimeout selects the requests whose body may pause indefinitely, because they hold no
 	// resources. It may be nil.
 	NoBodyTimeout func(*http.Request) bool
+	// Endless selects the streams that never end by themselves. They end when their user is removed or
+	// the password changes; other requests may finish. It may be nil.
+	Endless func(*http.Request) bool
 	// AllowedOrigins lists the cross-origin web pages that may use the API (CORS). SkipOriginCheck
 	// leaves the rejection of other origins to the handler.
 	AllowedOrigins  []string
