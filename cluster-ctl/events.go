@@ -24,6 +24,7 @@ func eventsCommand(p *program) *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "type", Usage: "only events of these `TYPES` or groups, such as pin.pinned,alert; repeatable"},
 			&cli.StringSliceFlag{Name: "cid", Usage: "only events of the pin of `CID`; repeatable"},
+			pinNameFlag(),
 			allNamespacesFlag("include the pin and quota events of all namespaces (administrators only)"),
 			&cli.StringFlag{Name: "after", Usage: "start after the event with this `ID`"},
 			&cli.BoolFlag{Name: "oldest", Usage: "start with the oldest event that the cluster keeps"},
@@ -38,6 +39,13 @@ func eventsCommand(p *program) *cli.Command {
 			all, err := p.applyAllNamespaces(c)
 			if err != nil {
 				return err
+			}
+			if c.IsSet("name") {
+				named, err := p.resolvePin(c.Context, c.String("name"))
+				if err != nil {
+					return err
+				}
+				query.Cids = append(query.Cids, named)
 			}
 			return show.List(&p.Screen, p.followEvents(c, query), show.Events(all, !query.NoFollow))
 		},

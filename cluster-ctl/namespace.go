@@ -133,7 +133,7 @@ func (p *program) printNamespace(namespace api.Namespace, err error) error {
 func namespaceRmCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "rm",
-		Usage:     "Remove a namespace with its tokens and usage history",
+		Usage:     "Remove a namespace with its tokens, webhooks and usage history",
 		ArgsUsage: "NAME",
 		Description: "Fails if the namespace has pins, unless --force is set. Content that other namespaces have pinned stays. If you " +
 			"need the usage history for billing, first save the output of 'cluster-ctl usage --namespace NAME'.\n\n" +

@@ -32,15 +32,6 @@ func (p *program) pinArg(c *cli.Context) (api.Cid, error) {
 	return namedPin(c, p.cluster)
 }
 
-// pathArg is like pinArg, but the argument may also be a path.
-func (p *program) pathArg(c *cli.Context) (string, error) {
-	if !c.IsSet("name") {
-		return pathArg(c)
-	}
-	id, err := namedPin(c, p.cluster)
-	return id.String(), err
-}
-
 // namedPin resolves a --name that replaces the command's argument.
 func namedPin(c *cli.Context, cluster *client.Client) (api.Cid, error) {
 	if c.Args().Present() {

@@ -25,7 +25,8 @@ func tokenCreateCommand(p *program) *cli.Command {
 		Description: "The token is shown once; the cluster stores only its hash. It works on every peer and every API, as a bearer token " +
 			"(--token) or as the password of any user name.\n\n" +
 			"--namespace and --scope are required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
-			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it). Tokens of the namespace " +
+			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it); webhook (manage webhooks). " +
+			"Tokens of the namespace " +
 			"'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin (everything).\n\n" +
 			"To let a peer join the cluster, use 'cluster-service token create' instead.\n\n" +
 			"Examples:\n  cluster-ctl token create --namespace acme --scope read,pin,unpin,add\n" +

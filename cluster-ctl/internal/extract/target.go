@@ -61,7 +61,7 @@ func (to Target) locate(isDir bool) (place, error) {
 		}
 		return place{".", to.Name}, checkName(to.Name)
 	}
-	path := strings.TrimRight(to.Path, "/"+string(filepath.Separator))
+	path := strings.TrimRightFunc(to.Path, func(r rune) bool { return r == '/' || r == filepath.Separator })
 	if path != to.Path && !isDir {
 		return place{}, fmt.Errorf("there is no directory %s; create it first", to.Path)
 	}
