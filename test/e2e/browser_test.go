@@ -14,6 +14,7 @@ import (
 	"time"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -24,8 +25,9 @@ const browserTimeout = 40 * time.Second
 
 // browserTab is a tab of headless Chromium. Any failed step fails the test.
 type browserTab struct {
-	t         *testing.T
-	ctx       context.Context
+	t *testing.T
+	// step returns the context for one step in the tab, which ends after browserTimeout.
+	step      func() (context.Context, context.CancelFunc)
 	base      string // URL to which paths are relative
 	downloads string // directory of the downloaded files
 	shots     int
@@ -53,7 +55,8 @@ func startBrowser(t *testing.T, program, base string) *browserTab {
 		chromedp.Flag("hide-scrollbars", true), chromedp.WSURLReadTimeout(browserTimeout))
 	allocator, stopBrowser := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, closeTab := chromedp.NewContext(allocator)
-	b := &browserTab{t: t, ctx: ctx, base: base, downloads: t.TempDir()}
+	b := &browserTab{t: t, base: base, downloads: t.TempDir(),
+		step: func() (context.Context, context.CancelFunc) { return context.WithTimeout(ctx, browserTimeout) }}
 	var console sync.WaitGroup
 	t.Cleanup(func() {
 		closeTab()
@@ -93,13 +96,21 @@ func (b *browserTab) check(_ any, err error) {
 
 func runInTab[T any](b *browserTab, what string, action chromedp.Action[T]) T {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, browserTimeout)
+	ctx, cancel := b.step()
 	defer cancel()
 	result, err := chromedp.Run(ctx, action)
 	if err != nil {
 		b.t.Fatalf("%s: %v", what, err)
 	}
 	return result
+}
+
+// callInTab sends a command that chromedp has no action for.
+func callInTab[P, R any](b *browserTab, command cdp.Command[P, R], params P) {
+	b.t.Helper()
+	ctx, cancel := b.step()
+	defer cancel()
+	b.check(chromedp.Call(ctx, command, params))
 }
 
 func evaluateInTab[T any](b *browserTab, expression string) T {
@@ -121,7 +132,7 @@ func (b *browserTab) follow(selector string, status int64) {
 
 func (b *browserTab) load(what string, status int64, action chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, browserTimeout)
+	ctx, cancel := b.step()
 	defer cancel()
 	response, err := chromedp.RunResponse(ctx, action)
 	if err != nil {
@@ -163,7 +174,9 @@ func (b *browserTab) waitText(selector, want string) {
 	b.t.Helper()
 	part, partial := strings.CutSuffix(want, "…")
 	eventually(b.t, browserTimeout, "the text of "+selector, func(context.Context) error {
-		got, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](textExpression(selector))) // fails during a reload
+		ctx, cancel := b.step()
+		defer cancel()
+		got, err := chromedp.Run(ctx, chromedp.Evaluate[string](textExpression(selector))) // fails during a reload
 		if err == nil && got != want && !(partial && strings.Contains(got, part)) {
 			err = fmt.Errorf("it is %q, want %q", got, want)
 		}
@@ -177,7 +190,7 @@ func (b *browserTab) drop(paths ...string) {
 	data := &input.DragData{Items: []*input.DragDataItem{}, Files: paths, DragOperationsMask: 1}
 	for _, step := range []input.DispatchDragEventType{
 		input.DispatchDragEventTypeDragEnter, input.DispatchDragEventTypeDragOver, input.DispatchDragEventTypeDrop} {
-		b.check(chromedp.Call(b.ctx, input.DispatchDragEvent, input.DispatchDragEventParams{Type: step, X: 400, Y: 250, Data: data}))
+		callInTab(b, input.DispatchDragEvent, input.DispatchDragEventParams{Type: step, X: 400, Y: 250, Data: data})
 	}
 }
 
@@ -196,7 +209,7 @@ func (b *browserTab) download(selector, name string) (content []byte) {
 
 func (b *browserTab) enableScript(enabled bool) {
 	b.t.Helper()
-	b.check(chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !enabled}))
+	callInTab(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !enabled})
 }
 
 const (
@@ -212,8 +225,8 @@ func (b *browserTab) resize(width int64) {
 // preferScheme sets the colour scheme of the operating system.
 func (b *browserTab) preferScheme(scheme string) {
 	b.t.Helper()
-	b.check(chromedp.Call(b.ctx, emulation.SetEmulatedMedia,
-		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}))
+	callInTab(b, emulation.SetEmulatedMedia,
+		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
 }
 
 // screenshot saves the entire page in both themes, if E2E_SCREENSHOTS names a directory.
