@@ -7,7 +7,7 @@ read -r address third fifth unauthorised <"$here/notes.txt"
 
 namespace=orbitdb-example-$$
 cluster-ctl namespace create "$namespace" >/dev/null
-trap 'cluster-ctl namespace rm --force "$namespace" >/dev/null' EXIT
+trap 'cluster-ctl namespace rm --force --yes "$namespace" >/dev/null' EXIT
 ctl() { cluster-ctl --namespace "$namespace" "$@"; }
 
 # This upload stands in for a running writer, whose IPFS node the peer would fetch the blocks from.
