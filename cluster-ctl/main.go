@@ -90,7 +90,16 @@ func (p *program) app() *cli.App {
 		DisableSliceFlagSeparator: true,
 		EnableBashCompletion:      true,
 	}
-	app.Commands = []*cli.Command{
+	app.Commands = p.commands()
+	cliutil.Walk(app.Commands, p.finishCommand)
+	cliutil.ExtendDurations(app)
+	cliutil.ShortenUsageErrors(app, usagef)
+	return app
+}
+
+// commands returns the top-level commands, in the order of the help.
+func (p *program) commands() []*cli.Command {
+	return []*cli.Command{
 		idCommand(p),
 		group("peers", "List, drain and remove peers, and choose the voters", peersLsCommand(p), peersRmCommand(p),
 			peersPromoteCommand(p), peersDemoteCommand(p), peersAutoCommand(p), peersTransferCommand(p), peersDrainCommand(p)),
@@ -130,10 +139,6 @@ func (p *program) app() *cli.App {
 		commandsCommand(),
 		cliutil.Manual(1),
 	}
-	cliutil.Walk(app.Commands, p.finishCommand)
-	cliutil.ExtendDurations(app)
-	cliutil.ShortenUsageErrors(app, usagef)
-	return app
 }
 
 // group returns a command that has only subcommands.
