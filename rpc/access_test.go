@@ -101,8 +101,12 @@ func (stubHandler) LocalProve(context.Context, api.Challenge) (api.ChallengeAnsw
 	return api.ChallengeAnswer{}, nil
 }
 
+func (stubHandler) Do(context.Context, api.FollowRequest) (api.FollowResult, error) {
+	return api.FollowResult{}, nil
+}
+
 func stubServices() Services {
-	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}}
+	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{}}
 }
 
 // Every method, called over a real connection in every role, is allowed or refused as accessRules says.

@@ -29,11 +29,14 @@ var (
 		"any":      "GET /id, GET /version, GET /capabilities",
 		"password": "POST /token",
 		"read": "GET /allocations, GET /pinlist, GET /allocations/{cid}, GET /pins, GET /pins/{cid}, GET /changes, GET /usage, " +
+			"GET /follows, GET /follows/ipns/{follow}, " +
 			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
+			"POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
 			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
 		"unpin": "DELETE /pins/{cid}, DELETE /pins/ipfs/{path...}, DELETE /pins/ipns/{path...}, DELETE /pins/ipld/{path...}, " +
+			"DELETE /follows/ipns/{follow}, " +
 			"POST /unpins/{token}",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
@@ -223,6 +226,7 @@ func (f *accessFixture) tableProbes(base string, routes []string, access map[str
 		f.Fatalf("decide who may use each route: the API has\n%q\nand the expectation\n%q", got, want)
 	}
 	fill := strings.NewReplacer("{cid}", f.target, "ipns/{path...}", "ipns/"+absentPeer, "{path...}", f.target+"/f", "{requestid}", f.requestID,
+		"{follow}", "site.test",
 		"{peer}", absentPeer, "{name}", "scratch", "{id}", "0123456789abcdef", "{token}", "x", "{secret}", "x", "/changes", "/changes?since=0",
 		"/ipfs/gc", "/ipfs/gc?local=invalid") // a GC takes ten seconds
 	for _, route := range routes {
