@@ -47,5 +47,4 @@ function offer(section, platforms) {
   const system = detectSystem(navigator.userAgent);
   const platforms = (await detectProcessors(system, navigator.userAgent)).map((processor) => `${system}-${processor}`);
   for (const section of document.querySelectorAll("section[id]")) offer(section, platforms);
-  document.documentElement.dataset.platform = platforms[0];
 })();
