@@ -128,8 +128,12 @@ func (r *run) verify(ctx context.Context, trusted, v version) error {
 	if err != nil {
 		return err
 	}
-	if size := api.Bytes(to.Index.Totals().IndexBytes); size > v.Budget {
+	namespace, _ := r.Pinset.Namespace(r.follow.Namespace)
+	switch size, quota := api.Bytes(to.Index.Totals().IndexBytes), api.Bytes(namespace.Quota.MaxBytes); {
+	case size > v.Budget:
 		return api.Errorf(api.CodeTooLarge, "the index of the pinset alone has %s, more than the budget of %s; follow it with a larger budget", size, v.Budget)
+	case quota > 0 && size > quota: // tenants choose the budget, and the blocks are fetched before they are charged
+		return api.Errorf(api.CodeOverQuota, "the index of the pinset alone has %s, more than the namespace's quota of %s; have max-bytes raised", size, quota)
 	}
 	return to.Index.Verify(ctx, r.read, from.Index)
 }

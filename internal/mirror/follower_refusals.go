@@ -59,11 +59,11 @@ func isRefusal(err error) bool {
 	return code == api.CodeInvalid || code == api.CodeOverQuota || code == api.CodeTooLarge || code == api.CodeForbidden
 }
 
-// permanentFailure returns why an entry of which no peer has a copy will never be complete, or nil.
+// permanentFailure returns why an entry will never be complete, or nil. A holder that is unreachable may have a copy.
 func permanentFailure(claim api.Claim, info api.GlobalPinInfo) (err error) {
 	for _, replica := range info.PeerMap {
 		switch {
-		case replica.Status == api.StatusPinned:
+		case replica.Status == api.StatusPinned, replica.Status == api.StatusClusterError:
 			return nil
 		case replica.Reason == api.ReasonUndecodable:
 			err = errors.New("its links cannot be decoded")

@@ -23,7 +23,8 @@ type following struct {
 }
 
 func newFollowing(t *testing.T, budget api.Bytes) *following {
-	return &following{world: newWorld(), t: t, now: time.Unix(2e9, 0), follow: api.Follow{ID: "f1", FollowSpec: api.FollowSpec{Options: api.PinOptions{MaxSize: budget}}}}
+	return &following{world: newWorld(), t: t, now: time.Unix(2e9, 0), follow: api.Follow{ID: "f1", Namespace: api.DefaultNamespace,
+		FollowSpec: api.FollowSpec{Options: api.PinOptions{MaxSize: budget}}}}
 }
 
 func (f *following) follower() Follower {
@@ -182,4 +183,53 @@ func TestRepair(t *testing.T) {
 	f.now = f.now.Add(repairInterval)
 	_ = f.sync()
 	f.want("after the repair", true, entries...)
+}
+
+func TestEntryStaysIfOnlyOneHolderRefusesIt(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	entries := f.entries(2, 1000)
+	f.publish(entries...)
+	_ = f.sync()
+	f.sizeOf[entries[1].Cid] = 1 << 30 // the first peer refuses it, and the second is down
+	f.second = map[cid.Cid]api.PinInfoShort{
+		entries[0].Cid: {Status: api.StatusPinError, Reason: api.ReasonTooLarge},
+		entries[1].Cid: {Status: api.StatusClusterError},
+	}
+	_ = f.sync()
+	f.want("a holder has a lower pins.max_size", true, entries...)
+}
+
+func TestEntryStaysIfItsRenamingIsRefused(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	entries := f.entries(1, 1000)
+	f.publish(entries...)
+	_ = f.sync()
+	f.refusal, entries[0].Name = api.Errorf(api.CodeOverQuota, "max-replication was lowered"), "renamed"
+	f.publish(entries...)
+	_ = f.sync()
+	f.want("after the refusal", true, entries...)
+}
+
+func TestIndexLargerThanTheQuotaIsNotFetched(t *testing.T) {
+	f := newFollowing(t, 1<<40)
+	f.maxBytes = 100
+	delete(f.blocks, f.publish(f.entries(10, 1)...)[0])
+	if err := f.sync(); api.CodeOf(err) != api.CodeOverQuota {
+		t.Errorf("got %v, want over_quota before the missing block is read", err)
+	}
+}
+
+func TestDirectEntriesOfATenantHaveTheDefaultReplication(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	f.follow.Namespace, f.follow.Options.ReplicationFactorMax = "tenant", 50
+	entries := f.entries(2, 1000)
+	entries[0].Mode = api.ModeDirect
+	f.publish(entries...)
+	_ = f.sync()
+	f.want("after the update", true, entries...)
+	for _, claim := range f.kept() {
+		if o := claim.Options; (o.ReplicationFactorMax == 0) != (o.Mode == api.ModeDirect) {
+			t.Errorf("a %s entry has up to %d replicas", o.Mode, o.ReplicationFactorMax)
+		}
+	}
 }

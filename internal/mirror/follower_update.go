@@ -106,6 +106,10 @@ func (u update) pinAdded(ctx context.Context) error {
 func (u update) pin(ctx context.Context, e pinindex.Entry, skip error) error {
 	options := u.follow.Options
 	options.Name, options.Mode, options.MaxSize = e.Name, e.Mode, sizeLimit(e)
+	if e.Mode == api.ModeDirect && u.follow.Namespace != api.DefaultNamespace {
+		// A direct pin is charged for one block, but raises the replication of other namespaces' pins of its CID.
+		options.ReplicationFactorMin, options.ReplicationFactorMax = 0, 0
+	}
 	claim, exists, err := u.entries.get(e.Cid)
 	have := claim.Options
 	switch {
@@ -117,6 +121,9 @@ func (u update) pin(ctx context.Context, e pinindex.Entry, skip error) error {
 	if err = u.entries.put(ctx, e.Cid, options); api.CodeOf(err) == api.CodeInvalid && e.Name != "" {
 		options.Name = "" // the format allows names that a pin cannot have
 		err = u.entries.put(ctx, e.Cid, options)
+	}
+	if isRefusal(err) && exists && have.Mode == e.Mode && have.MaxSize <= options.MaxSize {
+		return nil // the existing claim keeps the content within the budget
 	}
 	return err
 }
@@ -161,15 +168,35 @@ func (r *run) awaitFetches(ctx context.Context) error {
 // removeOversized unpins the entries whose fetch stopped at their size limit, so that GC can remove their
 // blocks, and those that can never be pinned.
 func (r *run) removeOversized(ctx context.Context) error {
-	var failed []cid.Cid
+	suspects := batches[api.Cid]{flush: func(cids []api.Cid) error { return r.removeFailed(ctx, cids) }}
+	var removal error
 	err := r.eachWithStatus(ctx, api.StatusPinError, func(claim api.Claim, info api.GlobalPinInfo) bool {
-		if err := permanentFailure(claim, info); err != nil {
-			r.Refused.add(info.Cid.Cid, uint64(claim.Options.MaxSize-1)*slack/(slack+1), err)
+		if permanentFailure(claim, info) != nil {
+			removal = suspects.add(info.Cid)
+		}
+		return removal == nil
+	})
+	return errors.Join(err, removal, suspects.finish())
+}
+
+// removeFailed unpins those of the entries that no peer can complete. It asks for their statuses again,
+// because a filtered listing omits the holders that have a copy.
+func (r *run) removeFailed(ctx context.Context, cids []api.Cid) error {
+	var failed []cid.Cid
+	for info, err := range r.Cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: r.follow.Namespace}}) {
+		if err != nil {
+			return err
+		}
+		claim, exists, err := r.entries.get(info.Cid.Cid)
+		if err != nil {
+			return err
+		}
+		if why := permanentFailure(claim, info); exists && why != nil {
+			r.Refused.add(info.Cid.Cid, uint64(claim.Options.MaxSize-1)*slack/(slack+1), why)
 			failed = append(failed, info.Cid.Cid)
 		}
-		return true
-	})
-	return errors.Join(err, concurrently(ctx, failed, r.entries.remove))
+	}
+	return concurrently(ctx, failed, r.entries.remove)
 }
 
 // check reports whether the new entries are complete. It unpins those that are larger than published,

@@ -29,6 +29,10 @@ type world struct {
 	record   api.NameRecord
 	failFrom int // the number of changes from which writes fail; 0 means never
 	scans    int
+
+	second   map[cid.Cid]api.PinInfoShort // the status on a second peer
+	maxBytes uint64                       // the namespace's quota
+	refusal  error                        // if set, the result of pinning an entry
 }
 
 func newWorld() *world {
@@ -64,6 +68,9 @@ func (w *world) write(c api.Cid, change func()) (api.PinResult, error) {
 
 func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error) {
 	id := api.ClaimID{Cid: req.Cid, Key: req.Claim}
+	if w.refusal != nil && req.Options.Metadata[metaEntry] != "" {
+		return api.PinResult{}, w.refusal
+	}
 	return w.write(req.Cid, func() { w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options} })
 }
 
@@ -100,11 +107,19 @@ func (w *world) status(claim api.Claim) api.PinInfoShort {
 }
 
 func (w *world) StatusAll(_ context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	replicas := func(claim api.Claim) map[string]api.PinInfoShort {
+		all := map[string]api.PinInfoShort{"peer": w.status(claim)}
+		if status, exists := w.second[claim.ID.Cid.Cid]; exists {
+			all["second"] = status
+		}
+		maps.DeleteFunc(all, func(_ string, replica api.PinInfoShort) bool { return !replica.Status.Match(q.Filter) })
+		return all
+	}
 	return each(w, func(claim api.Claim) bool {
-		return slices.Contains(q.Cids, claim.ID.Cid) || w.status(claim).Status&q.Filter != 0
+		return slices.Contains(q.Cids, claim.ID.Cid) || len(q.Cids) == 0 && len(replicas(claim)) > 0
 	}, func(claim api.Claim) api.GlobalPinInfo {
 		defer w.lock()()
-		return api.GlobalPinInfo{Cid: claim.ID.Cid, PeerMap: map[string]api.PinInfoShort{"peer": w.status(claim)}}
+		return api.GlobalPinInfo{Cid: claim.ID.Cid, PeerMap: replicas(claim)}
 	})
 }
 
@@ -144,7 +159,7 @@ func (w *world) Lease(context.Context) (func(), error)           { return func()
 func (w *world) Namespaces() []api.Namespace                     { return []api.Namespace{{Name: api.DefaultNamespace}} }
 
 func (w *world) Namespace(name string) (api.Namespace, bool) {
-	return api.Namespace{Name: name}, name == api.DefaultNamespace
+	return api.Namespace{Name: name, Quota: api.Quota{MaxBytes: w.maxBytes}}, name == api.DefaultNamespace
 }
 
 func (w *world) Applied() uint64 {
