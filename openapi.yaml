@@ -858,6 +858,208 @@ paths:
                   - method: GET
                     parameters: []
                     path: /monitor/metrics/{name}
+                  - method: POST
+                    parameters:
+                      - head
+                      - access-head
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - namespace
+                    path: /orbitdb/{manifest}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /orbitdb
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /orbitdb/{manifest}
+                  - method: DELETE
+                    parameters:
+                      - force
+                      - confirm
+                      - namespace
+                    path: /orbitdb/{manifest}
+                  - method: GET
+                    parameters:
+                      - type
+                      - cid
+                      - after
+                      - oldest
+                      - follow
+                      - namespace
+                    path: /events
+                  - method: GET
+                    parameters:
+                      - always-ok
+                    path: /health/check
+                  - method: GET
+                    parameters:
+                      - history
+                    path: /overview
+                  - method: GET
+                    parameters:
+                      - namespace
+                    path: /content/stat/ipfs/{path...}
+                  - method: GET
+                    parameters:
+                      - namespace
+                    path: /content/stat/ipns/{path...}
+                  - method: GET
+                    parameters:
+                      - offset
+                      - limit
+                      - namespace
+                    path: /content/ls/ipfs/{path...}
+                  - method: GET
+                    parameters:
+                      - offset
+                      - limit
+                      - namespace
+                    path: /content/ls/ipns/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/file/ipfs/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/file/ipns/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/tar/ipfs/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/tar/ipns/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/car/ipfs/{path...}
+                  - method: GET
+                    parameters:
+                      - filename
+                      - namespace
+                    path: /content/car/ipns/{path...}
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /publications
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /publications
+                  - method: DELETE
+                    parameters:
+                      - namespace
+                    path: /publications
+                  - method: GET
+                    parameters: []
+                    path: /names/{key}
+                  - method: POST
+                    parameters:
+                      - cid
+                      - previous
+                    path: /names/{key}
+                  - method: POST
+                    parameters:
+                      - url
+                      - type
+                      - name
+                      - all-namespaces
+                      - namespace
+                    path: /webhooks
+                  - method: GET
+                    parameters:
+                      - namespace
+                      - consistent
+                      - wait-index
+                    path: /webhooks
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /webhooks/{webhook}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /webhooks/{webhook}/failures
+                  - method: POST
+                    parameters: []
+                    path: /webhooks/{webhook}/test
+                  - method: POST
+                    parameters: []
+                    path: /webhooks/{webhook}/retry
+                  - method: DELETE
+                    parameters: []
+                    path: /webhooks/{webhook}
+                  - method: POST
+                    parameters:
+                      - keep
+                      - interval
+                      - pinset
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /follows/ipns/{follow}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /follows
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /follows/ipns/{follow}
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /follows/ipns/{follow}/check
+                  - method: DELETE
+                    parameters:
+                      - keep-pins
+                      - namespace
+                    path: /follows/ipns/{follow}
                   - method: GET
                     parameters:
                       - consistent
@@ -1105,6 +1307,779 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).
+  /content/car/{space}/{path}:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getContentCarSpacePath
+      parameters:
+        - in: path
+          name: space
+          required: true
+          schema:
+            enum:
+              - ipfs
+              - ipns
+            type: string
+        - in: path
+          name: path
+          required: true
+          schema:
+            type: string
+        - description: 'name of the attachment; default: the last segment of the path'
+          in: query
+          name: filename
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Downloads all blocks of a DAG as a CARv1. A failure aborts the connection.
+  /content/file/{space}/{path}:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getContentFileSpacePath
+      parameters:
+        - in: path
+          name: space
+          required: true
+          schema:
+            enum:
+              - ipfs
+              - ipns
+            type: string
+        - in: path
+          name: path
+          required: true
+          schema:
+            type: string
+        - description: 'name of the attachment; default: the last segment of the path'
+          in: query
+          name: filename
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Downloads a file, or with a `Range` header one part of it (status 206). If a block turns out to be unavailable, the connection is aborted.
+  /content/ls/{space}/{path}:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getContentLsSpacePath
+      parameters:
+        - in: path
+          name: space
+          required: true
+          schema:
+            enum:
+              - ipfs
+              - ipns
+            type: string
+        - in: path
+          name: path
+          required: true
+          schema:
+            type: string
+        - description: number of entries to skip
+          in: query
+          name: offset
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'maximum number of entries; default: all'
+          in: query
+          name: limit
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: QmWATWQ7fVPP2EFGu71UkfnqhYXDYH566qy47CnJDgvs8u
+                name: b
+                size: 6
+                type: file
+              schema:
+                $ref: '#/components/schemas/Entry'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists a directory in its stored order. Other content lists itself.
+  /content/stat/{space}/{path}:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getContentStatSpacePath
+      parameters:
+        - in: path
+          name: space
+          required: true
+          schema:
+            enum:
+              - ipfs
+              - ipns
+            type: string
+        - in: path
+          name: path
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: QmWATWQ7fVPP2EFGu71UkfnqhYXDYH566qy47CnJDgvs8u
+                name: b
+                size: 6
+                type: file
+              schema:
+                $ref: '#/components/schemas/Entry'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` can use only paths that begin with a CID that its namespace pins. See [downloads](../guides/download.md).
+  /content/tar/{space}/{path}:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getContentTarSpacePath
+      parameters:
+        - in: path
+          name: space
+          required: true
+          schema:
+            enum:
+              - ipfs
+              - ipns
+            type: string
+        - in: path
+          name: path
+          required: true
+          schema:
+            type: string
+        - description: 'name of the attachment; default: the last segment of the path'
+          in: query
+          name: filename
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Downloads a directory or file as a tar archive. A failure aborts the connection.
+  /events:
+    get:
+      description: 'Scope: `read` or `metrics`.'
+      operationId: getEvents
+      parameters:
+        - description: 'only these types or groups, such as `pin.pinned,alert`; default: all that the caller may see'
+          in: query
+          name: type
+          schema:
+            type: string
+        - description: only pin events about these CIDs, at most 100
+          in: query
+          name: cid
+          schema:
+            type: string
+        - description: start after the event with this ID
+          in: query
+          name: after
+          schema:
+            type: string
+        - description: without an event ID, start with the oldest event that is kept
+          in: query
+          name: oldest
+          schema:
+            type: boolean
+        - description: 'wait for new events instead of ending after the latest; default: `true`'
+          in: query
+          name: follow
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            text/event-stream:
+              schema:
+                type: string
+          description: success
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Streams events as server-sent events, starting with the next one. The header `Last-Event-ID` resumes a stream through any peer, and takes precedence over `after`. Pin and quota events need the scope `read`, alert events `metrics`, and peer and repair events `admin`.
+  /follows:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getFollows
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                id: 9c41d07e5ab3f268
+                interval_seconds: 300
+                keep: 3
+                last_check: "2026-11-21T00:35:21Z"
+                name: /ipns/docs.example.org
+                namespace: default
+                options:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  max_size: 1.073741824e+10
+                  metadata: null
+                  mode: recursive
+                  name: ""
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 0
+                  replication_factor_min: 0
+                  shard_size: 0
+                  user_allocations: null
+                state: current
+                target: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                versions:
+                  - bytes: 1.048576e+06
+                    cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                    completed: "2026-11-20T23:36:21Z"
+                    seen: "2026-11-20T23:35:21Z"
+              schema:
+                $ref: '#/components/schemas/Follow'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the followed names with their versions and last errors.
+  /follows/ipns/{follow}:
+    delete:
+      description: 'Scope: `unpin`.'
+      operationId: deleteFollowsIpnsFollow
+      parameters:
+        - in: path
+          name: follow
+          required: true
+          schema:
+            type: string
+        - description: leave the versions pinned
+          in: query
+          name: keep-pins
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Stops following a name and unpins its versions. Other pins of the same CIDs stay.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getFollowsIpnsFollow
+      parameters:
+        - in: path
+          name: follow
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                id: 9c41d07e5ab3f268
+                interval_seconds: 300
+                keep: 3
+                last_check: "2026-11-21T00:35:21Z"
+                name: /ipns/docs.example.org
+                namespace: default
+                options:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  max_size: 1.073741824e+10
+                  metadata: null
+                  mode: recursive
+                  name: ""
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 0
+                  replication_factor_min: 0
+                  shard_size: 0
+                  user_allocations: null
+                state: current
+                target: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                versions:
+                  - bytes: 1.048576e+06
+                    cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                    completed: "2026-11-20T23:36:21Z"
+                    seen: "2026-11-20T23:35:21Z"
+              schema:
+                $ref: '#/components/schemas/Follow'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the follow of a name.
+    post:
+      description: 'Scope: `pin`.'
+      operationId: postFollowsIpnsFollow
+      parameters:
+        - in: path
+          name: follow
+          required: true
+          schema:
+            type: string
+        - description: complete versions that stay pinned, from 1 (default) to 100
+          in: query
+          name: keep
+          schema:
+            type: integer
+        - description: 'time between checks, at most `24h`; default: `5m`; below `1m` needs the scope `admin`'
+          in: query
+          name: interval
+          schema:
+            type: string
+        - description: the name points to a published pinset; pin its entries, up to `max-size` in all
+          in: query
+          name: pinset
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                id: 9c41d07e5ab3f268
+                interval_seconds: 300
+                keep: 3
+                last_check: "2026-11-21T00:35:21Z"
+                name: /ipns/docs.example.org
+                namespace: default
+                options:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  max_size: 1.073741824e+10
+                  metadata: null
+                  mode: recursive
+                  name: ""
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 0
+                  replication_factor_min: 0
+                  shard_size: 0
+                  user_allocations: null
+                state: current
+                target: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                versions:
+                  - bytes: 1.048576e+06
+                    cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                    completed: "2026-11-20T23:36:21Z"
+                    seen: "2026-11-20T23:35:21Z"
+              schema:
+                $ref: '#/components/schemas/Follow'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
+  /follows/ipns/{follow}/check:
+    post:
+      description: 'Scope: `pin`.'
+      operationId: postFollowsIpnsFollowCheck
+      parameters:
+        - in: path
+          name: follow
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                id: 9c41d07e5ab3f268
+                interval_seconds: 300
+                keep: 3
+                last_check: "2026-11-21T00:35:21Z"
+                name: /ipns/docs.example.org
+                namespace: default
+                options:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  max_size: 1.073741824e+10
+                  metadata: null
+                  mode: recursive
+                  name: ""
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 0
+                  replication_factor_min: 0
+                  shard_size: 0
+                  user_allocations: null
+                state: current
+                target: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                versions:
+                  - bytes: 1.048576e+06
+                    cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                    completed: "2026-11-20T23:36:21Z"
+                    seen: "2026-11-20T23:35:21Z"
+              schema:
+                $ref: '#/components/schemas/Follow'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "429":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: rate_limited
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Resolves a followed name now. If that fails, the response is 200 with the state `failing`. If it takes over 20 seconds, it continues, and the state is `resolving`.
   /health:
     get:
       description: 'Scope: none; the route needs no credentials.'
@@ -1187,6 +2162,43 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Shows this peer's traffic in the cluster swarm since it started, by protocol.
+  /health/check:
+    get:
+      description: 'Scope: `metrics`.'
+      operationId: getHealthCheck
+      parameters:
+        - description: respond with 200 whatever the verdict
+          in: query
+          name: always-ok
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                activities:
+                  - kind: fetch
+                    summary: Fetching 2 replicas.
+                problems: []
+                status: healthy
+                summary: 'The cluster is healthy: 1 peer is up, with 12 pins.'
+              schema:
+                $ref: '#/components/schemas/Verdict'
+          description: success
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unavailable
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Contacts every peer and gives one verdict on the cluster, with reasons and remedies, within three seconds. Unless the cluster is healthy, the status is 503, and the body also has the fields of an error.
   /health/graph:
     get:
       description: 'Scope: `admin`.'
@@ -1663,6 +2675,83 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Shows the latest value of a metric for each peer that is not down.
+  /names/{key}:
+    get:
+      description: 'Scope: `node`.'
+      operationId: getNamesKey
+      parameters:
+        - in: path
+          name: key
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                key: website
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                path: /ipfs/bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+              schema:
+                $ref: '#/components/schemas/Name'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the IPNS name of a key of this peer's IPFS node, and what the name points to.
+    post:
+      description: 'Scope: `node`.'
+      operationId: postNamesKey
+      parameters:
+        - in: path
+          name: key
+          required: true
+          schema:
+            type: string
+        - description: the new target; omit it to only create the key
+          in: query
+          name: cid
+          schema:
+            type: string
+        - description: the path that the name points to now; omit it if there is none
+          in: query
+          name: previous
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                key: website
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                path: /ipfs/bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+              schema:
+                $ref: '#/components/schemas/Name'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. The peer renews the record. The key is not copied to other peers, and the content is not pinned.
   /namespaces:
     get:
       description: 'Scope: `read`.'
@@ -1754,7 +2843,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Removes a namespace that has no pins, with its tokens and usage history.
+      summary: Removes a namespace that has no pins, with its tokens, webhooks and usage history.
     get:
       description: 'Scope: `read`.'
       operationId: getNamespacesName
@@ -1995,6 +3084,398 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Returns the usage of a namespace, with byte-hours per day. Without the scope `admin`, a token can read only its own.
+  /orbitdb:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getOrbitdb
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                address: /orbitdb/zdpuAn26ookFToGNmpVHgEM71YMULiyS8mAs9UQtV1g6eEyRP
+                bytes: 1733
+                entries: 1
+                heads:
+                  - zdpuAwr2JfE9TNMoXwupvsssCzemc3g8MTKRfVTG7ZS5gH6md
+                indexes:
+                  - bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                name: database
+                type: keyvalue
+              schema:
+                $ref: '#/components/schemas/OrbitDB'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the pinned OrbitDB databases.
+  /orbitdb/{manifest}:
+    delete:
+      description: 'Scope: `unpin`.'
+      operationId: deleteOrbitdbManifest
+      parameters:
+        - in: path
+          name: manifest
+          required: true
+          schema:
+            type: string
+        - description: unpin even if the pin is protected
+          in: query
+          name: force
+          schema:
+            type: boolean
+        - description: the token from a 428 response of the unpin guard, to confirm this unpin
+          in: query
+          name: confirm
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "423":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: protected
+        "428":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unconfirmed
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Unpins an OrbitDB database.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getOrbitdbManifest
+      parameters:
+        - in: path
+          name: manifest
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                address: /orbitdb/zdpuAn26ookFToGNmpVHgEM71YMULiyS8mAs9UQtV1g6eEyRP
+                bytes: 1733
+                entries: 1
+                heads:
+                  - zdpuAwr2JfE9TNMoXwupvsssCzemc3g8MTKRfVTG7ZS5gH6md
+                indexes:
+                  - bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                name: database
+                type: keyvalue
+              schema:
+                $ref: '#/components/schemas/OrbitDB'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns a pinned OrbitDB database with its heads, from which a client can restore it.
+    post:
+      description: 'Scope: `pin`.'
+      operationId: postOrbitdbManifest
+      parameters:
+        - in: path
+          name: manifest
+          required: true
+          schema:
+            type: string
+        - description: CIDs of the entries to keep with their ancestors; at most 200
+          in: query
+          name: head
+          schema:
+            type: string
+        - description: the same for the database of an access controller of the type `orbitdb`
+          in: query
+          name: access-head
+          schema:
+            type: string
+        - description: 'minimum number of replicas; -1 for every peer; default: the peer''s setting'
+          in: query
+          name: replication-min
+          schema:
+            type: integer
+        - description: 'desired number of replicas; -1 for every peer; default: the peer''s setting'
+          in: query
+          name: replication-max
+          schema:
+            type: integer
+        - description: sets both `replication-min` and `replication-max`
+          in: query
+          name: replication
+          schema:
+            type: integer
+        - description: nodes known to have the content; each address ends in `/p2p/ID`
+          in: query
+          name: origins
+          schema:
+            type: string
+        - description: '`low`, `normal` (default) or `high`; peers fetch queued pins with higher priority first'
+          in: query
+          name: priority
+          schema:
+            type: string
+        - description: require `force` to unpin; pinning again keeps the protection unless `force` is set
+          in: query
+          name: protect
+          schema:
+            type: boolean
+        - description: 'tags that holders must have, such as `region=eu,disk=ssd`; if a tag is listed with several values, any of them matches; default: the peer''s setting'
+          in: query
+          name: require
+          schema:
+            type: string
+        - description: 'tags that holders must not have, such as `zone=attic`; default: the peer''s setting'
+          in: query
+          name: avoid
+          schema:
+            type: string
+        - description: 'tag names to spread replicas across, largest failure domain first, such as `region,zone`; default: the peer''s setting'
+          in: query
+          name: spread-by
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                added: 1
+                address: /orbitdb/zdpuAn26ookFToGNmpVHgEM71YMULiyS8mAs9UQtV1g6eEyRP
+                bytes: 1733
+                entries: 1
+                heads:
+                  - zdpuAwr2JfE9TNMoXwupvsssCzemc3g8MTKRfVTG7ZS5gH6md
+                indexes:
+                  - bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                name: database
+                type: keyvalue
+              schema:
+                $ref: '#/components/schemas/OrbitDB'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "429":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: rate_limited
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unavailable
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Pins the OrbitDB database whose address is this path, or adds heads to it. It verifies the new entries, and responds once they have their minimum number of replicas. Options that it omits stay as they are.
+  /overview:
+    get:
+      description: 'Scope: `metrics`.'
+      operationId: getOverview
+      parameters:
+        - description: '`hour` (default) for a sample every 10 seconds, `day` for one every 5 minutes, or `none`'
+          in: query
+          name: history
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                alerts: []
+                capacity:
+                  free_bytes: 1.073741824e+09
+                  pinned_bytes: 4096
+                  used_bytes: 8192
+                health:
+                  activities:
+                    - kind: fetch
+                      summary: Fetching 2 replicas.
+                  problems: []
+                  status: healthy
+                  summary: 'The cluster is healthy: 1 peer is up, with 12 pins.'
+                history:
+                  - bytes_in: 4096
+                    bytes_out: 0
+                    pins: 12
+                    replicas_pinned: 10
+                    seconds: 10
+                    time: "2026-11-20T23:35:21Z"
+                    used_bytes: 8192
+                peers:
+                  - capacity:
+                      free_bytes: 1.073741824e+09
+                      pinned_bytes: 4096
+                      used_bytes: 8192
+                    id: 12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5
+                    peername: a
+                    replicas:
+                      allocated: 12
+                      failed: 0
+                      pinned: 10
+                      pinning: 2
+                      queued: 0
+                      unavailable: 0
+                    role: leader
+                    state: up
+                    version: 0.1.0
+                pins: 12
+                replicas:
+                  allocated: 12
+                  failed: 0
+                  pinned: 10
+                  pinning: 2
+                  queued: 0
+                  unavailable: 0
+                time: "2026-11-20T23:35:21Z"
+              schema:
+                $ref: '#/components/schemas/Overview'
+          description: success
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: 'Summarizes the cluster across all namespaces: health, peers, capacity, replicas by status, repair and recent history. It reads counters and reports, so it is fast for any pinset and while peers are down.'
   /peers:
     get:
       description: 'Scope: `admin`.'
@@ -3851,6 +5332,154 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Shows what applying the defaults to existing pins would change, without changing anything.
+  /publications:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deletePublications
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Stops publishing the namespace's pinset. Followers keep the last version.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getPublications
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 5.36870912e+09
+                created: "2030-01-02T03:04:05Z"
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pins: 1200
+                root: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                sequence: 1.893553445e+12
+                updated: "2030-01-02T03:04:05Z"
+              schema:
+                $ref: '#/components/schemas/Publication'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the published pinsets, of which a namespace has at most one.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postPublications
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 5.36870912e+09
+                created: "2030-01-02T03:04:05Z"
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pins: 1200
+                root: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                sequence: 1.893553445e+12
+                updated: "2030-01-02T03:04:05Z"
+              schema:
+                $ref: '#/components/schemas/Publication'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes of its pins become public; their metadata does not. If it is published already, nothing changes.
   /rebalance:
     delete:
       description: 'Scope: `admin`.'
@@ -4349,7 +5978,7 @@ paths:
           name: namespace
           schema:
             type: string
-        - description: '`read`, `pin`, `unpin`, `add`; in the namespace `default` also `metrics`, `node`, `admin` (required)'
+        - description: '`read`, `pin`, `unpin`, `add`, `webhook`; in the namespace `default` also `metrics`, `node`, `admin` (required)'
           in: query
           name: scope
           schema:
@@ -5107,6 +6736,430 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Returns this peer's version.
+  /webhooks:
+    get:
+      description: 'Scope: `webhook`.'
+      operationId: getWebhooks
+      parameters:
+        - description: 'only webhooks of this namespace; default: all that the caller may see'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 5d1e8a7c90b3f246
+                namespace: acme
+                status:
+                  abandoned: 0
+                  cursor: 7be2a914000000000000000c00000000
+                  delivered: 41
+                  gaps: 0
+                  last_success: "2026-11-20T23:35:21Z"
+                  retrying: 0
+                  state: active
+                types:
+                  - pin.pinned
+                  - pin.failed
+                url: https://app.example/hooks
+              schema:
+                $ref: '#/components/schemas/Webhook'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the webhooks whose events the caller may read, with their status and without their secrets.
+    post:
+      description: 'Scope: `webhook`.'
+      operationId: postWebhooks
+      parameters:
+        - description: the `http` or `https` URL to which events are posted (required)
+          in: query
+          name: url
+          schema:
+            type: string
+        - description: 'event types or groups, such as `pin.pinned,quota`; default: `pin,quota`'
+          in: query
+          name: type
+          schema:
+            type: string
+        - description: a label for the webhook
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: send the events of every namespace; needs the scope `admin`
+          in: query
+          name: all-namespaces
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 5d1e8a7c90b3f246
+                namespace: acme
+                secret: whsec_SECRET
+                status:
+                  abandoned: 0
+                  cursor: 7be2a914000000000000000c00000000
+                  delivered: 0
+                  gaps: 0
+                  retrying: 0
+                  state: active
+                types:
+                  - pin.pinned
+                  - pin.failed
+                url: https://app.example/hooks
+              schema:
+                $ref: '#/components/schemas/Webhook'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates a webhook, which receives events from now on. The caller also needs the scopes of those events. Only this response has its `secret`. Each request creates another webhook, even with the same `Idempotency-Key`.
+  /webhooks/{webhook}:
+    delete:
+      description: 'Scope: `webhook`.'
+      operationId: deleteWebhooksWebhook
+      parameters:
+        - in: path
+          name: webhook
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes a webhook with its failed deliveries.
+    get:
+      description: 'Scope: `webhook`.'
+      operationId: getWebhooksWebhook
+      parameters:
+        - in: path
+          name: webhook
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 5d1e8a7c90b3f246
+                namespace: acme
+                status:
+                  abandoned: 0
+                  cursor: 7be2a914000000000000000c00000000
+                  delivered: 41
+                  gaps: 0
+                  last_success: "2026-11-20T23:35:21Z"
+                  retrying: 0
+                  state: active
+                types:
+                  - pin.pinned
+                  - pin.failed
+                url: https://app.example/hooks
+              schema:
+                $ref: '#/components/schemas/Webhook'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns a webhook with its status.
+  /webhooks/{webhook}/failures:
+    get:
+      description: 'Scope: `webhook`.'
+      operationId: getWebhooksWebhookFailures
+      parameters:
+        - in: path
+          name: webhook
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                attempts: 2
+                cid: bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy
+                error: the endpoint responded with 502 Bad Gateway
+                event: 7be2a914000000000000000c00000000
+                id: msg_7be2a914000000000000000c00000000
+                last_attempt: "2026-11-20T23:35:21Z"
+                next_attempt: "2026-11-20T23:35:51Z"
+                type: pin.pinned
+              schema:
+                $ref: '#/components/schemas/WebhookFailure'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the messages that wait for a retry and the last 100 that were abandoned, in the order of their events.
+  /webhooks/{webhook}/retry:
+    post:
+      description: 'Scope: `webhook`.'
+      operationId: postWebhooksWebhookRetry
+      parameters:
+        - in: path
+          name: webhook
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-11-20T23:35:21Z"
+                creator: user:ann
+                id: 5d1e8a7c90b3f246
+                namespace: acme
+                status:
+                  abandoned: 0
+                  cursor: 7be2a914000000000000000c00000000
+                  delivered: 41
+                  gaps: 0
+                  last_success: "2026-11-20T23:35:21Z"
+                  retrying: 0
+                  state: active
+                types:
+                  - pin.pinned
+                  - pin.failed
+                url: https://app.example/hooks
+              schema:
+                $ref: '#/components/schemas/Webhook'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Schedules the failed deliveries of a webhook for now, and enables it if it is disabled.
+  /webhooks/{webhook}/test:
+    post:
+      description: 'Scope: `webhook`.'
+      operationId: postWebhooksWebhookTest
+      parameters:
+        - in: path
+          name: webhook
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                delivered: true
+                id: msg_test_example
+                milliseconds: 48
+                status: 204
+              schema:
+                $ref: '#/components/schemas/WebhookAttempt'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "429":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: rate_limited
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Sends a `webhook.test` message from this peer, once. The response is 200 even if the endpoint does not accept it.
 components:
   parameters:
     consistency-consistent:
@@ -5361,6 +7414,23 @@ components:
       required:
         - token
         - expires_at
+      type: object
+    Activity:
+      properties:
+        kind:
+          description: repair, drain, rebalance, policy, fetch or maintenance
+          type: string
+        summary:
+          description: one sentence, with the progress
+          type: string
+        waiting:
+          description: explains what delays the work. Only administrators get it, because it can name pins
+          items:
+            type: string
+          type: array
+      required:
+        - kind
+        - summary
       type: object
     AddedOutput:
       properties:
@@ -5661,6 +7731,25 @@ components:
       required:
         - routes
       type: object
+    Capacity:
+      properties:
+        free_bytes:
+          description: space for new replicas; peers that share a disk each count it
+          minimum: 0
+          type: integer
+        pinned_bytes:
+          description: the size of the complete replicas. A block counts once for each replica that has it
+          minimum: 0
+          type: integer
+        used_bytes:
+          description: size of the IPFS repositories, including unpinned blocks
+          minimum: 0
+          type: integer
+      required:
+        - used_bytes
+        - free_bytes
+        - pinned_bytes
+      type: object
     ConnectGraph:
       properties:
         cluster_id:
@@ -5766,6 +7855,29 @@ components:
       required:
         - error
       type: object
+    Entry:
+      properties:
+        cid:
+          type: string
+        name:
+          description: the name in the directory, or else the last segment of the path. It is chosen by whoever made the directory and can be any text, including ".."
+          type: string
+        size:
+          description: the length of a file in bytes. For a directory it is the size of all blocks below it, as the directory states it
+          minimum: 0
+          type: integer
+        target:
+          description: target of a symlink
+          type: string
+        type:
+          description: file, directory, symlink, other (not UnixFS) or unknown (missing or denied)
+          type: string
+      required:
+        - name
+        - cid
+        - type
+        - size
+      type: object
     Error:
       properties:
         code:
@@ -5806,6 +7918,110 @@ components:
         - pin
         - summary
         - peers
+      type: object
+    Follow:
+      properties:
+        created:
+          format: date-time
+          type: string
+        creator:
+          type: string
+        entries:
+          $ref: '#/components/schemas/FollowEntries'
+        failing_since:
+          description: absent unless the follow is failing
+          format: date-time
+          type: string
+        id:
+          description: random; a name that is removed and added again gets another
+          type: string
+        interval_seconds:
+          description: the time between checks. 0 means DefaultFollowInterval
+          type: integer
+        keep:
+          description: the number of complete versions that stay pinned, including the current one. 0 means 1
+          type: integer
+        last_check:
+          description: absent until the current leader has checked the name
+          format: date-time
+          type: string
+        last_error:
+          description: why it is failing
+          type: string
+        name:
+          description: /ipns/KEY or /ipns/DOMAIN
+          type: string
+        namespace:
+          type: string
+        options:
+          $ref: '#/components/schemas/PinOptions'
+          description: the pin options of each version
+        pinset:
+          description: set if the name points to a published pinset, whose entries are pinned. Options.MaxSize then limits their total size
+          type: boolean
+        record:
+          $ref: '#/components/schemas/NameRecord'
+          description: the first IPNS record on the way to the target; absent for a plain DNSLink
+        state:
+          description: resolving, fetching, current, failing or removing
+          type: string
+        target:
+          description: what the name last resolved to
+          type: string
+        versions:
+          description: the pinned versions, newest first
+          items:
+            $ref: '#/components/schemas/FollowVersion'
+          type: array
+      required:
+        - name
+        - keep
+        - interval_seconds
+        - options
+        - id
+        - namespace
+        - created
+        - state
+        - versions
+      type: object
+    FollowEntries:
+      properties:
+        kept:
+          description: entries that this cluster pins
+          minimum: 0
+          type: integer
+        kept_bytes:
+          description: their total size
+          minimum: 0
+          type: integer
+        published:
+          description: entries in the pinset
+          minimum: 0
+          type: integer
+      required:
+        - published
+        - kept
+        - kept_bytes
+      type: object
+    FollowVersion:
+      properties:
+        bytes:
+          description: size of a complete version
+          minimum: 0
+          type: integer
+        cid:
+          type: string
+        completed:
+          description: when it had its minimum of replicas; absent while it is being fetched
+          format: date-time
+          type: string
+        seen:
+          description: when the cluster found that the name points to it
+          format: date-time
+          type: string
+      required:
+        - cid
+        - seen
       type: object
     FormerHolder:
       properties:
@@ -5887,6 +8103,40 @@ components:
       required:
         - taken
         - left
+      type: object
+    HealthProblem:
+      properties:
+        message:
+          description: the details
+          type: string
+        name:
+          description: the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors and removed_holders
+          type: string
+        peer:
+          description: absent if the problem concerns the cluster
+          type: string
+        peername:
+          description: name of that peer
+          type: string
+        remedy:
+          description: what the operator should do
+          type: string
+        since:
+          description: when it began; absent if unknown
+          format: date-time
+          type: string
+        status:
+          description: unknown, degraded or critical
+          type: string
+        summary:
+          description: a short clause, such as "peer2 is down"
+          type: string
+      required:
+        - name
+        - status
+        - summary
+        - message
+        - remedy
       type: object
     ID:
       properties:
@@ -6098,6 +8348,42 @@ components:
         - partitionable
         - received_at
       type: object
+    Name:
+      properties:
+        key:
+          description: name of the key, as 'ipfs key list' shows it
+          type: string
+        name:
+          description: the IPNS name, as /ipns/…
+          type: string
+        path:
+          description: what the name points to; absent if the peer has no valid record
+          type: string
+      required:
+        - key
+        - name
+      type: object
+    NameRecord:
+      properties:
+        expires:
+          description: only the owner of the key can extend this
+          format: date-time
+          type: string
+        name:
+          description: /ipns/KEY
+          type: string
+        sequence:
+          minimum: 0
+          type: integer
+        value:
+          description: what the name points to
+          type: string
+      required:
+        - name
+        - value
+        - sequence
+        - expires
+      type: object
     Namespace:
       properties:
         created:
@@ -6151,6 +8437,120 @@ components:
         - mode
         - name
       type: object
+    OrbitDB:
+      properties:
+        access:
+          $ref: '#/components/schemas/OrbitDBLog'
+          description: the database that holds the permissions, if the access controller has the type orbitdb
+        added:
+          description: in the response to a pin request, the number of entries that it verified and added
+          minimum: 0
+          type: integer
+        address:
+          description: /orbitdb/ followed by the CID of the manifest
+          type: string
+        bytes:
+          description: size of the largest index with all that it links
+          minimum: 0
+          type: integer
+        entries:
+          description: number of entries in the largest index
+          minimum: 0
+          type: integer
+        error:
+          description: in a listing, why the index cannot be read; only the address and the indexes are then set
+          type: string
+        heads:
+          description: the entries that no other entry follows, sorted
+          items:
+            type: string
+          type: array
+        indexes:
+          description: the pins that keep the database. There are several only while an update is unfinished
+          items:
+            type: string
+          type: array
+        name:
+          description: from the manifest, cut to 256 bytes
+          type: string
+        type:
+          description: from the manifest, such as events, keyvalue or documents
+          type: string
+      required:
+        - address
+        - heads
+        - entries
+        - name
+        - type
+        - bytes
+        - indexes
+      type: object
+    OrbitDBLog:
+      properties:
+        address:
+          description: /orbitdb/ followed by the CID of the manifest
+          type: string
+        entries:
+          description: number of entries in the largest index
+          minimum: 0
+          type: integer
+        heads:
+          description: the entries that no other entry follows, sorted
+          items:
+            type: string
+          type: array
+      required:
+        - address
+        - heads
+        - entries
+      type: object
+    Overview:
+      properties:
+        alerts:
+          description: newest first
+          items:
+            $ref: '#/components/schemas/Alert'
+          type: array
+        capacity:
+          $ref: '#/components/schemas/Capacity'
+          description: sum over the peers that report
+        health:
+          $ref: '#/components/schemas/Verdict'
+          description: from the reports alone; GET /health/check also contacts the peers
+        history:
+          description: oldest first; starts when this peer's process does
+          items:
+            $ref: '#/components/schemas/Sample'
+          type: array
+        peers:
+          description: ordered by name
+          items:
+            $ref: '#/components/schemas/PeerOverview'
+          type: array
+        pins:
+          description: the number of CIDs in the pinset. Each counts once, whatever its replicas and namespaces
+          minimum: 0
+          type: integer
+        repair:
+          $ref: '#/components/schemas/Repair'
+          description: the leader's progress with repairs, drains and rebalancing; absent if the leader has not answered recently. Only administrators get the `blocked` texts, which can name pins
+        replicas:
+          $ref: '#/components/schemas/ReplicaCounts'
+          description: sum over the peers, plus the replicas of removed peers
+        time:
+          description: the peer's clock
+          format: date-time
+          type: string
+      required:
+        - time
+        - health
+        - alerts
+        - pins
+        - replicas
+        - capacity
+        - peers
+        - history
+      type: object
     PeerLevel:
       properties:
         capacity_bytes:
@@ -6172,6 +8572,52 @@ components:
         - peername
         - used_bytes
         - capacity_bytes
+      type: object
+    PeerOverview:
+      properties:
+        capacity:
+          $ref: '#/components/schemas/Capacity'
+          description: absent without a current report of a working node
+        drain_pins_left:
+          description: the number of pins still on a draining peer; absent if the peer is not draining
+          minimum: 0
+          type: integer
+        id:
+          type: string
+        maintenance_until:
+          description: when the maintenance of the peer or the cluster ends; absent if there is none
+          format: date-time
+          type: string
+        peername:
+          type: string
+        replicas:
+          $ref: '#/components/schemas/ReplicaCounts'
+          description: the peer's replicas
+        role:
+          description: leader, voter or learner
+          type: string
+        since:
+          description: when that state began; absent if unknown
+          format: date-time
+          type: string
+        state:
+          description: up, suspect, down, node_down or unknown
+          type: string
+        tags:
+          additionalProperties:
+            type: string
+          description: the peer's tags, such as zone
+          type: object
+        version:
+          description: empty if the peer has not reported
+          type: string
+      required:
+        - id
+        - peername
+        - state
+        - role
+        - version
+        - replicas
       type: object
     PeerProof:
       properties:
@@ -6436,6 +8882,86 @@ components:
         - attempt_count
         - priority_pin
       type: object
+    PinOptions:
+      properties:
+        avoid:
+          description: TAG=VALUE pairs that holders must not have
+          items:
+            type: string
+          type: array
+        expire_at:
+          description: when the pin expires; the zero time means never
+          format: date-time
+          type: string
+        max_size:
+          description: size limit in bytes, above which the pin fails; 0 means no limit
+          minimum: 0
+          type: integer
+        metadata:
+          additionalProperties:
+            type: string
+          type:
+            - object
+            - "null"
+        mode:
+          type: string
+        name:
+          type: string
+        origins:
+          description: nodes known to have the content; each address ends in /p2p/<id>
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+        pin_update:
+          description: existing pin whose options and allocations are copied at the time of the request
+          type:
+            - string
+            - "null"
+        priority:
+          type: string
+        protect:
+          description: whether unpinning requires force
+          type: boolean
+        replication_factor_max:
+          description: desired number of replicas
+          type: integer
+        replication_factor_min:
+          description: minimum number of replicas; 0 for the cluster default, -1 (in both factors) for every peer
+          type: integer
+        require:
+          description: TAG=VALUE pairs that holders must have
+          items:
+            type: string
+          type: array
+        shard_size:
+          minimum: 0
+          type: integer
+        spread_by:
+          description: tags across whose values the replicas are spread
+          items:
+            type: string
+          type: array
+        user_allocations:
+          description: preferred holders; applies to one request and is not stored
+          items:
+            type: string
+          type:
+            - array
+            - "null"
+      required:
+        - replication_factor_min
+        - replication_factor_max
+        - name
+        - mode
+        - shard_size
+        - user_allocations
+        - expire_at
+        - metadata
+        - pin_update
+        - origins
+      type: object
     Policy:
       properties:
         avoid:
@@ -6584,6 +9110,46 @@ components:
       required:
         - cid
         - data
+      type: object
+    Publication:
+      properties:
+        bytes:
+          description: their total size
+          minimum: 0
+          type: integer
+        created:
+          format: date-time
+          type: string
+        last_error:
+          description: why the publication is out of date; absent if it is not
+          type: string
+        name:
+          description: /ipns/KEY
+          type: string
+        namespace:
+          type: string
+        pins:
+          description: pins that the index lists
+          minimum: 0
+          type: integer
+        root:
+          description: the current index; absent until the first is complete
+          type: string
+        sequence:
+          description: of the IPNS record
+          minimum: 0
+          type: integer
+        updated:
+          description: when the root last changed
+          format: date-time
+          type: string
+      required:
+        - namespace
+        - name
+        - created
+        - sequence
+        - pins
+        - bytes
       type: object
     Quota:
       properties:
@@ -6761,6 +9327,40 @@ components:
         - pins_per_second
         - bytes_per_second
       type: object
+    ReplicaCounts:
+      properties:
+        allocated:
+          description: replicas that the pinset allocates
+          minimum: 0
+          type: integer
+        failed:
+          description: the last attempt failed, and will be repeated
+          minimum: 0
+          type: integer
+        pinned:
+          description: complete
+          minimum: 0
+          type: integer
+        pinning:
+          description: being fetched
+          minimum: 0
+          type: integer
+        queued:
+          description: waiting to be fetched
+          minimum: 0
+          type: integer
+        unavailable:
+          description: counts the replicas of peers that are down, removed or without a current report
+          minimum: 0
+          type: integer
+      required:
+        - allocated
+        - pinned
+        - pinning
+        - queued
+        - failed
+        - unavailable
+      type: object
     RepoGC:
       properties:
         error:
@@ -6835,6 +9435,43 @@ components:
         - method
         - path
         - parameters
+      type: object
+    Sample:
+      properties:
+        bytes_in:
+          description: request bodies that the HTTP APIs received from clients
+          minimum: 0
+          type: integer
+        bytes_out:
+          description: response bodies that the HTTP APIs and the gateway sent
+          minimum: 0
+          type: integer
+        pins:
+          description: CIDs in the pinset
+          minimum: 0
+          type: integer
+        replicas_pinned:
+          description: replicas completed
+          minimum: 0
+          type: integer
+        seconds:
+          description: length of the interval; divide the amounts by it to get rates
+          type: number
+        time:
+          format: date-time
+          type: string
+        used_bytes:
+          description: the size of the members' repositories. A peer that is down counts with its last report
+          minimum: 0
+          type: integer
+      required:
+        - time
+        - seconds
+        - pins
+        - used_bytes
+        - replicas_pinned
+        - bytes_in
+        - bytes_out
       type: object
     Scrub:
       properties:
@@ -7158,6 +9795,30 @@ components:
         - quota
         - days
       type: object
+    Verdict:
+      properties:
+        activities:
+          description: what the cluster is doing on its own or on request. They do not affect Status
+          items:
+            $ref: '#/components/schemas/Activity'
+          type: array
+        problems:
+          description: worst first; empty only if the cluster is healthy
+          items:
+            $ref: '#/components/schemas/HealthProblem'
+          type: array
+        status:
+          description: 'healthy, unknown, degraded or critical: the worst status of the problems'
+          type: string
+        summary:
+          description: one sentence
+          type: string
+      required:
+        - status
+        - summary
+        - problems
+        - activities
+      type: object
     Version:
       properties:
         commit:
@@ -7166,6 +9827,143 @@ components:
           type: string
       required:
         - version
+      type: object
+    Webhook:
+      properties:
+        all_namespaces:
+          description: it receives the events of every namespace
+          type: boolean
+        created:
+          format: date-time
+          type: string
+        creator:
+          type: string
+        id:
+          type: string
+        name:
+          type: string
+        namespace:
+          type: string
+        secret:
+          description: the key of the signatures. It is returned once, when the webhook is created
+          type: string
+        status:
+          $ref: '#/components/schemas/WebhookStatus'
+        types:
+          description: the event types that it receives
+          items:
+            type: string
+          type: array
+        url:
+          type: string
+      required:
+        - id
+        - namespace
+        - url
+        - types
+        - created
+        - status
+      type: object
+    WebhookAttempt:
+      properties:
+        delivered:
+          description: the endpoint responded with a 2xx status
+          type: boolean
+        error:
+          description: why the message was not delivered
+          type: string
+        id:
+          description: the webhook-id header
+          type: string
+        milliseconds:
+          description: duration of the attempt
+          type: integer
+        status:
+          description: HTTP status; absent if there was no response
+          type: integer
+      required:
+        - id
+        - delivered
+        - milliseconds
+      type: object
+    WebhookFailure:
+      properties:
+        attempts:
+          type: integer
+        cid:
+          type: string
+        error:
+          description: why the last attempt failed
+          type: string
+        event:
+          description: ID of the event
+          type: string
+        id:
+          description: the webhook-id header, which is the same in every attempt
+          type: string
+        last_attempt:
+          format: date-time
+          type: string
+        next_attempt:
+          description: absent if the message was abandoned
+          format: date-time
+          type: string
+        type:
+          type: string
+      required:
+        - id
+        - event
+        - type
+        - attempts
+        - last_attempt
+        - error
+      type: object
+    WebhookStatus:
+      properties:
+        abandoned:
+          description: messages whose last retry failed, since the webhook was created
+          minimum: 0
+          type: integer
+        cursor:
+          description: every event up to this one was delivered, failed or is in a gap
+          type: string
+        delivered:
+          description: messages that the endpoint accepted
+          minimum: 0
+          type: integer
+        gaps:
+          description: how often events left the event log before they were sent
+          minimum: 0
+          type: integer
+        last_error:
+          description: why that attempt failed
+          type: string
+        last_failure:
+          description: absent if no attempt has failed
+          format: date-time
+          type: string
+        last_gap:
+          description: when the last gap was noticed
+          format: date-time
+          type: string
+        last_success:
+          description: absent if no delivery has succeeded
+          format: date-time
+          type: string
+        retrying:
+          description: failed messages that will be sent again
+          minimum: 0
+          type: integer
+        state:
+          description: active, failing (the last attempt failed) or disabled (after a 410)
+          type: string
+      required:
+        - state
+        - delivered
+        - retrying
+        - abandoned
+        - cursor
+        - gaps
       type: object
   securitySchemes:
     basic:
