@@ -14,10 +14,11 @@ import (
 
 // pinRow is a pin in a list.
 type pinRow struct {
-	Cid       api.Cid
-	Name      string
-	Namespace string
-	Created   time.Time
+	Cid         api.Cid
+	Name        string
+	NameUnknown bool
+	Namespace   string
+	Created     time.Time
 	pinSummary
 }
 
@@ -135,6 +136,9 @@ func (v *request) pins() error {
 	}
 	data.Rows, data.Pager, data.Cid = rows, v.cursorPager(next), s.cid
 	data.Filtered = !s.filter.SelectsAll() || s.cid.Defined() || s.status != 0
+	if s.filter.Namespace == api.AllNamespaces {
+		v.addNames(ctx, rows)
+	}
 	data.StatusErr = v.addStatuses(ctx, s.filter.Namespace, rows)
 	// Counting all pins reads a counter. Counting matches reads all of them, so it waits for a click.
 	switch counted := v.query.Has("count"); {
@@ -186,6 +190,18 @@ func (v *request) findPins(ctx context.Context, s search) (rows []pinRow, err er
 			Created: info.Created, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}})
 	}
 	return rows, err
+}
+
+// addNames reads the names that a list of all namespaces lacks, each from the namespace of its row.
+func (v *request) addNames(ctx context.Context, rows []pinRow) {
+	ctx, cancel := context.WithTimeout(ctx, partTimeout)
+	defer cancel()
+	for i, row := range rows {
+		if row.Name == "" {
+			pin, err := v.client.In(row.Namespace).Allocation(ctx, row.Cid)
+			rows[i].Name, rows[i].NameUnknown = pin.Name, err != nil
+		}
+	}
 }
 
 // addStatuses asks the holders about the pins of one page.
