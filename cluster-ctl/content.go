@@ -33,7 +33,7 @@ func (p *program) contentPath(c *cli.Context) (api.Path, error) {
 	}
 	path, err := api.ParseContentPath(text)
 	if err != nil {
-		return "", usagef("%v", err)
+		return "", suggestName(c, text, usagef("%v", err))
 	}
 	return path, nil
 }

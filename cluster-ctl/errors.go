@@ -103,7 +103,8 @@ func (p *program) report(err error) {
 			fmt.Fprintln(to, "  Authenticate with --basic-auth USER:PASSWORD, --token TOKEN or --cert FILE.")
 		}
 	default:
-		p.Notef("cluster-ctl: %s", show.Sentences(out.Message))
+		// A message about arguments begins with the command's full name.
+		p.Notef("cluster-ctl: %s", show.Sentences(strings.TrimPrefix(out.Message, "cluster-ctl ")))
 	}
 }
 

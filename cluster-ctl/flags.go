@@ -108,7 +108,22 @@ func cidArg(c *cli.Context) (api.Cid, error) {
 	if err != nil {
 		return api.Cid{}, err
 	}
-	return parseCid(text)
+	id, err := parseCid(text)
+	return id, suggestName(c, text, err)
+}
+
+// suggestName adds a hint to err, the error of parsing text as a CID or path, if the command can
+// select a pin with --name.
+func suggestName(c *cli.Context, text string, err error) error {
+	if err == nil || c.IsSet("name") || strings.HasPrefix(text, "/") {
+		return err
+	}
+	for _, flag := range c.Command.Flags {
+		if _, selects := flag.(pinSelector); selects && slices.Contains(flag.Names(), "name") {
+			return usagef("%v; to select a pin by its name, use --name", err)
+		}
+	}
+	return err
 }
 
 // pathArg returns the command's only argument, which must be a CID or a path.
@@ -121,7 +136,8 @@ func pathArg(c *cli.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return parsePath(text)
+	path, err := parsePath(text)
+	return path, suggestName(c, text, err)
 }
 
 // parsePath validates a CID or path and returns it unchanged.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -26,7 +27,7 @@ func getCommand(p *program) *cli.Command {
 			"Examples:\n  cluster-ctl get CID/photos\n  cluster-ctl get -o report.pdf CID\n  cluster-ctl get --format car -o - CID > site.car",
 		Flags: []cli.Flag{
 			pinNameFlag(),
-			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH or --name",
+			&cli.StringFlag{Name: "output", Aliases: []string{"o"}, TakesFile: true, DefaultText: "the last segment of PATH, or --name with _ for each slash",
 				Usage: "save as `TARGET`; a single file goes inside an existing directory, and - writes an archive to stdout"},
 			&cli.StringFlag{Name: "format", Value: "files", Usage: "`FORMAT` to save: files, tar, or car for the blocks of any DAG"},
 			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files; other files in an existing directory are kept"},
@@ -76,7 +77,8 @@ func (p *program) get(c *cli.Context) error {
 
 // defaultName returns the name of a download that --output does not name.
 func defaultName(c *cli.Context, path api.Path) string {
-	if name := filepath.Base(c.String("name")); !c.Args().Present() && name != "." && filepath.IsLocal(name) {
+	name := strings.NewReplacer("/", "_", `\`, "_").Replace(c.String("name"))
+	if !c.Args().Present() && name != "." && filepath.IsLocal(name) {
 		return name
 	}
 	return path.Base()

@@ -36,7 +36,7 @@ func statusCommand(p *program) *cli.Command {
 			for _, text := range c.Args().Slice() {
 				cid, err := parseCid(text)
 				if err != nil {
-					return err
+					return suggestName(c, text, err)
 				}
 				query.Cids = append(query.Cids, cid)
 			}

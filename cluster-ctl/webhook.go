@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -77,24 +78,57 @@ func webhookLsCommand(p *program) *cli.Command {
 		Usage: "List webhooks with the state of their deliveries, without their secrets",
 		Description: "An administrator gets the webhooks of all namespaces, unless --namespace names one.\n\n" +
 			"Example:\n  cluster-ctl webhook ls --namespace acme",
+		Flags: []cli.Flag{allNamespacesFlag("list the webhooks of all namespaces, even if the environment selects one")},
 		Action: func(c *cli.Context) error {
+			if _, err := p.applyAllNamespaces(c); err != nil {
+				return err
+			}
 			return show.List(&p.Screen, p.cluster.Webhooks(c.Context, ""), show.Webhooks())
 		},
 	})
 }
 
-// withWebhookID returns an action that takes the ID of a webhook as its argument.
-func withWebhookID(action func(c *cli.Context, id string) error) cli.ActionFunc {
+// withWebhookID returns an action that takes a webhook as its argument; see resolveWebhook.
+func (p *program) withWebhookID(action func(c *cli.Context, id string) error) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		id, err := oneArg(c, "webhook ID")
 		if err != nil {
 			return err
 		}
-		if err := api.ValidateWebhookID(id); err != nil {
-			return usagef("%v", err)
+		if id, err = p.resolveWebhook(c.Context, id); err != nil {
+			return err
 		}
 		return action(c, id)
 	}
+}
+
+// minWebhookPrefix keeps a mistyped word from selecting a webhook.
+const minWebhookPrefix = 4
+
+const webhookIDHelp = "ID is an ID that 'cluster-ctl webhook ls' shows, four or more of its first characters, or a unique name."
+
+// resolveWebhook returns the ID of the only webhook with text as its name or as a prefix of its ID.
+// Errors do not quote text, which may be a secret.
+func (p *program) resolveWebhook(ctx context.Context, text string) (string, error) {
+	if api.ValidateWebhookID(text) == nil {
+		return text, nil
+	}
+	var ids []string
+	for webhook, err := range p.cluster.Webhooks(ctx, "") {
+		if err != nil {
+			return "", err
+		}
+		if text != "" && webhook.Name == text || len(text) >= minWebhookPrefix && strings.HasPrefix(webhook.ID, text) {
+			ids = append(ids, webhook.ID)
+		}
+	}
+	switch len(ids) {
+	case 0:
+		return "", usagef("invalid webhook ID or name; use one that 'cluster-ctl webhook ls' shows, or at least %d characters of an ID", minWebhookPrefix)
+	case 1:
+		return ids[0], nil
+	}
+	return "", usagef("several webhooks have this name or ID prefix; give the ID of one, which 'cluster-ctl webhook ls' shows")
 }
 
 func webhookTestCommand(p *program) *cli.Command {
@@ -103,8 +137,8 @@ func webhookTestCommand(p *program) *cli.Command {
 		Usage:     "Send a signed test message to a webhook",
 		ArgsUsage: "ID",
 		Description: "The peer that --host names sends a message of the type webhook.test, once. The exit code is 1 if the endpoint " +
-			"does not accept it.\n\nExample:\n  cluster-ctl webhook test 5d1e8a7c90b3f246",
-		Action: withWebhookID(func(c *cli.Context, id string) error {
+			"does not accept it.\n\n" + webhookIDHelp + "\n\nExample:\n  cluster-ctl webhook test 5d1e8a7c90b3f246",
+		Action: p.withWebhookID(func(c *cli.Context, id string) error {
 			attempt, err := p.cluster.TestWebhook(c.Context, id)
 			if err := printResult(&p.Screen, attempt, err, show.WebhookAttempt); err != nil || attempt.Delivered {
 				return err
@@ -120,8 +154,8 @@ func webhookFailuresCommand(p *program) *cli.Command {
 		Usage:     "List the failed deliveries of a webhook",
 		ArgsUsage: "ID",
 		Description: "Lists the messages that wait for a retry, and the last 100 that were abandoned. A message leaves the list when it " +
-			"is delivered.\n\nExample:\n  cluster-ctl webhook failures 5d1e8a7c90b3f246",
-		Action: withWebhookID(func(c *cli.Context, id string) error {
+			"is delivered.\n\n" + webhookIDHelp + "\n\nExample:\n  cluster-ctl webhook failures 5d1e8a7c90b3f246",
+		Action: p.withWebhookID(func(c *cli.Context, id string) error {
 			return show.List(&p.Screen, p.cluster.WebhookFailures(c.Context, id), show.WebhookFailures())
 		}),
 	})
@@ -133,8 +167,8 @@ func webhookRetryCommand(p *program) *cli.Command {
 		Usage:     "Retry the failed deliveries of a webhook now, and enable it if it is disabled",
 		ArgsUsage: "ID",
 		Description: "Abandoned messages that 'cluster-ctl webhook failures' lists are sent again too. A disabled webhook continues " +
-			"with the events that it missed.\n\nExample:\n  cluster-ctl webhook retry 5d1e8a7c90b3f246",
-		Action: withWebhookID(func(c *cli.Context, id string) error {
+			"with the events that it missed.\n\n" + webhookIDHelp + "\n\nExample:\n  cluster-ctl webhook retry 5d1e8a7c90b3f246",
+		Action: p.withWebhookID(func(c *cli.Context, id string) error {
 			webhook, err := p.cluster.RetryWebhook(c.Context, id)
 			return printResult(&p.Screen, webhook, err, show.RetriedWebhook)
 		}),
@@ -146,8 +180,8 @@ func webhookRmCommand(p *program) *cli.Command {
 		Name:        "rm",
 		Usage:       "Remove a webhook with its failed deliveries",
 		ArgsUsage:   "ID",
-		Description: "ID is shown by 'cluster-ctl webhook ls'.\n\nExample:\n  cluster-ctl webhook rm 5d1e8a7c90b3f246",
-		Action: withWebhookID(func(c *cli.Context, id string) error {
+		Description: webhookIDHelp + "\n\nExample:\n  cluster-ctl webhook rm 5d1e8a7c90b3f246",
+		Action: p.withWebhookID(func(c *cli.Context, id string) error {
 			err := p.cluster.RemoveWebhook(c.Context, id)
 			return printResult(&p.Screen, map[string]string{"removed": id}, err, func(w io.Writer, _ map[string]string) {
 				fmt.Fprintf(w, "removed webhook %s\n", id)

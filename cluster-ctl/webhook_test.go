@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
@@ -14,7 +15,7 @@ import (
 
 const fakeWebhookID = "5d1e8a7c90b3f246"
 
-// fakeWebhooks has one webhook, whose endpoint is gone.
+// fakeWebhooks has a webhook whose endpoint is gone, and two with similar IDs.
 type fakeWebhooks struct{}
 
 func (fakeWebhooks) CreateWebhook(_ context.Context, webhook api.Webhook) (api.Webhook, error) {
@@ -28,11 +29,13 @@ func (fakeWebhooks) Webhook(_ context.Context, id string) (api.Webhook, error) {
 }
 
 func (f fakeWebhooks) Webhooks(ctx context.Context, _ string) iter.Seq2[api.Webhook, error] {
-	return func(yield func(api.Webhook, error) bool) { yield(f.Webhook(ctx, fakeWebhookID)) }
+	first, _ := f.Webhook(ctx, fakeWebhookID)
+	return show.Values(first, api.Webhook{ID: "aaaa000000000001", Name: "billing"}, api.Webhook{ID: "aaaa000000000002"})
 }
 
 func (fakeWebhooks) WebhookFailures(context.Context, string) iter.Seq2[api.WebhookFailure, error] {
-	return show.Values(api.WebhookFailure{ID: "msg_1", Type: api.EventQuotaReached, Attempts: 11, LastAttempt: fakeTime, Error: "it is gone"})
+	return show.Values(api.WebhookFailure{ID: "msg_1", Type: api.EventQuotaReached, Attempts: 11, LastAttempt: fakeTime, Error: "it is gone"},
+		api.WebhookFailure{ID: "msg_2", Type: api.EventQuotaReached, Attempts: 1, NextAttempt: time.Unix(1e9, 0)})
 }
 
 func (fakeWebhooks) TestWebhook(context.Context, string) (api.WebhookAttempt, error) {
@@ -69,6 +72,13 @@ func TestWebhookCommands(t *testing.T) {
 		{"test ID --enc json", exitLocalError, `"status": 410`},
 		{"retry ID", exitOK, "is active; failed deliveries to send again: 3"},
 		{"rm ID", exitOK, "removed webhook " + fakeWebhookID},
+		{"rm 5d1e", exitOK, "removed webhook " + fakeWebhookID},
+		{"rm 5", exitLocalError, "invalid webhook ID"},
+		{"rm billing", exitOK, "removed webhook aaaa000000000001"},
+		{"rm aaaa", exitLocalError, "several webhooks"},
+		{"rm", exitLocalError, "\ncluster-ctl: webhook rm takes one"},
+		{"ls --all-namespaces", exitOK, "Name: billing"},
+		{"failures ID", exitOK, "| Next: due |"},
 		{"rm whsec_c2VjcmV0", exitLocalError, "invalid webhook ID"},
 	} {
 		var out strings.Builder

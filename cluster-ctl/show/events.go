@@ -64,6 +64,14 @@ func eventDetails(e api.Event, escape func(string) string) string {
 	return strings.Join(parts, ", ")
 }
 
+// numberIf formats a field of an event. It returns "" for a zero in a field that the event's type lacks.
+func numberIf(applies bool, n uint64) string {
+	if !applies && n == 0 {
+		return ""
+	}
+	return Number(n)
+}
+
 func eventFields() []Field[api.Event] {
 	return []Field[api.Event]{
 		{"id", func(e api.Event) string { return e.ID.String() }},
@@ -73,17 +81,17 @@ func eventFields() []Field[api.Event] {
 		{"cid", func(e api.Event) string { return e.Cid.String() }},
 		{"name", func(e api.Event) string { return e.Name }},
 		{"requestid", func(e api.Event) string { return e.RequestID }},
-		{"bytes", func(e api.Event) string { return Number(e.Bytes) }},
+		{"bytes", func(e api.Event) string { return numberIf(e.Type == api.EventPinPinned, e.Bytes) }},
 		{"quota", func(e api.Event) string { return e.Quota }},
-		{"used", func(e api.Event) string { return Number(e.Used) }},
-		{"limit", func(e api.Event) string { return Number(e.Limit) }},
+		{"used", func(e api.Event) string { return numberIf(e.Quota != "", e.Used) }},
+		{"limit", func(e api.Event) string { return numberIf(e.Quota != "", e.Limit) }},
 		{"peer", func(e api.Event) string { return e.Peer.String() }},
 		{"peername", func(e api.Event) string { return e.PeerName }},
 		{"state", func(e api.Event) string { return string(e.State) }},
 		{"previous_state", func(e api.Event) string { return string(e.Previous) }},
 		{"alert", func(e api.Event) string { return e.Alert }},
 		{"subject", func(e api.Event) string { return e.Subject }},
-		{"pins", func(e api.Event) string { return Number(e.Pins) }},
+		{"pins", func(e api.Event) string { return numberIf(e.Type == api.EventRepairFinished, e.Pins) }},
 		{"reason", func(e api.Event) string { return e.Reason }},
 		{"message", func(e api.Event) string { return e.Message }},
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -111,7 +112,15 @@ func WebhookFailures() Listing[api.WebhookFailure] {
 	id, kind := func(f failure) string { return f.ID }, func(f failure) string { return string(f.Type) }
 	cid, attempts := func(f failure) string { return f.Cid.String() }, func(f failure) string { return Number(f.Attempts) }
 	last := func(f failure) string { return Timestamp(f.LastAttempt) }
-	next := func(f failure) string { return cmp.Or(Timestamp(f.NextAttempt), "abandoned") }
+	next := func(f failure) string {
+		switch {
+		case f.NextAttempt.IsZero():
+			return "abandoned"
+		case f.NextAttempt.Before(time.Now()):
+			return "due"
+		}
+		return Timestamp(f.NextAttempt)
+	}
 	return Listing[failure]{
 		Text: func(w io.Writer, f failure) {
 			fmt.Fprintf(w, "%s | %s | %s | Attempts: %d | Last: %s | Next: %s | %s\n",
