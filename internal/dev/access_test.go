@@ -29,19 +29,29 @@ var (
 		"any":      "GET /id, GET /version, GET /capabilities",
 		"password": "POST /token",
 		"read": "GET /allocations, GET /pinlist, GET /allocations/{cid}, GET /pins, GET /pins/{cid}, GET /changes, GET /usage, " +
+			"GET /orbitdb, GET /orbitdb/{manifest}, " +
+			"GET /content/stat/ipfs/{path...}, GET /content/stat/ipns/{path...}, " +
+			"GET /content/ls/ipfs/{path...}, GET /content/ls/ipns/{path...}, " +
+			"GET /content/file/ipfs/{path...}, GET /content/file/ipns/{path...}, " +
+			"GET /content/tar/ipfs/{path...}, GET /content/tar/ipns/{path...}, " +
+			"GET /content/car/ipfs/{path...}, GET /content/car/ipns/{path...}, " +
 			"GET /follows, GET /follows/ipns/{follow}, " +
 			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
-			"POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
+			"POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
 			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
 		"unpin": "DELETE /pins/{cid}, DELETE /pins/ipfs/{path...}, DELETE /pins/ipns/{path...}, DELETE /pins/ipld/{path...}, " +
-			"DELETE /follows/ipns/{follow}, " +
+			"DELETE /orbitdb/{manifest}, DELETE /follows/ipns/{follow}, " +
 			"POST /unpins/{token}",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
 			"DELETE /uploads/{id}",
-		"metrics": "GET /metrics, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics, GET /monitor/metrics/{name}",
+		"metrics": "GET /metrics, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics, GET /monitor/metrics/{name}, " +
+			"GET /health/check, GET /overview",
+		"node": "GET /names/{key}, POST /names/{key}",
+		"webhook": "POST /webhooks, GET /webhooks, GET /webhooks/{webhook}, GET /webhooks/{webhook}/failures, " +
+			"POST /webhooks/{webhook}/test, POST /webhooks/{webhook}/retry, DELETE /webhooks/{webhook}",
 		"admin": "GET /peers, POST /peers, DELETE /peers/{peer}, POST /peers/{peer}/promote, POST /peers/{peer}/demote, " +
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
@@ -226,7 +236,7 @@ func (f *accessFixture) tableProbes(base string, routes []string, access map[str
 		f.Fatalf("decide who may use each route: the API has\n%q\nand the expectation\n%q", got, want)
 	}
 	fill := strings.NewReplacer("{cid}", f.target, "ipns/{path...}", "ipns/"+absentPeer, "{path...}", f.target+"/f", "{requestid}", f.requestID,
-		"{follow}", "site.test",
+		"{follow}", "site.test", "{manifest}", f.target, "{key}", "scratch", "{webhook}", "0123456789abcdef",
 		"{peer}", absentPeer, "{name}", "scratch", "{id}", "0123456789abcdef", "{token}", "x", "{secret}", "x", "/changes", "/changes?since=0",
 		"/ipfs/gc", "/ipfs/gc?local=invalid") // a GC takes ten seconds
 	for _, route := range routes {
@@ -372,7 +382,7 @@ func TestAccess(t *testing.T) {
 		t.Fatalf("the victim sees %s", before)
 	}
 	probes := slices.Concat(f.restProbes(), f.pinsvcProbes(), f.proxyProbes())
-	other := f.token("other", "read", "pin", "unpin", "add")
+	other := f.token("other", "read", "pin", "unpin", "add", "webhook")
 	for _, method := range []string{"POST", "DELETE"} { // read with and without a pin on the victim's CID
 		f.must(other, probe{method: method, url: f.rest + "/pins/" + f.target})
 		for _, p := range probes {
@@ -382,7 +392,7 @@ func TestAccess(t *testing.T) {
 		}
 	}
 	credentials := []credential{{}, other}
-	for _, scope := range []string{"read", "pin", "unpin", "add"} {
+	for _, scope := range []string{"read", "pin", "unpin", "add", "webhook"} {
 		credentials = append(credentials, f.token("other", scope), f.token("default", scope))
 	}
 	for _, c := range append(credentials, f.token("default", "metrics"), f.token("default", "node"), f.token("default", "admin")) {

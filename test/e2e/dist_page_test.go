@@ -24,7 +24,7 @@ const (
 
 func TestDistributionPage(t *testing.T) {
 	t.Parallel()
-	program := withLocalSubdomains(t, findChromium(t))
+	program := findChromium(t)
 	p := newCluster(t, 1, nil).peers[0]
 	site, dir := newDistSite(t, p), writeRelease(t, "v0.1.0")
 	site.publish(writeRelease(t, "v0.2.0-rc1"))
@@ -60,23 +60,6 @@ func TestDistributionPage(t *testing.T) {
 	if label, links := b.text(".button .label"), b.count(".platforms a"); label != "Choose a download" || links < 4 {
 		t.Errorf("without script, the button says %q and %d platforms are offered", label, links)
 	}
-}
-
-// withLocalSubdomains returns a program that starts the browser so that it also reaches
-// *.localhost, which Chromium itself resolves to the loopback address.
-func withLocalSubdomains(t *testing.T, browser string) string {
-	path := filepath.Join(t.TempDir(), "browser")
-	script := `#!/bin/sh
-for arg; do
-	case $arg in --host-resolver-rules=*) arg="$arg, EXCLUDE *.localhost" ;; esac
-	shift && set -- "$@" "$arg"
-done
-exec '` + browser + `' "$@"
-`
-	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }
 
 // visitAs opens a page with another user agent. Without a processor, the browser gives no client hints.
