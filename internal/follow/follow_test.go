@@ -204,3 +204,31 @@ func TestChecksOfTenantsAreLimited(t *testing.T) {
 		}
 	})
 }
+
+func TestAddingAgainDropsKeptVersionsOnlyWithTheScopeUnpin(t *testing.T) {
+	following(t, 2, func(t *testing.T, w *world) {
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "b", "a")
+		if err := w.service.Remove(t.Context(), w.name, true); err != nil {
+			t.Fatal(err)
+		}
+		ctx := api.WithCaller(t.Context(), api.Caller{Token: "id", Scopes: api.NewScopes(api.ScopePin)})
+		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name, Keep: 1}); api.CodeOf(err) != api.CodeForbidden {
+			t.Errorf("keeping one of two versions: %v", err)
+		}
+		if _, err := w.service.Add(ctx, api.FollowSpec{Name: w.name, Keep: 2}); err != nil {
+			t.Errorf("keeping both: %v", err)
+		}
+	})
+}
+
+// The namespace may have been removed during the lookup, and created again for another tenant.
+func TestPinsNothingIfTheRecordIsRemovedDuringALookup(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		w.locked(func() { w.duringLookup = func() { clear(w.claims) } })
+		time.Sleep(2 * nextCheck)
+		if left := w.claimsWhere(func(api.Claim) bool { return true }); len(left) > 0 {
+			t.Errorf("claims were created: %+v", left)
+		}
+	})
+}

@@ -115,7 +115,7 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 	r, err := l.deps.load(key.namespace, key.name)
 	switch {
 	case errors.Is(err, api.ErrNotFound):
-		return l.newRecord(ctx, key)
+		return l.newRecord(ctx, key, spec.Keep)
 	case err != nil:
 		return nil, err
 	case r.Removing:
@@ -128,7 +128,7 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 	return r, nil
 }
 
-func (l *Leader) newRecord(ctx context.Context, key followKey) (*record, error) {
+func (l *Leader) newRecord(ctx context.Context, key followKey, keep int) (*record, error) {
 	limit := api.MaxFollows
 	if key.namespace == api.DefaultNamespace {
 		limit *= 10
@@ -142,7 +142,12 @@ func (l *Leader) newRecord(ctx context.Context, key followKey) (*record, error) 
 	}
 	id := make([]byte, 8)
 	_, _ = rand.Read(id) // it never fails
-	return &record{namespace: key.namespace, name: key.name, ID: hex.EncodeToString(id), Created: l.deps.now(), Creator: api.CallerOf(ctx).Principal()}, nil
+	r := &record{namespace: key.namespace, name: key.name, ID: hex.EncodeToString(id), Created: l.deps.now(), Creator: api.CallerOf(ctx).Principal()}
+	kept, err := l.deps.versions(ctx, r)
+	if len(kept) > keep && !api.CallerOf(ctx).May(api.ScopeUnpin) {
+		return nil, api.Errorf(api.CodeForbidden, "an earlier follow of %s left %d versions pinned, and keeping fewer needs the scope unpin; raise keep", key.name, len(kept))
+	}
+	return r, err
 }
 
 // remove marks a follow as being removed, which its worker completes. With keepPins it removes only the record.

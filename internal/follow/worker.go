@@ -122,6 +122,9 @@ func (w *worker) round(ctx context.Context, r *record) time.Duration {
 	due := requested != nil || !time.Now().Before(w.nextCheck)
 	if due {
 		r, w.checkErr = w.check(ctx, r)
+		if _, err := w.deps.load(w.namespace, w.name); errors.Is(err, api.ErrNotFound) { // removed by force during the lookup
+			return 0
+		}
 	}
 	poll, err := w.reconcile(ctx, r)
 	if errors.Is(err, api.ErrConflict) { // the pin got other holders meanwhile

@@ -40,6 +40,8 @@ type world struct {
 	offered   []byte           // the record that lookups of name find
 	put       [][]byte
 	txt       map[string][]string
+
+	duringLookup func() // if set, runs with the lock in each lookup of name
 }
 
 func newWorld(t *testing.T) *world {
@@ -178,6 +180,11 @@ func (w *world) NewestClaims(_ context.Context, filter api.PinFilter) iter.Seq2[
 }
 
 func (w *world) NameRecord(context.Context, string) (record []byte, err error) {
+	w.locked(func() {
+		if w.duringLookup != nil {
+			w.duringLookup()
+		}
+	})
 	if w.locked(func() { record = w.offered }); record == nil {
 		return nil, api.Errorf(api.CodeNotFound, "no record")
 	}
