@@ -92,13 +92,12 @@ func (x index) compare(other index) int {
 	return cmp.Or(cmp.Compare(x.count(), other.count()), cmp.Compare(x.cid.KeyString(), other.cid.KeyString()))
 }
 
-// contains reports whether x has every entry of other.
+// contains reports whether x links every block that other keeps. It compares the sets, not the heads,
+// because a caller that may not unpin can pin an index that has a head without its ancestors.
 func (s *sets) contains(ctx context.Context, x, other index) (bool, error) {
-	for _, pair := range [][2]logIndex{{x.Log, other.Log}, {x.access(), other.access()}} {
-		for _, head := range pair[1].Heads {
-			if found, err := s.hasEntry(ctx, pair[0], head); err != nil || !found {
-				return false, err
-			}
+	for _, pair := range [][2]*link{{x.Log.Entries, other.Log.Entries}, {x.access().Entries, other.access().Entries}, {x.Other, other.Other}} {
+		if found, err := s.includes(ctx, pair[0], pair[1], 0, map[hash]bool{}); !found {
+			return false, err
 		}
 	}
 	return true, nil

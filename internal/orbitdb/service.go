@@ -32,14 +32,11 @@ type Deps struct {
 // Service pins databases in the namespace of the caller in each context. It is safe for concurrent use.
 type Service struct {
 	deps  Deps
-	walks chan struct{} // semaphore
+	walks *walkLimit
 }
 
-// maxWalks is the number of requests that walk a log at once on one peer.
-const maxWalks = 4
-
 // New returns a Service that keeps its state in the pins of deps.Cluster.
-func New(deps Deps) *Service { return &Service{deps: deps, walks: make(chan struct{}, maxWalks)} }
+func New(deps Deps) *Service { return &Service{deps: deps, walks: newWalkLimit()} }
 
 // metaAddress is the metadata key that marks the pin of an index. Its value, like the pin's name, is
 // the database's address.

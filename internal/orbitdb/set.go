@@ -96,6 +96,9 @@ func (s *sets) node(ctx context.Context, at *link, depth int) (setNode, error) {
 	if depth >= maxDepth {
 		return setNode{}, api.Errorf(api.CodeInvalid, "index block %s is nested too deeply", at.hash)
 	}
+	if at.raw { // a pin neither keeps nor is charged for the blocks below it
+		return setNode{}, api.Errorf(api.CodeInvalid, "index block %s is linked as raw bytes", at.hash)
+	}
 	if n, ok := s.cache.Get(at.hash); ok {
 		return n, nil
 	}
@@ -112,7 +115,11 @@ func (s *sets) node(ctx context.Context, at *link, depth int) (setNode, error) {
 }
 
 func (s *sets) has(ctx context.Context, at *link, h hash) (bool, error) {
-	for depth := 0; ; depth++ {
+	return s.hasAt(ctx, at, h, 0)
+}
+
+func (s *sets) hasAt(ctx context.Context, at *link, h hash, depth int) (bool, error) {
+	for ; ; depth++ {
 		n, err := s.node(ctx, at, depth)
 		if err != nil || len(n.Children) == 0 {
 			_, found := slices.BinarySearchFunc(n.Links, link{hash: h}, link.compare)
@@ -120,6 +127,34 @@ func (s *sets) has(ctx context.Context, at *link, h hash) (bool, error) {
 		}
 		at = n.Children[h.digit(depth)]
 	}
+}
+
+// includes reports whether the set at whole has every member of the set at part. It skips the subtrees
+// that they share. seen collects the nodes of part; only a forged set repeats one.
+func (s *sets) includes(ctx context.Context, whole, part *link, depth int, seen map[hash]bool) (bool, error) {
+	if part == nil || whole != nil && *whole == *part {
+		return true, nil
+	}
+	n, err := s.node(ctx, part, depth)
+	if err != nil || seen[part.hash] {
+		return false, err
+	}
+	seen[part.hash] = true
+	for _, member := range n.Links {
+		if found, err := s.hasAt(ctx, whole, member.hash, depth); !found {
+			return false, err
+		}
+	}
+	other, err := s.node(ctx, whole, depth)
+	if err != nil || len(other.Children) < len(n.Children) {
+		return false, err
+	}
+	for digit, child := range n.Children {
+		if found, err := s.includes(ctx, other.Children[digit], child, depth+1, seen); !found {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // insert returns the set at root with links added, none of which it has yet. It sorts links.

@@ -14,7 +14,6 @@ import (
 )
 
 const (
-	queueTimeout   = 30 * time.Second // waiting for one of maxWalks
 	walkTimeout    = time.Hour
 	stallTimeout   = time.Minute // waiting for holders that make no progress
 	removalTimeout = 3 * time.Second
@@ -122,14 +121,11 @@ func (u update) build(ctx context.Context, base index, indexes []index) (index, 
 		}
 		heads, accessHeads = append(heads, more...), append(accessHeads, moreAccess...)
 	}
-	select {
-	case u.walks <- struct{}{}:
-		defer func() { <-u.walks }()
-	case <-time.After(queueTimeout):
-		return index{}, api.Errorf(api.CodeRateLimited, "this peer is already walking %d logs; try again later, or use another peer", maxWalks)
-	case <-ctx.Done():
-		return index{}, ctx.Err()
+	release, err := u.walks.acquire(ctx)
+	if err != nil {
+		return index{}, err
 	}
+	defer release()
 	ctx, cancel := context.WithTimeout(ctx, walkTimeout)
 	defer cancel()
 	x, err := newBuilder(u.blocks, base, u.quota(ctx)).build(ctx, hashOf(u.request.Manifest.Cid), heads, accessHeads)
@@ -213,7 +209,8 @@ func (u update) charge(ctx context.Context, x, base index) (uint64, error) {
 		return x.size, nil
 	}
 	claims, err := u.deps.Cluster.ClaimsOn(ctx, base.cid)
-	if err != nil || len(claims) == 0 || claims[0].Pending || claims[0].Bytes != base.size || x.size < base.size {
+	if err != nil || len(claims) == 0 || claims[0].Pending || claims[0].Options.Mode != api.ModeRecursive ||
+		claims[0].Bytes != base.size || x.size < base.size {
 		return 0, err
 	}
 	return x.size, nil
@@ -270,6 +267,9 @@ func (u update) replaceContained(ctx context.Context, x index) (again bool, err 
 		if contained, err := sets.contains(ctx, x, other); err != nil || !contained || x.compare(other) < 0 {
 			others = append(others, pin)
 			continue
+		}
+		if end := pins[at].ExpireAt; !end.IsZero() && (pin.ExpireAt.IsZero() || end.Before(pin.ExpireAt)) {
+			continue // it outlives x
 		}
 		// A protected index is replaced only by a protected one.
 		if _, err := u.deps.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, After: &api.ClaimID{Cid: x.cid}, Force: pins[at].Protect}); err == nil {
