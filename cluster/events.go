@@ -21,7 +21,7 @@ func (c *Cluster) recordEvents(ctx context.Context) {
 	d := c.deps
 	settler := &events.Settler{State: d.State, Log: c.agreement, Statuses: c.Statuses, Wall: d.Wall, Logger: d.Logger}
 	observer := &events.Observer{Self: c.self, State: d.State, Log: c.agreement, Views: d.Peers.View, Alerts: c.Alerts,
-		Repairs: c.repairProgress, Wall: d.Wall, Logger: d.Logger}
+		Resolved: c.duties.Resolved, Repairs: c.repairProgress, Wall: d.Wall, Logger: d.Logger}
 	var loops sync.WaitGroup
 	loops.Go(func() { settler.Run(ctx) })
 	observer.Run(ctx)

@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -18,8 +19,13 @@ const (
 	// settleTime is how long a new leader waits before it ends an alert or a repair that it has not seen
 	// itself. By then every peer has reported to it or is down.
 	settleTime = 10 * time.Second
-	// leaderAlertTime is settleTime for the alerts that a leader raises itself, some after a scan of the pinset.
+	// leaderAlertTime is how long one of the leader's own alerts must be absent to end without proof that its
+	// cause is gone. Some are raised only after a scan of the pinset, or after a holder's attempt has failed.
 	leaderAlertTime = 90 * time.Second
+	// resolveInterval is the least time between two searches for that proof.
+	resolveInterval = 2 * time.Second
+	// nodeStartTime is how long an IPFS node may take to open before that is recorded as an alert.
+	nodeStartTime = 10 * time.Second
 	// repairPause is how long no pin must have moved before a repair counts as finished.
 	repairPause = 3 * time.Second
 )
@@ -44,9 +50,12 @@ type Observer struct {
 	Repairs func() []Repair
 	Wall    func() time.Time
 	Logger  *slog.Logger
+	// Resolved reports whether the cause of one of the leader's alerts is known to be gone.
+	Resolved func(ctx context.Context, alert string) bool
 
 	elected time.Time
-	active  map[alertID]bool // the alerts at the last look
+	active  map[alertID]time.Time // the alerts at the last look, and when each appeared
+	absent  map[alertID]absence   // the recorded alerts that were not active at the last look
 	repairs map[api.RepairReason]*repairState
 }
 
@@ -54,6 +63,12 @@ type Observer struct {
 type alertID struct {
 	peer           peer.ID
 	alert, subject string
+}
+
+// absence is what the observer remembers of a recorded alert that is no longer active.
+type absence struct {
+	since, nextCheck time.Time
+	wasActive        bool // this leader has seen the alert
 }
 
 // repairState is what the observer remembers of the moves for one reason.
@@ -93,9 +108,9 @@ func (o *Observer) round(ctx context.Context) error {
 		recorded[event.Type.Group()] = append(recorded[event.Type.Group()], event)
 	}
 	events := o.peerEvents(members, recorded["peer"])
-	events = append(events, o.alertEvents(recorded["alert"])...)
+	events = append(events, o.alertEvents(ctx, recorded["alert"])...)
 	events = append(events, o.repairEvents(recorded["repair"])...)
-	if len(events) == 0 {
+	if len(events) == 0 || ctx.Err() != nil { // a leader that steps down drops its alerts
 		return nil
 	}
 	for i, now := 0, o.Wall(); i < len(events); i++ {
@@ -145,8 +160,8 @@ func (o *Observer) peerEvents(members []api.Member, recorded []api.Event) (event
 
 // alertEvents returns the events that bring the recorded alerts up to date. The alerts that a leader raises
 // about the entire cluster name no peer, so that they continue under the next leader.
-func (o *Observer) alertEvents(recorded []api.Event) (events []api.Event) {
-	known, active := map[alertID]bool{}, map[alertID]bool{}
+func (o *Observer) alertEvents(ctx context.Context, recorded []api.Event) (events []api.Event) {
+	known, active, absent := map[alertID]bool{}, map[alertID]time.Time{}, map[alertID]absence{}
 	for _, event := range recorded {
 		known[alertID{event.Peer, event.Alert, event.Subject}] = true
 	}
@@ -158,24 +173,57 @@ func (o *Observer) alertEvents(recorded []api.Event) (events []api.Event) {
 			alert.Peer, alert.PeerName = "", ""
 		}
 		id := alertID{alert.Peer, alert.Name, shorten(alert.Subject)}
-		if active[id] = true; !known[id] {
+		since, seen := o.active[id]
+		if !seen {
+			since = time.Now()
+		}
+		if active[id] = since; !known[id] && (!nodeNotOpen(alert) || time.Since(since) >= nodeStartTime) {
 			events = append(events, api.Event{Type: api.EventAlertStarted, Peer: id.peer, PeerName: alert.PeerName, Alert: id.alert,
 				Subject: id.subject, Message: shorten(alert.Message)})
 		}
 		known[id] = true
 	}
 	for _, event := range recorded {
-		id, wait := alertID{event.Peer, event.Alert, event.Subject}, settleTime
-		if api.RaisedByLeader(event.Alert) {
-			wait = leaderAlertTime
+		id := alertID{event.Peer, event.Alert, event.Subject}
+		if _, still := active[id]; still {
+			continue
 		}
-		if !active[id] && (o.active[id] || time.Since(o.elected) >= wait) {
+		gone, before := o.absent[id]
+		if !before {
+			gone.since = time.Now()
+			_, gone.wasActive = o.active[id]
+		}
+		if o.hasEnded(ctx, id.alert, &gone) {
 			event.Type, event.Message = api.EventAlertEnded, ""
 			events = append(events, event)
 		}
+		absent[id] = gone
 	}
-	o.active = active
+	o.active, o.absent = active, absent
 	return events
+}
+
+// nodeNotOpen reports whether an alert is one that every peer has while it starts or stops. Reports carry only
+// the text of the node's error.
+func nodeNotOpen(alert api.Alert) bool {
+	return alert.Name == api.AlertIPFS && strings.Contains(alert.Message, "the IPFS node is not open")
+}
+
+// hasEnded reports whether a recorded alert that is not active is over, rather than not yet evaluated.
+func (o *Observer) hasEnded(ctx context.Context, alert string, gone *absence) bool {
+	switch {
+	case gone.wasActive && alert != api.AlertStuck: // stuck also disappears while a holder starts again
+		return true
+	case !api.RaisedByLeader(alert), alert == api.AlertElections, alert == api.AlertUnpins: // these need no scan
+		return time.Since(o.elected) >= settleTime
+	case time.Since(gone.since) >= leaderAlertTime:
+		return true
+	case time.Since(o.elected) < resolveInterval, time.Now().Before(gone.nextCheck):
+		return false
+	}
+	resolved := o.Resolved(ctx, alert)
+	gone.nextCheck = time.Now().Add(resolveInterval)
+	return resolved
 }
 
 // repairEvents returns the events that bring the recorded repairs up to date. Attempts that move nothing

@@ -1,0 +1,80 @@
+package events
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// alertWorld is a new leader with the alerts that it sees and those that are recorded as started.
+type alertWorld struct {
+	observer *Observer
+	alerts   []api.Alert
+	recorded []api.Event
+	resolved bool
+}
+
+func newAlertWorld(recorded ...api.Event) *alertWorld {
+	w := &alertWorld{recorded: recorded}
+	w.observer = &Observer{Self: "leader", elected: time.Now(), Alerts: func() []api.Alert { return w.alerts },
+		Resolved: func(context.Context, string) bool { return w.resolved }}
+	return w
+}
+
+// expect observes for a period, and checks the type of the first event; "" stands for none.
+func (w *alertWorld) expect(t *testing.T, period time.Duration, want api.EventType) {
+	t.Helper()
+	var got api.EventType
+	for end := time.Now().Add(period); got == "" && time.Now().Before(end); time.Sleep(observeInterval) {
+		if events := w.observer.alertEvents(t.Context(), w.recorded); len(events) > 0 {
+			got = events[0].Type
+		}
+	}
+	if got != want {
+		t.Errorf("within %s: event %q, want %q", period, got, want)
+	}
+}
+
+func TestStuckAlertSurvivesRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newAlertWorld(api.Event{Alert: api.AlertStuck})
+		for range 3 {
+			w.expect(t, time.Minute, "")
+			w.alerts = []api.Alert{{Name: api.AlertStuck, Peer: "leader"}}
+			w.expect(t, 15*time.Second, "")
+			w.alerts = nil
+		}
+		w.expect(t, leaderAlertTime+time.Second, api.EventAlertEnded)
+	})
+}
+
+func TestInheritedAlertEndsOnceResolved(t *testing.T) {
+	for _, name := range []string{api.AlertStuck, api.AlertReplicas} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newAlertWorld(api.Event{Alert: name})
+			w.expect(t, 5*time.Second, "")
+			w.resolved = true
+			w.expect(t, 3*time.Second, api.EventAlertEnded)
+		})
+	}
+}
+
+func TestStartingNodeIsNoAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newAlertWorld()
+		starting := []api.Alert{{Name: api.AlertIPFS, Peer: "a", Message: "free space: the IPFS node is not open"}}
+		for range 3 {
+			w.alerts = starting
+			w.expect(t, 8*time.Second, "")
+			w.alerts = nil
+			w.expect(t, time.Second, "")
+		}
+		w.alerts = starting
+		w.expect(t, nodeStartTime+time.Second, api.EventAlertStarted)
+		w.alerts = []api.Alert{{Name: api.AlertIPFS, Peer: "b", Message: "the repository is gone"}}
+		w.expect(t, observeInterval, api.EventAlertStarted)
+	})
+}
