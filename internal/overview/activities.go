@@ -3,6 +3,7 @@ package overview
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -28,7 +29,9 @@ func (s *snapshot) activities() []api.Activity {
 }
 
 func (s *snapshot) isAlertMessage(text string) bool {
-	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Message == text })
+	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool {
+		return a.Message == text || a.Name == api.AlertReplicas && strings.HasPrefix(text, shortagePrefix)
+	})
 }
 
 // source returns the leader's progress with one kind of move. It is zero if that is unknown.

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -67,6 +68,8 @@ func (s *snapshot) alertProblem(alert api.Alert) api.HealthProblem {
 		kind = alertKind{summary: "PEER has the alert " + alert.Name, remedy: "See docs/operations/monitoring.md."}
 	case alert.Name == api.AlertPing:
 		alert.Message = s.views[alert.Peer].Absence().Text() // without the remedy
+	case alert.Name == api.AlertReplicas:
+		alert.Message = s.withNames(withoutAdvice(alert.Message))
 	case alert.Name == api.AlertNoLeader && alert.Peer == s.self:
 		kind.summary, kind.critical = "this peer cannot reach a leader, so its writes fail", true
 	}
@@ -77,6 +80,46 @@ func (s *snapshot) alertProblem(alert api.Alert) api.HealthProblem {
 	}
 	if !api.RaisedByLeader(alert.Name) {
 		out.Peer, out.PeerName = alert.Peer, alert.PeerName
+	}
+	return out
+}
+
+// shortagePrefix begins the message of the replicas alert and the repair's note about the same pins.
+const shortagePrefix = "pins with fewer live copies than their minimum that no other peer can take: "
+
+// withoutAdvice reduces the message of a replicas alert to the count and the first pin's reason.
+func withoutAdvice(message string) string {
+	head, first, found := strings.Cut(message, ". First: ")
+	if !found {
+		return message
+	}
+	head, _, _ = strings.Cut(head, ". ")
+	first, _, _ = strings.Cut(first, ". Lower the replication factors")
+	return head + ". First: " + first
+}
+
+// withNames replaces the IDs of members in text with their names.
+func (s *snapshot) withNames(text string) string {
+	var pairs []string
+	for _, member := range s.Peers {
+		pairs = append(pairs, member.ID.String(), displayName(member.Name, member.ID))
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}
+
+// unconfirmedAlerts returns the leader's alerts that are recorded as started, and that the current
+// leader has neither raised nor ended.
+func (s *snapshot) unconfirmedAlerts() (out []api.HealthProblem) {
+	for _, event := range s.ongoing {
+		if event.Type != api.EventAlertStarted || !api.RaisedByLeader(event.Alert) ||
+			slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Name == event.Alert }) ||
+			slices.ContainsFunc(out, func(p api.HealthProblem) bool { return p.Name == event.Alert }) {
+			continue
+		}
+		out = append(out, api.HealthProblem{Name: event.Alert, Status: api.HealthUnknown, Since: event.Time,
+			Summary: "the leader is checking whether the alert " + event.Alert + " still applies",
+			Message: "the alert has not ended: " + alertKinds[event.Alert].summary,
+			Remedy:  "Check again. The leader raises or ends the alert within 90 seconds."})
 	}
 	return out
 }

@@ -28,6 +28,7 @@ type world struct {
 	members     []api.Member
 	views       []api.PeerView
 	alerts      []api.Alert
+	ongoing     []api.Event
 	leader      peer.ID
 	frozen      peer.ID // does not answer calls
 	newAlert    string  // raised by c since its last report
@@ -49,6 +50,7 @@ func newWorld() *world {
 }
 
 func (w *world) Alerts() []api.Alert            { return w.alerts }
+func (w *world) Ongoing() ([]api.Event, error)  { return w.ongoing, nil }
 func (w *world) Stats() state.Stats             { return w.stats }
 func (w *world) Members() ([]api.Member, error) { return w.members, nil }
 func (w *world) Maintenance() api.Span          { return w.maintenance }

@@ -28,6 +28,7 @@ type Pinset interface {
 	Maintenance() api.Span
 	Rebalance() api.RebalanceOrder
 	Policy() api.PolicyOrder
+	Ongoing() ([]api.Event, error)
 }
 
 // Raft gives the leader and the Raft configuration.

@@ -16,8 +16,9 @@ type snapshot struct {
 	self            peer.ID
 	hasLeader       bool
 	views           map[peer.ID]api.PeerView
-	removedReplicas uint64   // replicas allocated to peers that are no longer members
-	maintenance     api.Span // of the entire cluster
+	removedReplicas uint64      // replicas allocated to peers that are no longer members
+	maintenance     api.Span    // of the entire cluster
+	ongoing         []api.Event // includes the alerts that are recorded as started
 	rebalancing     bool
 	applyingPolicy  bool
 }
@@ -25,6 +26,10 @@ type snapshot struct {
 func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 	pinset := s.deps.Pinset
 	records, err := pinset.Members()
+	if err != nil {
+		return nil, err
+	}
+	ongoing, err := pinset.Ongoing()
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +42,7 @@ func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: stats.Pins,
 			Peers: []api.PeerOverview{}, Repair: repair},
 		self: s.deps.Self, hasLeader: hasLeader, views: map[peer.ID]api.PeerView{}, maintenance: pinset.Maintenance(),
-		rebalancing: pinset.Rebalance().Running(), applyingPolicy: pinset.Policy().Running(),
+		rebalancing: pinset.Rebalance().Running(), applyingPolicy: pinset.Policy().Running(), ongoing: ongoing,
 	}
 	for _, view := range s.deps.View() {
 		now.views[view.Report.Peer] = view

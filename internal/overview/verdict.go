@@ -30,7 +30,7 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	for _, alert := range s.Alerts {
 		problems = append(problems, s.alertProblem(alert))
 	}
-	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems())
+	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems(), s.unconfirmedAlerts())
 	// An absent peer comes first among equals, because it usually causes the other problems.
 	absent := func(p api.HealthProblem) int {
 		return slices.Index([]string{api.ProblemUnresponsive, api.AlertPing}, p.Name)
