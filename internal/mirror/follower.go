@@ -93,6 +93,10 @@ func (r *run) step(ctx context.Context, target version) error {
 	if err := r.removeOversized(ctx); err != nil {
 		return err
 	}
+	if r.Added && target == r.Applied { // the publisher has reverted Next; finishing it would unpin what the target lists
+		r.Applied, r.Next, r.Added = r.Next, r.Applied, false
+		return nil
+	}
 	if r.Next.Root.Defined() {
 		// A newer target ends the wait for the content of Next, but only if it is valid.
 		var invalid error

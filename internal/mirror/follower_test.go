@@ -233,3 +233,20 @@ func TestDirectEntriesOfATenantHaveTheDefaultReplication(t *testing.T) {
 		}
 	}
 }
+
+func TestRevertedUpdateUnpinsNoOldEntry(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	old, next := f.entries(2, 1000), f.entries(1, 1000)
+	f.publish(old...)
+	_ = f.sync()
+	f.missing[next[0].Cid] = true
+	f.publish(next...)
+	_ = f.sync()
+	before := len(f.changes)
+	f.publish(old...)
+	_ = f.sync()
+	f.want("after the revert", true, old...)
+	if slices.ContainsFunc(f.changes[before:], func(c api.Change) bool { return c.Cid.Cid == old[0].Cid }) {
+		t.Error("an old entry was unpinned and pinned again")
+	}
+}
