@@ -43,13 +43,14 @@ not systemctl is-active holdfast
 not test -e /usr/bin/cluster-service
 grep -q CLUSTER_LOG_LEVEL /etc/holdfast/peer.env
 
-# Purging deletes the settings, but not the operator's files or the data.
+# Purging keeps the data, the settings that may restrict access to it, and the operator's files.
 touch /etc/holdfast/key.pem
-dpkg --no-triggers --purge holdfast
-[ "$(ls -A /etc/holdfast)" = key.pem ]
+[[ $(dpkg --no-triggers --purge holdfast) == *"/etc/holdfast/peer.env are kept"* ]]
+[ "$(ls -A /etc/holdfast | xargs)" = "key.pem peer.env" ]
 [ -z "$(find /etc/systemd /usr/lib/systemd /usr/share/doc -name 'holdfast*')" ]
 
 dpkg --no-triggers --install /tmp/next.deb
+grep -q CLUSTER_LOG_LEVEL /etc/holdfast/peer.env
 not systemctl is-enabled holdfast
 systemctl enable --now holdfast
 wait_until_ready sudo -u holdfast
