@@ -18,7 +18,9 @@ admin=$(cluster-ctl --enc json token create --namespace default --scope admin)
 CLUSTER_TOKEN=$(echo "$admin" | jq -r .secret) "$work/service" &
 service=$!
 
-account=$(curl -fsS --retry 10 --retry-delay 1 --retry-connrefused -X POST 127.0.0.1:8000/signup)
+# Wait until the service listens. If it never does, the next command says so.
+curl -s -o /dev/null --retry 10 --retry-delay 1 --retry-connrefused 127.0.0.1:8000 || true
+account=$(curl -fsS -X POST 127.0.0.1:8000/signup)
 token=$(echo "$account" | jq -er .token)
 customer=$(echo "$account" | jq -er .customer)
 url=$(curl -fsS --oauth2-bearer "$token" -X POST '127.0.0.1:8000/uploads?name=readme' | jq -er .url)
