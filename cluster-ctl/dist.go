@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -78,6 +81,7 @@ func distPublishCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "secret-key", EnvVars: []string{"CLUSTER_DIST_SECRET_KEY_FILE"}, TakesFile: true,
 				Usage: "sign the checksums with the minisign key in `FILE`; its password is asked for, or read from " + passwordVariable},
 			&cli.BoolFlag{Name: "unsigned", Usage: "publish without a signature"},
+			&cli.BoolFlag{Name: "new-key", Usage: "accept a --secret-key that has signed none of the site's releases"},
 			&cli.BoolFlag{Name: "replace", Usage: "overwrite a version that was published with other content"},
 			&cli.StringFlag{Name: "title", Usage: "set the heading of the index page to `TEXT`"},
 		}, siteChangeFlags()),
@@ -95,11 +99,12 @@ func (p *program) distPublish(c *cli.Context) error {
 		return err
 	}
 	publication := dist.Publication{Replace: c.Bool("replace"), Title: strings.ToValidUTF8(c.String("title"), "\ufffd"), Date: time.Now()}
+	publication.NewKey = c.Bool("new-key")
 	if publication.Key, err = p.signingKey(c); err != nil {
-		return err
+		return explainInterrupt(c.Context, err, "the site is unchanged")
 	}
 	if publication.Releases, err = dist.ReadDir(c.Context, dir); err != nil {
-		return err
+		return explainInterrupt(c.Context, err, "the site is unchanged")
 	}
 	bar := p.Bytes("sent", -1)
 	site.Progress = func(bytes uint64) { bar.Set(int64(bytes)) }
@@ -118,7 +123,7 @@ func distRmCommand(p *program) *cli.Command {
 		Flags: siteChangeFlags(),
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 2 {
-				return usagef("%s takes a product and a version, got %d arguments", c.Command.HelpName, c.NArg())
+				return usagef("%s takes a product and a version, got %s", c.Command.HelpName, english.Plural(c.NArg(), "argument", ""))
 			}
 			site, options, err := p.siteChange(c)
 			if err != nil {
@@ -130,7 +135,16 @@ func distRmCommand(p *program) *cli.Command {
 	}
 }
 
+// explainInterrupt replaces the error of an interrupted command with one that states the outcome.
+func explainInterrupt(ctx context.Context, err error, outcome string) error {
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return fmt.Errorf("interrupted; %s", outcome)
+	}
+	return err
+}
+
 func (p *program) printSiteChange(c *cli.Context, verb string, result dist.Result, err error) error {
+	err = explainInterrupt(c.Context, err, "the site is complete, either unchanged or with the entire change; run the command again to finish")
 	for _, warning := range result.Warnings {
 		p.Notef("warning: %s", show.Sentence(warning))
 	}
@@ -167,6 +181,9 @@ func distLsCommand(p *program) *cli.Command {
 				return err
 			}
 			releases, err := site.Releases(c.Context)
+			if err == nil && len(releases) == 0 && c.IsSet("site") {
+				_, err = site.Root(c.Context) // fails if there is no such site
+			}
 			return printSlice(&p.Screen, releases, err, releaseListing())
 		},
 	})

@@ -150,7 +150,15 @@ func (p *program) distVerify(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return dist.VerifyPublished(c.Context, p.cluster, path, key, func(v dist.Verified) error { return show.One(&p.Screen, v, writeVerified) })
+	var root api.Cid
+	err = dist.VerifyPublished(c.Context, p.cluster, path, key, func(v dist.Verified) error {
+		root = v.Root
+		return show.One(&p.Screen, v, writeVerified)
+	})
+	if err == nil && root.Defined() && !p.JSON {
+		fmt.Fprintf(p.Out, "checked in the root /ipfs/%s; a peer may cache the name for a minute\n", root)
+	}
+	return err
 }
 
 // publishedPath returns the argument of 'dist verify', or else the root of the site.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -31,7 +32,7 @@ func orbitDBPinCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringSliceFlag{Name: "head", Usage: "keep the entry `CID` and its ancestors; repeat for each head of the log"},
 			&cli.StringSliceFlag{Name: "access-head", Usage: "a head `CID` of the access controller's database, if its type is orbitdb"},
-			&cli.StringSliceFlag{Name: "origins", Usage: "connect to the writer's IPFS node at `MULTIADDR`, which ends in /p2p/ID"},
+			&cli.StringSliceFlag{Name: "origins", Aliases: []string{"origin"}, Usage: "connect to the writer's IPFS node at `MULTIADDR`, which ends in /p2p/ID"},
 		}, optionFlags(func(o *api.Option) bool { return slices.Contains(options, o.Key) })),
 		Action: func(c *cli.Context) error {
 			request, err := p.parseOrbitDBRequest(c)
@@ -39,6 +40,9 @@ func orbitDBPinCommand(p *program) *cli.Command {
 				return err
 			}
 			db, err := p.cluster.PinOrbitDB(c.Context, request)
+			if api.CodeOf(err) == api.CodeInvalid && strings.HasSuffix(err.Error(), "give the heads of its log") {
+				err = fmt.Errorf("%w with --head CID", err)
+			}
 			return printResult(&p.Screen, db, err, show.PinnedOrbitDB)
 		},
 	}

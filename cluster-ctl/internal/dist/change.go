@@ -15,6 +15,7 @@ type change func(*catalog) (changed bool, err error)
 type Publication struct {
 	Releases []Input
 	Key      *SecretKey // nil leaves the releases unsigned
+	NewKey   bool       // accept a key that has signed none of the site's releases
 	Replace  bool       // overwrite a published version that has other content
 	Title    string     // if set, the new heading of the index page
 	Date     time.Time  // of a new release whose metadata has none

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -58,7 +59,11 @@ func (u *update) pointName(ctx context.Context, name api.Name, root api.Cid) err
 func explainNameError(err error) error {
 	switch api.CodeOf(err) {
 	case api.CodeForbidden:
-		return fmt.Errorf("%w; an IPNS name needs the scope node, and --no-ipns publishes without one", err)
+		// The peer's own message recommends a token that a namespace cannot have.
+		if strings.Contains(err.Error(), "needs the scope node") {
+			return api.Errorf(api.CodeForbidden, "forbidden: an IPNS name needs the scope node, which this token lacks and only tokens "+
+				"of the namespace default can have; use --no-ipns to change the site without its name")
+		}
 	case api.CodeNotFound, api.CodeUnsupported:
 		return fmt.Errorf("%w; upgrade the peer, or publish with --no-ipns", err)
 	}

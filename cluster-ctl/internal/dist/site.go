@@ -130,7 +130,7 @@ func (s Site) errNotPublished() error {
 type Listed struct {
 	Release
 	Current bool     `json:"current"` // the index page offers this version
-	Path    api.Path `json:"path"`    // below the site's IPNS name, or below a root if it has none
+	Path    api.Path `json:"path"`    // below the site's IPNS name, or below a root if the name may not have the release
 }
 
 // Releases returns the site's releases by product, oldest first.
@@ -139,11 +139,16 @@ func (s Site) Releases(ctx context.Context) ([]Listed, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The older roots get their expiry once the name points to the new one.
+	name := state.catalog.Name
+	if slices.ContainsFunc(state.pins, func(pin api.Pin) bool { return isKept(pin) && (len(state.heads) == 0 || pin.Cid != state.heads[0].Cid) }) {
+		name = ""
+	}
 	listed := []Listed{}
 	for _, releases := range state.catalog.products() {
 		offered := current(releases).Version
 		for _, e := range releases {
-			base := cmp.Or(string(state.catalog.Name), "/ipfs/"+e.root.String())
+			base := cmp.Or(string(name), "/ipfs/"+e.root.String())
 			listed = append(listed, Listed{Release: e.Release, Current: e.Version == offered, Path: api.Path(base + "/" + e.path())})
 		}
 	}

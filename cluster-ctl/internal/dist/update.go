@@ -35,15 +35,23 @@ type Result struct {
 // Publish adds releases to the site, which it creates if necessary. Whenever it fails or is interrupted,
 // the site is complete, with or without the releases, and calling it again finishes the work.
 func (s Site) Publish(ctx context.Context, p Publication, o Options) (Result, error) {
-	u := update{Site: s, options: o, change: p.apply}
+	u := update{Site: s, options: o, change: p.apply, key: p.Key, newKey: p.NewKey}
 	for _, in := range p.Releases {
 		u.result.Releases = append(u.result.Releases, in.product+"/"+in.version)
 	}
 	return u.run(ctx)
 }
 
-// Remove removes a release from the site, with the guarantees of Publish.
+// Remove removes a release from the site, with the guarantees of Publish. It gives a site without an
+// IPNS name one only with NewName.
 func (s Site) Remove(ctx context.Context, product, version string, o Options) (Result, error) {
+	state, err := s.read(ctx, "")
+	if err != nil {
+		return Result{}, err
+	}
+	if state.catalog.Name == "" && slices.ContainsFunc(state.heads, isKept) && !o.NewName {
+		o.IPNSKey = ""
+	}
 	u := update{Site: s, options: o, change: removal(product, version), result: Result{Releases: []string{product + "/" + version}}}
 	return u.run(ctx)
 }
@@ -53,6 +61,8 @@ type update struct {
 	Site
 	options Options
 	change  change
+	key     *SecretKey // to compare with the keys of the site's releases, or nil
+	newKey  bool       // see Publication
 	result  Result
 	pinned  api.Cid // the root that this update added last
 }
@@ -80,6 +90,9 @@ func (u *update) round(ctx context.Context) (done bool, err error) {
 	next := state.catalog
 	next.Entries = slices.Clone(next.Entries)
 	changed, err := u.change(&next)
+	if err == nil && changed {
+		err = u.checkSigner(ctx, state.catalog)
+	}
 	if err != nil {
 		return false, errors.Join(err, u.withdraw(ctx, state))
 	}

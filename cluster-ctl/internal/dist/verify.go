@@ -12,12 +12,16 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // Verified describes a release whose signature and files were checked.
 type Verified struct {
 	Release string   `json:"release"` // the signed comment: the product and version
 	Files   []string `json:"files"`   // the files that match their signed checksums
+	// Root is what the IPNS name pointed to, if the release was checked by name.
+	Root api.Cid `json:"root,omitzero"`
 	// Ignored lists the files of a local directory that are not part of the release.
 	Ignored []string `json:"ignored,omitempty"`
 }

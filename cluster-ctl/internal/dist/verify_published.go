@@ -20,14 +20,22 @@ const maxEntries = 100_000
 func VerifyPublished(ctx context.Context, from Content, path api.Path, key PublicKey, report func(Verified) error) error {
 	segments := strings.Split(strings.Trim(string(path), "/"), "/")
 	base, below := "/"+strings.Join(segments[:2], "/"), segments[2:]
-	if segments[0] == "ipns" { // resolve the name once, in case it changes meanwhile
-		root, err := from.Stat(ctx, base)
-		if err != nil {
-			return err
-		}
-		base = "/ipfs/" + root.Cid.String()
-	}
 	v := verifier{from: from, base: base, key: key, report: report}
+	if segments[0] != "ipns" {
+		return v.run(ctx, path, below)
+	}
+	root, err := from.Stat(ctx, base) // resolve the name once, in case it changes meanwhile
+	if err != nil {
+		return err
+	}
+	v.base, v.resolved = "/ipfs/"+root.Cid.String(), root.Cid
+	if err := v.run(ctx, path, below); err != nil {
+		return fmt.Errorf("in the root %s: %w", v.base, err)
+	}
+	return nil
+}
+
+func (v *verifier) run(ctx context.Context, path api.Path, below []string) error {
 	if err := v.walk(ctx, below, 2); err != nil {
 		return err
 	}
@@ -40,6 +48,7 @@ func VerifyPublished(ctx context.Context, from Content, path api.Path, key Publi
 type verifier struct {
 	from     Content
 	base     string
+	resolved api.Cid // the target of the IPNS name, if the path has one
 	key      PublicKey
 	report   func(Verified) error
 	releases int
@@ -99,5 +108,5 @@ func (v *verifier) verifyRelease(ctx context.Context, dir string, at, names []st
 		return Verified{}, err
 	}
 	files := slices.Sorted(maps.Keys(sums))
-	return Verified{Release: comment, Files: files}, checkFiles(ctx, open, files, sums)
+	return Verified{Release: comment, Files: files, Root: v.resolved}, checkFiles(ctx, open, files, sums)
 }
