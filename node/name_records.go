@@ -3,12 +3,17 @@ package node
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/routing"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 )
 
 func routingKey(name string) (string, error) {
@@ -31,7 +36,11 @@ func (n *Node) NameRecord(ctx context.Context, name string) (record []byte, err 
 		return nil, err
 	}
 	defer done()
-	found, err := o.core.Routing.SearchValue(ctx, key)
+	stores := []routing.ValueStore{o.core.Routing}
+	if dht := o.core.DHT; dht != nil && len(n.config.DelegatedRouters) > 0 { // Kubo cancels the DHT search when those have answered
+		stores = append(stores, dht.WAN, dht.LAN)
+	}
+	found, err := dhtsearch.Search(ctx, o.core.RecordValidator, stores, key)
 	if err == nil {
 		for record = range found { // each is newer than the one before
 		}
@@ -74,7 +83,7 @@ func (n *Node) LookupTXT(ctx context.Context, domain string) ([]string, error) {
 	return o.core.DNSResolver.LookupTXT(ctx, domain)
 }
 
-// DialOrigins tries once to connect to the origins that the node admits, as it does for a pin.
+// DialOrigins tries once to connect to the origins that the node admits, so that a lookup can ask them.
 func (n *Node) DialOrigins(ctx context.Context, origins []multiaddr.Multiaddr) {
 	infos, err := peer.AddrInfosFromP2pAddrs(origins...)
 	if err != nil || len(infos) == 0 {
@@ -88,8 +97,32 @@ func (n *Node) DialOrigins(ctx context.Context, origins []multiaddr.Multiaddr) {
 	var dials sync.WaitGroup
 	for _, info := range infos {
 		if info.ID != o.core.Identity && n.peers.admits(info.ID) {
-			dials.Go(func() { n.peers.dial(ctx, o, info) })
+			dials.Go(func() {
+				if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok { // the origin may have restarted since a dial failed
+					s.Backoff().Clear(info.ID)
+				}
+				n.peers.dial(ctx, o, info)
+				awaitRoutingTable(ctx, o, info.ID)
+			})
 		}
 	}
 	dials.Wait()
+}
+
+// routingTableWait is how long after connecting a node may take to enter a DHT routing table. Some never do.
+const routingTableWait = 2 * time.Second
+
+// awaitRoutingTable waits until a newly connected node is in a routing table. The DHT first tests it with a query.
+func awaitRoutingTable(ctx context.Context, o *openNode, id peer.ID) {
+	dht, conns := o.core.DHT, o.core.PeerHost.Network().ConnsToPeer(id)
+	if dht == nil || len(conns) == 0 {
+		return
+	}
+	ctx, cancel := context.WithDeadline(ctx, conns[0].Stat().Opened.Add(routingTableWait))
+	defer cancel()
+	for dht.LAN.RoutingTable().Find(id) == "" && dht.WAN.RoutingTable().Find(id) == "" {
+		if !backoff.Sleep(ctx, 10*time.Millisecond) {
+			return
+		}
+	}
 }

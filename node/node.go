@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
@@ -261,7 +262,7 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	case RoutingDHT:
 		return libp2p.DHTServerOption
 	case RoutingAuto:
-		return libp2p.ConstructDefaultRouting(k, libp2p.DHTOption)
+		return dhtsearch.Option(k)
 	default:
 		return ipnssync.Option(n.ipnsCluster())
 	}

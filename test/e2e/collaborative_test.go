@@ -170,3 +170,39 @@ func TestUnderstatedSize(t *testing.T) {
 		t.Errorf("the follower has fetched %d blocks, of 64 in the large pin: %v", len(refs), err)
 	}
 }
+
+// A follower finds a record that was published while it was stopped, although it has stored the one before.
+func TestFollowerMissesAPublication(t *testing.T) {
+	t.Parallel()
+	origin := newCluster(t, 1, collaborating())
+	source := origin.peers[0]
+	add := func(text string) {
+		if _, err := source.addBytes(t.Context(), []byte(text), api.NewAddParams()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	add("first")
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	follower := followPinset(t, origin, name, "1MB")
+	awaitMirror(t, follower, name, 1)
+	resolve := func(p *testPeer) string { return p.proxied("name/resolve?nocache=true&arg="+name, "") }
+	old := resolve(source)
+	if _, err := follower.stop(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	add("second")
+	eventually(t, time.Minute, "the new record is published", func(context.Context) error {
+		if resolve(source) == old {
+			return fmt.Errorf("still %s", old)
+		}
+		return nil
+	})
+	follower.startReady()
+	follower.mustCtl(time.Minute, "follow", "check", name, "--wait")
+	if f, err := follower.rest.Follow(t.Context(), name); err != nil || f.Entries.Published != 2 {
+		t.Errorf("after a check: %+v, %v; want 2 entries", f.Entries, err)
+	}
+	if got, want := resolve(follower), resolve(source); got != want {
+		t.Errorf("the follower's node resolves %s, want %s", got, want)
+	}
+}
