@@ -86,6 +86,19 @@ func (s claimSet) remove(ctx context.Context, c cid.Cid) error {
 	}
 }
 
+// charged returns the bytes with which the claims of the set count toward the quota.
+func (s claimSet) charged(ctx context.Context) (bytes uint64, err error) {
+	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+		if err != nil {
+			return 0, err
+		}
+		if claim.ID.Key == s.key {
+			bytes += claim.Bytes
+		}
+	}
+	return bytes, nil
+}
+
 // removeExcept removes all claims of the set but those on keep.
 func (s claimSet) removeExcept(ctx context.Context, keep ...cid.Cid) error {
 	writes := batches[cid.Cid]{flush: func(cids []cid.Cid) error { return concurrently(ctx, cids, s.remove) }}

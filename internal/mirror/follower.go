@@ -62,7 +62,11 @@ func (f Follower) Sync(ctx context.Context, followed api.Follow, saved string) (
 	}
 	target := r.Applied
 	if followed.Target.Defined() {
-		target = version{followed.Target, followed.Options.MaxSize}
+		budget, err := r.budget(ctx)
+		if err != nil {
+			return follow.Synced{}, err
+		}
+		target = version{followed.Target, budget}
 	}
 	err := r.step(ctx, target)
 	complete := target.Root.Defined() && r.Applied == target && !r.Next.Root.Defined()
@@ -74,6 +78,12 @@ func (f Follower) Sync(ctx context.Context, followed api.Follow, saved string) (
 	kept.KeptBytes -= min(kept.KeptBytes, r.Refused.Bytes)
 	state, badState := json.Marshal(r.progress)
 	return follow.Synced{Complete: complete, State: string(state), Entries: kept}, errors.Join(err, badState)
+}
+
+// IsPinset reports whether root is the root of a valid index.
+func (f Follower) IsPinset(ctx context.Context, root api.Cid) bool {
+	_, err := pinindex.Open(ctx, f.deps.read, root.Cid)
+	return err == nil
 }
 
 // Remove unpins the follow's entries and indexes.
@@ -113,6 +123,12 @@ func (r *run) step(ctx context.Context, target version) error {
 	if err := r.verify(ctx, r.Applied, target); err != nil {
 		return err
 	}
+	if smaller, err := r.roomForIndex(ctx, target); err != nil {
+		return err
+	} else if smaller != r.Applied {
+		r.Next, r.Added = smaller, false
+		return nil
+	}
 	if err := r.pinIndex(ctx, target); err != nil {
 		return err
 	}
@@ -132,12 +148,11 @@ func (r *run) verify(ctx context.Context, trusted, v version) error {
 	if err != nil {
 		return err
 	}
-	namespace, _ := r.Pinset.Namespace(r.follow.Namespace)
-	switch size, quota := api.Bytes(to.Index.Totals().IndexBytes), api.Bytes(namespace.Quota.MaxBytes); {
-	case size > v.Budget:
-		return api.Errorf(api.CodeTooLarge, "the index of the pinset alone has %s, more than the budget of %s; follow it with a larger budget", size, v.Budget)
-	case quota > 0 && size > quota: // tenants choose the budget, and the blocks are fetched before they are charged
-		return api.Errorf(api.CodeOverQuota, "the index of the pinset alone has %s, more than the namespace's quota of %s; have max-bytes raised", size, quota)
+	switch size, budget := api.Bytes(to.Index.Totals().IndexBytes), r.follow.Options.MaxSize; {
+	case size > budget:
+		return api.Errorf(api.CodeTooLarge, "the index of the pinset alone has %s, more than the budget of %s; follow it with a larger budget", size, budget)
+	case size > v.Budget: // tenants choose the budget, and the blocks are fetched before they are charged
+		return api.Errorf(api.CodeOverQuota, "the index of the pinset alone has %s, but the namespace's quota leaves %s; have max-bytes raised", size, v.Budget)
 	}
 	return to.Index.Verify(ctx, r.read, from.Index)
 }

@@ -250,3 +250,43 @@ func TestRevertedUpdateUnpinsNoOldEntry(t *testing.T) {
 		t.Error("an old entry was unpinned and pinned again")
 	}
 }
+
+func TestQuotaLimitsTheBudget(t *testing.T) {
+	f := newFollowing(t, 1<<30)
+	f.maxBytes = 1_000_000
+	_, _ = f.Pin(t.Context(), api.PinRequest{Cid: api.NewCid(f.content(250_000))})
+	keeps := func(when string, want int) {
+		t.Helper()
+		if err := f.sync(); err != nil || !f.last.Complete || len(f.kept()) != want || f.last.Entries.Kept != uint64(want) {
+			t.Fatalf("%s: %d pins, want %d; %+v, %v", when, len(f.kept()), want, f.last, err)
+		}
+	}
+	f.publish(f.entries(20, 100_000)...)
+	keeps("beside another pin", 7)
+	f.publish(f.entries(20, 100_000)...)
+	keeps("after an update", 7)
+	f.maxBytes = 1_300_000
+	keeps("with a higher quota", 10)
+	f.maxBytes = 600_000
+	keeps("with a lower quota", 10)
+
+	f.publish(f.entries(20, 100_000)...)
+	f.last, _ = f.follower().Sync(t.Context(), f.follow, f.last.State)
+	if claims, _ := f.ClaimsOf("", f.follow.Target.Cid); len(claims) > 0 {
+		t.Error("the new index was pinned before there was room for it")
+	}
+	keeps("after an update over the quota", 3)
+}
+
+func TestIsPinset(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	written := f.publish(f.entries(1, 1000)...)
+	if !f.follower().IsPinset(t.Context(), f.follow.Target) {
+		t.Error("an index is not recognized")
+	}
+	for _, other := range []cid.Cid{written[0], f.content(1)} {
+		if f.follower().IsPinset(t.Context(), api.NewCid(other)) {
+			t.Errorf("%s is taken for an index", other)
+		}
+	}
+}

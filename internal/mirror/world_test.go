@@ -71,7 +71,9 @@ func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error
 	if w.refusal != nil && req.Options.Metadata[metaEntry] != "" {
 		return api.PinResult{}, w.refusal
 	}
-	return w.write(req.Cid, func() { w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options} })
+	return w.write(req.Cid, func() {
+		w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options, Bytes: w.sizeOf[req.Cid.Cid]}
+	})
 }
 
 func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, error) {
@@ -159,7 +161,11 @@ func (w *world) Lease(context.Context) (func(), error)           { return func()
 func (w *world) Namespaces() []api.Namespace                     { return []api.Namespace{{Name: api.DefaultNamespace}} }
 
 func (w *world) Namespace(name string) (api.Namespace, bool) {
-	return api.Namespace{Name: name, Quota: api.Quota{MaxBytes: w.maxBytes}}, name == api.DefaultNamespace
+	namespace := api.Namespace{Name: name, Quota: api.Quota{MaxBytes: w.maxBytes}}
+	for _, claim := range w.where(func(api.Claim) bool { return true }) {
+		namespace.Usage.Bytes += claim.Bytes
+	}
+	return namespace, name == api.DefaultNamespace
 }
 
 func (w *world) Applied() uint64 {

@@ -206,3 +206,43 @@ func TestFollowerMissesAPublication(t *testing.T) {
 		t.Errorf("the follower's node resolves %s, want %s", got, want)
 	}
 }
+
+// A budget above the namespace's quota keeps what fits the quota, also through an update.
+func TestFollowerWithinAQuota(t *testing.T) {
+	t.Parallel()
+	origin := newCluster(t, 1, collaborating())
+	source := origin.peers[0]
+	add := func(i byte) {
+		content := make([]byte, 30_000)
+		_, _ = rand.NewChaCha8([32]byte{i}).Read(content) // never fails
+		if _, err := source.addBytes(t.Context(), content, api.NewAddParams()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range byte(6) {
+		add(i)
+	}
+	name := strings.TrimSpace(source.mustCtl(time.Minute, "pinset", "publish", "-Q"))
+	id, err := source.rest.ID(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	follower := newCluster(t, 1, collaborating()).peers[0]
+	follower.mustCtl(time.Minute, "namespace", "create", "team", "--max-bytes", "110kB")
+	follower.mustCtl(time.Minute, "follow", "add", name, "--namespace", "team", "--budget", "1GB", "--interval", "1s",
+		"--origin", fmt.Sprintf("%s/p2p/%s", loopback(source.ports.swarm), id.IPFS.ID))
+	keeps := func(want string) {
+		eventually(t, 30*time.Second, want, func(context.Context) error {
+			if out := follower.mustCtl(time.Minute, "follow", "ls", "--all-namespaces"); !strings.Contains(out, "| current |") || !strings.Contains(out, want) {
+				return fmt.Errorf("follow ls: %s", out)
+			}
+			return nil
+		})
+	}
+	keeps("keeps 3 of 6 entries")
+	add(6)
+	keeps("keeps 3 of 7 entries")
+	follower.mustCtl(time.Minute, "namespace", "update", "team", "--max-bytes", "75kB")
+	add(7)
+	keeps("keeps 2 of 8 entries")
+}
