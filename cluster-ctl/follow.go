@@ -71,6 +71,8 @@ func (p *program) parseFollowSpec(c *cli.Context) (spec api.FollowSpec, err erro
 	switch {
 	case spec.Keep < 1:
 		return spec, usagef("--keep must be at least 1")
+	case spec.Pinset && c.IsSet("keep"):
+		return spec, usagef("a followed pinset keeps only its current version; omit --keep")
 	case interval < api.MinFollowInterval:
 		return spec, usagef("--interval must be at least 1s")
 	case c.IsSet("budget") && c.IsSet("max-size"):
@@ -160,8 +162,16 @@ func followLsCommand(p *program) *cli.Command {
 		ArgsUsage: "[/ipns/NAME]",
 		Description: "With a name, also lists its versions and its IPNS record. The age is the time since the cluster first saw the newest " +
 			"complete version.\n\nExample:\n  cluster-ctl follow ls /ipns/docs.example.org",
+		Flags: []cli.Flag{allNamespacesFlag("list those of all namespaces; needs the scope admin")},
 		Action: func(c *cli.Context) error {
-			listing := show.Follows(time.Now(), c.String("namespace") == api.AllNamespaces)
+			all, err := p.applyAllNamespaces(c)
+			if err != nil {
+				return err
+			}
+			if all && c.Args().Present() {
+				return usagef("--all-namespaces lists every follow; omit the name, or use --namespace")
+			}
+			listing := show.Follows(time.Now(), all || c.String("namespace") == api.AllNamespaces)
 			if !c.Args().Present() {
 				return show.List(&p.Screen, p.cluster.Follows(c.Context), listing)
 			}

@@ -232,3 +232,34 @@ func TestPinsNothingIfTheRecordIsRemovedDuringALookup(t *testing.T) {
 		}
 	})
 }
+
+func TestErrorsNameTheMissingFlag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		plain := api.FollowSpec{Name: w.name}
+		pinset := api.FollowSpec{Name: w.name, Pinset: true, Options: api.PinOptions{MaxSize: 1000}}
+		refused := func(spec api.FollowSpec, want string) {
+			t.Helper()
+			if _, err := w.service.Add(t.Context(), spec); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
+		w.add(plain)
+		if f := w.after(0, w.name, api.FollowFailing); !strings.Contains(f.LastError, "--origin") {
+			t.Error(f.LastError)
+		}
+		w.publish(1, pathOf("index"))
+		if f := w.after(nextCheck, w.name, api.FollowFailing, "index"); !strings.Contains(f.LastError, "--budget") {
+			t.Error(f.LastError)
+		}
+		refused(pinset, "without --budget")
+		if err := w.service.Remove(t.Context(), w.name, false); err != nil {
+			t.Fatal(err)
+		}
+		w.add(pinset)
+		w.after(0, w.name, api.FollowCurrent, "index")
+		refused(plain, "give --budget again")
+		pinset.Keep = 2
+		refused(pinset, "omit keep")
+	})
+}

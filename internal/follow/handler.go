@@ -17,6 +17,8 @@ type PinsetHandler interface {
 	Sync(ctx context.Context, f api.Follow, saved string) (Synced, error)
 	// Remove unpins all that Sync has pinned. It is repeated until it succeeds.
 	Remove(ctx context.Context, f api.Follow, saved string) error
+	// IsPinset reports whether root is a published pinset. It is called for the targets of other follows.
+	IsPinset(ctx context.Context, root api.Cid) bool
 }
 
 // Synced is the result of PinsetHandler.Sync. Each change to it is a write to the log.

@@ -34,7 +34,7 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 	}
 	newest := versions[0]
 	if newest.complete() && len(versions) <= r.Keep {
-		return false, nil
+		return false, w.deps.checkNotPinset(ctx, r)
 	}
 	size, complete, err := w.progressOf(ctx, r, newest)
 	if !complete {
@@ -47,7 +47,19 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 		}
 		w.deps.Logger.Info("a new version of a followed name is complete", "namespace", r.namespace, "name", r.name, "cid", newest.Cid)
 	}
-	return false, w.deps.unpinVersions(ctx, versions[min(r.Keep, len(versions)):])
+	if err := w.deps.unpinVersions(ctx, versions[min(r.Keep, len(versions)):]); err != nil {
+		return false, err
+	}
+	return false, w.deps.checkNotPinset(ctx, r)
+}
+
+// checkNotPinset fails if the target of a plain follow is a published pinset, whose index does not link to its entries.
+func (d *Deps) checkNotPinset(ctx context.Context, r *record) error {
+	if d.Pinsets == nil || !d.Pinsets.IsPinset(ctx, r.Target) {
+		return nil
+	}
+	return api.Errorf(api.CodeInvalid, "the name points to a published pinset, and only its index is pinned; "+
+		"to pin its entries, remove the follow and add it again with --budget")
 }
 
 // pinTarget makes the target the newest version, and returns it followed by the complete older ones.

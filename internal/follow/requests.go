@@ -107,6 +107,8 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 	switch {
 	case api.IsDNSLink(spec.Name) && l.deps.DNS == nil:
 		return nil, errNoDNS(spec.Name)
+	case spec.Pinset && spec.Keep > 1:
+		return nil, api.Errorf(api.CodeInvalid, "a followed pinset keeps only its current version; omit keep")
 	case spec.Pinset && l.deps.Pinsets == nil:
 		return nil, errNoPinsets()
 	case spec.Interval() < api.MinTenantFollowInterval && !caller.May(api.ScopeAdmin):
@@ -120,8 +122,11 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 		return nil, err
 	case r.Removing:
 		return nil, api.Errorf(api.CodeConflict, "the follow of %s is still being removed; try again when 'cluster-ctl follow ls' no longer lists it", key.name)
-	case r.Pinset != spec.Pinset:
-		return nil, api.Errorf(api.CodeConflict, "%s is already followed with pinset=%t; remove the follow to change that", key.name, r.Pinset)
+	case r.Pinset && !spec.Pinset:
+		return nil, api.Errorf(api.CodeConflict, "%s is followed as a pinset with a budget of %s; to change its settings, give --budget again "+
+			"(in the API, pinset and max-size)", key.name, r.options.MaxSize)
+	case !r.Pinset && spec.Pinset:
+		return nil, api.Errorf(api.CodeConflict, "%s is already followed without --budget; to follow it as a pinset, first run 'cluster-ctl follow rm %[1]s'", key.name)
 	case (spec.Keep < r.Keep || r.Pinset && !spec.Options.Same(r.options)) && !caller.May(api.ScopeUnpin):
 		return nil, api.Errorf(api.CodeForbidden, "%s is already followed, and these settings could unpin content, which needs the scope unpin", key.name)
 	}

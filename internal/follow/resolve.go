@@ -2,6 +2,8 @@ package follow
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -68,6 +70,12 @@ func (d *Deps) lookup(ctx context.Context, r *record, name string, out *resoluti
 		return d.lookupDNSLink(ctx, name)
 	}
 	data, err := d.Names.NameRecord(ctx, name)
+	if errors.Is(err, api.ErrNotFound) {
+		if len(r.options.Origins) > 0 {
+			return "", fmt.Errorf("%w; also check that the node given with --origin is reachable", err)
+		}
+		return "", fmt.Errorf("%w; if the publisher is not in the public DHT, give its address with --origin", err)
+	}
 	if err != nil {
 		return "", err
 	}

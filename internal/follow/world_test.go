@@ -61,7 +61,7 @@ func newWorld(t *testing.T) *world {
 // elect replaces the leader with one that remembers nothing.
 func (w *world) elect() {
 	w.resign()
-	deps := Deps{Cluster: w, Pinset: w, Names: w, DNS: w.lookupTXT, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	deps := Deps{Cluster: w, Pinset: w, Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
 	w.leader, w.service = leader, NewService(deps, leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -213,3 +213,12 @@ func (w *world) Barrier(context.Context) error                      { return nil
 func (w *world) RecordAudit(context.Context, string, string) error  { return nil }
 func (w *world) HasClaims() bool                                    { return true }
 func (w *world) Namespaces() []api.Namespace                        { return []api.Namespace{{Name: api.DefaultNamespace}} }
+
+// pinsets takes the content "index" for a published pinset without entries.
+type pinsets struct{}
+
+func (pinsets) Sync(context.Context, api.Follow, string) (Synced, error) {
+	return Synced{Complete: true}, nil
+}
+func (pinsets) Remove(context.Context, api.Follow, string) error { return nil }
+func (pinsets) IsPinset(_ context.Context, root api.Cid) bool    { return root == content("index") }
