@@ -145,7 +145,7 @@ func badCommands(t *testing.T, p *testPeer) {
 		{"pin add --colour blue " + someCid, 1, "colour"},
 		{"pin rm " + someCid, 2, "404"},
 		{"pin update " + someCid + " " + someCid, 2, "pinset"},
-		{"peers rm peer0", 1, "peer0"},
+		{"peers rm no-such-peer", 1, "no-such-peer"},
 		{"peers rm 12D3KooWEwHpUvuCFaAkzi72it2UgiegkVkiBhPZyoZLvck7amTh", 2, "404"},
 		{"add /no/such/file", 1, "/no/such/file"},
 		{"add /tmp", 1, "use -r"},
