@@ -24,7 +24,9 @@ const (
 	recordLifetime = 30 * 24 * time.Hour
 	recordTTL      = time.Minute
 	renewInterval  = time.Hour
-	putTimeout     = time.Minute
+	// A node that has just started may have no DHT peers, and then stores a record only locally without an error.
+	firstRenewal = time.Minute
+	putTimeout   = time.Minute
 )
 
 // Lead keeps every publication current until ctx is cancelled.
@@ -67,7 +69,8 @@ type worker struct {
 	namespace string
 	builder   *builder
 	announced api.Cid // the root in the last IPNS record
-	renewed   time.Time
+	renewAt   time.Time
+	repeatAt  time.Time // when the node has had time to find peers; zero before the first record
 }
 
 // maintain keeps a publication current while it exists, and then unpins its indexes.
@@ -175,7 +178,7 @@ func (w *worker) announce(ctx context.Context) error {
 	}
 	publication, err := w.change(ctx, func(p *api.Publication) { p.Name = name }) // a restored cluster has another secret
 	now := w.Wall()
-	if err != nil || !publication.Root.Defined() || publication.Root == w.announced && now.Sub(w.renewed) < renewInterval {
+	if err != nil || !publication.Root.Defined() || publication.Root == w.announced && now.Before(w.renewAt) {
 		return err
 	}
 	record, err := ipnsrecord.Sign(key, api.Path("/ipfs/"+publication.Root.String()), publication.Sequence, now.Add(recordLifetime), recordTTL)
@@ -187,6 +190,11 @@ func (w *worker) announce(ctx context.Context) error {
 	if err := w.names.PutNameRecord(ctx, name, record); err != nil {
 		return fmt.Errorf("publish the IPNS record: %w", err)
 	}
-	w.announced, w.renewed = publication.Root, now
+	if w.repeatAt.IsZero() {
+		w.repeatAt = now.Add(firstRenewal)
+	}
+	if w.announced, w.renewAt = publication.Root, now.Add(renewInterval); now.Before(w.repeatAt) {
+		w.renewAt = w.repeatAt
+	}
 	return nil
 }

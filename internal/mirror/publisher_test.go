@@ -89,3 +89,20 @@ func TestPublisher(t *testing.T) {
 		}
 	})
 }
+
+// The first record may have reached no other node, so it is sent again soon.
+func TestFirstRecordIsRepeatedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		p, stop := w.lead(t)
+		defer stop()
+		start := time.Now()
+		if _, err := p.Publish(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(renewInterval / 2)
+		if signed := w.wantPublished(t).Expires.Add(-recordLifetime).Sub(start); signed < firstRenewal || signed > 2*firstRenewal {
+			t.Errorf("the last record was signed after %s, want about %s", signed, firstRenewal)
+		}
+	})
+}
