@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -40,9 +39,6 @@ func orbitDBPinCommand(p *program) *cli.Command {
 				return err
 			}
 			db, err := p.cluster.PinOrbitDB(c.Context, request)
-			if api.CodeOf(err) == api.CodeInvalid && strings.HasSuffix(err.Error(), "give the heads of its log") {
-				err = fmt.Errorf("%w with --head CID", err)
-			}
 			return printResult(&p.Screen, db, err, show.PinnedOrbitDB)
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/restapi/fake"
 )
 
 const (
@@ -16,11 +17,12 @@ const (
 )
 
 // fakeOrbitDB has one database.
-type fakeOrbitDB struct{}
+type fakeOrbitDB struct{ service *fake.Service }
 
-func (fakeOrbitDB) Get(context.Context, api.Cid) (api.OrbitDB, error) {
+func (f fakeOrbitDB) Get(ctx context.Context, _ api.Cid) (api.OrbitDB, error) {
+	_, err := f.service.ID(ctx)
 	return api.OrbitDB{OrbitDBLog: api.OrbitDBLog{Address: "/orbitdb/" + exampleManifest, Heads: []string{exampleHead}, Entries: 1},
-		Name: "database", Type: "keyvalue", Bytes: 1733, Indexes: []api.Cid{cidA}}, nil
+		Name: "database", Type: "keyvalue", Bytes: 1733, Indexes: []api.Cid{cidA}}, err
 }
 
 func (f fakeOrbitDB) Pin(ctx context.Context, request api.OrbitDBRequest) (api.OrbitDB, error) {
@@ -33,7 +35,10 @@ func (f fakeOrbitDB) List(ctx context.Context) iter.Seq2[api.OrbitDB, error] {
 	return func(yield func(api.OrbitDB, error) bool) { yield(f.Get(ctx, api.Cid{})) }
 }
 
-func (fakeOrbitDB) Unpin(context.Context, api.Cid, bool, string) error { return nil }
+func (f fakeOrbitDB) Unpin(ctx context.Context, _ api.Cid, _ bool, _ string) error {
+	_, err := f.service.ID(ctx)
+	return err
+}
 
 func TestOrbitDBPinRejectsInputThatItWouldIgnore(t *testing.T) {
 	server := serve(t, exampleService())

@@ -180,7 +180,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
-		OrbitDB:  fakeOrbitDB{},
+		OrbitDB:  fakeOrbitDB{service},
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
 		Publications: fakePublications{service},

@@ -91,7 +91,8 @@ func (u update) extend(ctx context.Context) (x, base index, err error) {
 	case !u.deps.Cluster.ClaimsEnabled():
 		return x, base, api.Errorf(api.CodeUnsupported, "OrbitDB databases need command version %d; upgrade every peer and unset cluster.hold_version", api.NamespacesSince)
 	case len(pins)+len(u.request.Heads)+len(u.request.AccessHeads) == 0:
-		return x, base, api.Errorf(api.CodeInvalid, "%s is not pinned yet, and an address does not lead to the entries; give the heads of its log", u.address)
+		return x, base, api.Errorf(api.CodeInvalid, "%s is not pinned yet, and an address does not lead to the entries; "+
+			"give the heads of its log (--head in cluster-ctl)", u.address)
 	}
 	indexes, err := u.completeIndexes(ctx, u.blocks, pins)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -60,10 +59,8 @@ func explainNameError(err error) error {
 	switch api.CodeOf(err) {
 	case api.CodeForbidden:
 		// The peer's own message recommends a token that a namespace cannot have.
-		if strings.Contains(err.Error(), "needs the scope node") {
-			return api.Errorf(api.CodeForbidden, "forbidden: an IPNS name needs the scope node, which this token lacks and only tokens "+
-				"of the namespace default can have; use --no-ipns to change the site without its name")
-		}
+		return api.Errorf(api.CodeForbidden, "forbidden: an IPNS name needs the scope node, which this token lacks and only tokens "+
+			"of the namespace default can have; use --no-ipns to change the site without its name")
 	case api.CodeNotFound, api.CodeUnsupported:
 		return fmt.Errorf("%w; upgrade the peer, or publish with --no-ipns", err)
 	}
