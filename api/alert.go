@@ -87,6 +87,7 @@ const (
 	AlertSettings     = "settings"    // the settings could not be reloaded
 	AlertPinsLost     = "lost"        // the peer has lost blocks of its pins
 	AlertPinsUnmended = "unmended"    // the peer has lost blocks that no other peer can supply
+	AlertFollow       = "follow"      // a followed name has been failing for a long time
 	AlertUnproven     = "unproven"    // another peer failed a storage proof
 	AlertPinsUnusable = "unusable"    // the peer is allocated content that can never be pinned
 )

@@ -25,9 +25,6 @@ const (
 	maxFollowOptions = 2048 // bytes of the pin options as a query string
 )
 
-// AlertFollow is the name of the alert for a follow that has been failing for a long time.
-const AlertFollow = "follow"
-
 // FollowSpec says which name to follow, and how.
 type FollowSpec struct {
 	Name string `json:"name"` // /ipns/KEY or /ipns/DOMAIN

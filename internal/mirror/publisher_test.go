@@ -22,11 +22,18 @@ func (w *world) lead(t *testing.T) (p *Publisher, stop func()) {
 	return p, func() { cancel(); synctest.Wait() }
 }
 
+// pass advances the clock. It first takes the lock, so that what the test read or wrote without it
+// happens before the goroutines that timers wake.
+func (w *world) pass(d time.Duration) {
+	w.lock()()
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 // wantPublished waits, and checks the names in the index that the IPNS record points to.
 func (w *world) wantPublished(t *testing.T, want ...string) api.NameRecord {
 	t.Helper()
-	time.Sleep(time.Minute + tick/3)
-	synctest.Wait()
+	w.pass(time.Minute + tick/3)
 	var names []string
 	index, err := pinindex.Open(t.Context(), w.Block, cid.MustParse(string(w.record.Value)))
 	if err == nil {
@@ -68,7 +75,7 @@ func TestPublisher(t *testing.T) {
 		p, stop = w.lead(t)
 		defer stop()
 		second := w.wantPublished(t, "b", "c")
-		time.Sleep(renewInterval)
+		w.pass(renewInterval)
 		renewed := w.wantPublished(t, "b", "c")
 		if second.Name != first.Name || second.Sequence <= first.Sequence || !renewed.Expires.After(second.Expires) {
 			t.Errorf("records %+v, %+v, %+v", first, second, renewed)
@@ -100,7 +107,7 @@ func TestFirstRecordIsRepeatedOnce(t *testing.T) {
 		if _, err := p.Publish(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(renewInterval / 2)
+		w.pass(renewInterval / 2)
 		if signed := w.wantPublished(t).Expires.Add(-recordLifetime).Sub(start); signed < firstRenewal || signed > 2*firstRenewal {
 			t.Errorf("the last record was signed after %s, want about %s", signed, firstRenewal)
 		}

@@ -171,16 +171,14 @@ func TestVerdicts(t *testing.T) {
 
 func TestEveryAlertHasARemedy(t *testing.T) {
 	found := 0
-	for _, path := range []string{"../../api/alert.go", "../../api/follow.go"} {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for node := range ast.Preorder(file) {
-			if spec, ok := node.(*ast.ValueSpec); ok && strings.HasPrefix(spec.Names[0].Name, "Alert") {
-				if found++; alertKinds[strings.Trim(spec.Values[0].(*ast.BasicLit).Value, `"`)].remedy == "" {
-					t.Errorf("api.%s is missing from alertKinds", spec.Names[0].Name)
-				}
+	file, err := parser.ParseFile(token.NewFileSet(), "../../api/alert.go", nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.ValueSpec); ok && strings.HasPrefix(spec.Names[0].Name, "Alert") {
+			if found++; alertKinds[strings.Trim(spec.Values[0].(*ast.BasicLit).Value, `"`)].remedy == "" {
+				t.Errorf("api.%s is missing from alertKinds", spec.Names[0].Name)
 			}
 		}
 	}

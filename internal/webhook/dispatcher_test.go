@@ -33,24 +33,24 @@ func TestEventsAreSelected(t *testing.T) {
 		all := w.add(api.Webhook{ID: "all", AllNamespaces: true}, &receiver{})
 		alerts := w.add(api.Webhook{ID: "alerts", Types: []api.EventType{api.EventAlertStarted}}, &receiver{})
 		w.pin(home, 2) // read by each endpoint
-		pass(time.Second)
+		w.pass(time.Second)
 		w.pin(home, 2) // offered to all endpoints
 		w.pin("a", 3)
 		w.apply(state.RecordEventsCommand{Events: []api.Event{{Type: api.EventAlertStarted, Time: time.Now(), Alert: "backup"}}}.Encode())
-		pass(100 * time.Millisecond)
+		w.pass(100 * time.Millisecond)
 		if w.expect(own, 2, 5)+w.expect(tenant, 6, 8)+w.expect(all, 2, 8) > 0 || len(all.accepted) != 7 {
 			t.Error("a message was repeated, or had a type that was not selected")
 		}
 		if len(alerts.accepted) != 1 || alerts.accepted[0].Data.Alert != "backup" {
 			t.Errorf("alerts: %+v", alerts.accepted)
 		}
-		pass(10 * time.Second)
+		w.pass(10 * time.Second)
 		if s := w.status("own"); s.Delivered != 4 || s.State != api.WebhookActive || s.Cursor != w.LastEvent() {
 			t.Errorf("status %+v", s)
 		}
 		index := w.Applied()
 		w.elect()
-		if pass(time.Hour); w.Applied() != index || w.expect(own, 2, 5) > 0 {
+		if w.pass(time.Hour); w.Applied() != index || w.expect(own, 2, 5) > 0 {
 			t.Error("an idle leader wrote to the log or sent a message")
 		}
 	})
@@ -62,11 +62,11 @@ func TestSlowEndpointsDelayNoOther(t *testing.T) {
 		good := w.add(api.Webhook{ID: "good"}, &receiver{latency: 50 * time.Millisecond})
 		down := w.add(api.Webhook{ID: "down"}, &receiver{respond: responding(0)})
 		w.add(api.Webhook{ID: "hanging"}, &receiver{latency: requestTimeout, respond: responding(0)})
-		pass(time.Second)
+		w.pass(time.Second)
 		index := w.Applied()
 		w.pin(home, 6000)
 		entries := w.Applied() - index
-		pass(2 * time.Second)
+		w.pass(2 * time.Second)
 		if w.expect(good, 1, 6000) > 0 || good.busiest > maxConcurrency || len(down.attempts) > 10 {
 			t.Errorf("%d concurrent requests; %d to the endpoint that is down", good.busiest, len(down.attempts))
 		}
@@ -86,7 +86,7 @@ func TestConcurrencyIsShared(t *testing.T) {
 			all = append(all, w.add(api.Webhook{ID: fmt.Sprint(i)}, &receiver{latency: 10 * time.Second}))
 		}
 		w.pin(home, 300)
-		pass(55 * time.Second)
+		w.pass(55 * time.Second)
 		total := 0
 		for _, r := range all {
 			total += r.active
@@ -101,7 +101,7 @@ func TestRetrySchedule(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		r := w.add(api.Webhook{ID: "h"}, &receiver{respond: responding(http.StatusInternalServerError)})
 		w.pin(home, 1)
-		pass(20 * time.Second)
+		w.pass(20 * time.Second)
 		list, status := w.failures("h"), w.status("h")
 		if len(list) != 1 || list[0].Attempts != 2 || list[0].Type != api.EventPinAccepted || !strings.Contains(list[0].Error, "500") ||
 			status.State != api.WebhookFailing || status.Retrying != 1 || status.Cursor != w.LastEvent() {
@@ -109,7 +109,7 @@ func TestRetrySchedule(t *testing.T) {
 		}
 		w.locked(func() { w.floor = w.LastEvent() }) // a retry does not need the event log
 		w.elect()
-		pass(90 * time.Hour)
+		w.pass(90 * time.Hour)
 		if len(r.attempts) != len(retryDelays)+1 || len(r.bodies) != 1 {
 			t.Fatalf("%d attempts with %d IDs", len(r.attempts), len(r.bodies))
 		}
@@ -123,7 +123,7 @@ func TestRetrySchedule(t *testing.T) {
 		}
 		w.locked(func() { r.respond = nil })
 		w.apply(retry("h"))
-		pass(2 * time.Second)
+		w.pass(2 * time.Second)
 		w.expect(r, 1, 1)
 		if status = w.status("h"); len(w.failures("h")) != 0 || status.Abandoned != 0 || status.Delivered != 1 || status.State != api.WebhookActive {
 			t.Errorf("status %+v", status)
@@ -145,12 +145,12 @@ func TestOutage(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		r := w.add(api.Webhook{ID: "h"}, &receiver{latency: time.Millisecond, respond: responding(0)})
 		w.pin(home, 2000)
-		pass(3 * time.Hour)
+		w.pass(3 * time.Hour)
 		if len(r.attempts) > 200 || w.status("h").Abandoned > 0 {
 			t.Errorf("%d attempts; status %+v", len(r.attempts), w.status("h"))
 		}
 		w.locked(func() { r.respond = nil })
-		pass(maxPause + 2*time.Second)
+		w.pass(maxPause + 2*time.Second)
 		if w.expect(r, 1, 2000) > 0 || len(w.failures("h")) > 0 {
 			t.Errorf("messages were repeated, or %d are still listed", len(w.failures("h")))
 		}
@@ -168,7 +168,7 @@ func TestRejectedMessages(t *testing.T) {
 			return Result{Status: http.StatusOK}
 		}})
 		w.pin(home, 2*rejected)
-		pass(10 * time.Minute)
+		w.pass(10 * time.Minute)
 		s := w.status("h")
 		if len(r.accepted) != rejected || s.Retrying > maxRetrying || s.Retrying+s.Abandoned != rejected || s.Abandoned < 200 ||
 			len(w.failures("h")) != int(s.Retrying)+maxAbandoned {
@@ -181,16 +181,16 @@ func TestGoneDisables(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		r := w.add(api.Webhook{ID: "h"}, &receiver{respond: responding(http.StatusGone)})
 		w.pin(home, 1)
-		pass(2 * time.Second)
+		w.pass(2 * time.Second)
 		w.pin(home, 9)
-		pass(time.Minute)
+		w.pass(time.Minute)
 		w.elect()
-		if pass(time.Minute); len(r.attempts) != 1 || w.status("h").State != api.WebhookDisabled {
+		if w.pass(time.Minute); len(r.attempts) != 1 || w.status("h").State != api.WebhookDisabled {
 			t.Fatalf("%d attempts; status %+v", len(r.attempts), w.status("h"))
 		}
 		w.locked(func() { r.respond = nil })
 		w.apply(retry("h"))
-		pass(2 * time.Second)
+		w.pass(2 * time.Second)
 		w.expect(r, 1, 10)
 	})
 }
@@ -201,13 +201,13 @@ func TestRetryAfterPauses(t *testing.T) {
 			return Result{Status: http.StatusTooManyRequests, Problem: "busy", RetryAfter: time.Minute}
 		}})
 		w.pin(home, 1)
-		pass(time.Second)
+		w.pass(time.Second)
 		w.locked(func() { r.respond = nil })
 		w.pin(home, 1)
-		if pass(58 * time.Second); len(r.attempts) != 1 {
+		if w.pass(58 * time.Second); len(r.attempts) != 1 {
 			t.Errorf("%d attempts during the pause", len(r.attempts))
 		}
-		pass(2 * time.Second)
+		w.pass(2 * time.Second)
 		w.expect(r, 1, 2)
 	})
 }
@@ -221,7 +221,7 @@ func TestGapIsReported(t *testing.T) {
 		w.floor = w.LastEvent()
 		w.pin(home, 2)
 		w.elect()
-		pass(time.Second)
+		w.pass(time.Second)
 		w.expect(r, 6, 7)
 		at := slices.IndexFunc(r.accepted, func(m api.WebhookMessage) bool { return m.Type == api.EventWebhookGap })
 		if at < 0 || r.accepted[at].Data.ID != w.floor || !strings.Contains(r.accepted[at].Data.Message, after.String()) {
@@ -237,12 +237,12 @@ func TestGapIsReported(t *testing.T) {
 func TestSkippedEventsLeaveNoGap(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		r := w.add(api.Webhook{ID: "h", Types: []api.EventType{api.EventPinFailed}}, &receiver{})
-		pass(time.Second)
+		w.pass(time.Second)
 		w.pin(home, 1000)
-		pass(skipCommits * commitInterval)
+		w.pass(skipCommits * commitInterval)
 		w.locked(func() { w.floor = w.LastEvent() })
 		w.elect()
-		if pass(time.Minute); len(r.attempts) > 0 {
+		if w.pass(time.Minute); len(r.attempts) > 0 {
 			t.Errorf("messages: %+v", r.accepted)
 		}
 	})
@@ -252,10 +252,10 @@ func TestRemovedNamespaceGetsNoEventsOfItsSuccessor(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.apply(createNamespace("a"))
 		r := w.add(api.Webhook{ID: "h", Namespace: "a"}, &receiver{})
-		pass(time.Second)
+		w.pass(time.Second)
 		w.apply(state.RemoveNamespaceCommand{Name: "a", At: time.Now()}.Encode(), createNamespace("a"))
 		w.pin("a", 1)
-		if pass(time.Minute); len(r.attempts) > 0 || len(w.dispatcher.running()) > 0 {
+		if w.pass(time.Minute); len(r.attempts) > 0 || len(w.dispatcher.running()) > 0 {
 			t.Errorf("messages: %+v", r.accepted)
 		}
 	})
@@ -283,7 +283,7 @@ func TestRandomFaults(t *testing.T) {
 						}
 					})
 					w.pin(home, random.IntN(100))
-					pass(time.Duration(random.IntN(4000)) * time.Millisecond)
+					w.pass(time.Duration(random.IntN(4000)) * time.Millisecond)
 					if fault := random.IntN(10); fault < 3 {
 						w.elect()
 					} else if fault == 3 {
@@ -291,7 +291,7 @@ func TestRandomFaults(t *testing.T) {
 					}
 				}
 				w.locked(func() { r.respond, w.logErr = nil, nil })
-				pass(time.Hour)
+				w.pass(time.Hour)
 				w.expect(r, 1, w.pins)
 				if s := w.status("h"); s.Retrying != 0 || len(w.failures("h")) > 0 || s.Cursor != w.LastEvent() {
 					t.Errorf("status %+v", s)

@@ -188,8 +188,10 @@ func (w *world) pin(namespace string, n int) {
 	}
 }
 
-// pass lets simulated time pass, and waits until everything that was due has happened.
-func pass(d time.Duration) {
+// pass advances the clock. It first takes the lock, so that what the test read or wrote without it
+// happens before the goroutines that timers wake.
+func (w *world) pass(d time.Duration) {
+	w.locked(func() {})
 	time.Sleep(d)
 	synctest.Wait()
 }
