@@ -20,8 +20,8 @@ const (
 
 // Entry describes a file, a directory or other content.
 type Entry struct {
-	// Name is the name in the directory, or else the last segment of the path. It is chosen by whoever
-	// made the directory and can be any text, including "..".
+	// Name is the name in the directory, or else the last segment of the path. It is untrusted
+	// input and can be any text, including "..".
 	Name string    `json:"name"`
 	Cid  Cid       `json:"cid"`
 	Type EntryType `json:"type"` // file, directory, symlink, other (not UnixFS) or unknown (missing or denied)

@@ -170,7 +170,7 @@ func (r *importRun) run(c *cli.Context, dry bool) error {
 	return err
 }
 
-// wait waits for the source's pins, including those that an earlier run stored.
+// wait waits for the source's pins, including those that were already in the pinset.
 func (r *importRun) wait(c *cli.Context) error {
 	if len(r.present) > 0 {
 		for pin, err := range r.cluster.Allocations(c.Context, api.PinFilter{}) {

@@ -99,8 +99,7 @@ func (p *program) updateArgs(c *cli.Context) (from api.Cid, path string, err err
 	case c.NArg() == 2:
 		from, err = parseCid(c.Args().First())
 	default:
-		err = usagef("%s takes the existing CID and the new CID or path, got %d arguments; --from-name can replace the first",
-			c.Command.HelpName, c.NArg())
+		err = usagef("%s takes the existing CID and the new CID or path; --from-name can replace the first", c.Command.HelpName)
 	}
 	if err != nil {
 		return from, "", err

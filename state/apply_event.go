@@ -21,9 +21,9 @@ func (l *eventLog) add(event *statepb.Event) {
 // recordsEvents reports whether the cluster has enabled the command version that has events.
 func (t *tx) recordsEvents() bool { return layout.EnabledVersion(t.meta) >= api.EventsSince }
 
-// isCreatedAnew reports whether the options of a pin or claim are new or have a new creation time. That always
+// isNewOrRecreated reports whether the options of a pin or claim are new or have a new creation time. That always
 // counts as an acceptance, because the leader stops waiting for a claim whose creation time has changed.
-func isCreatedAnew(old, next *statepb.Pin) bool {
+func isNewOrRecreated(old, next *statepb.Pin) bool {
 	return old == nil || layout.CompareCreated(old, next) != 0
 }
 
@@ -33,7 +33,7 @@ func (t *tx) claimChanged(c []byte, change claimChange, op *statepb.ClaimOp, req
 	switch ref := layout.RefOf(change.claim()); {
 	case change.next == nil:
 		t.pinRemoved(c, ref, change.old.Options, op.By, op.At)
-	case requested && op.By != nil || isCreatedAnew(change.old.GetOptions(), change.next.Options):
+	case requested && op.By != nil || isNewOrRecreated(change.old.GetOptions(), change.next.Options):
 		t.pinAccepted(c, ref, change.next.Options, change.old != nil, op.At)
 	}
 }

@@ -45,7 +45,7 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	}
 	t.requests.record(op.Request, s, s.value, nil, false)
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
-	if len(claims) == 0 && (op.By != nil || isCreatedAnew(old, op.Pin)) {
+	if len(claims) == 0 && (op.By != nil || isNewOrRecreated(old, op.Pin)) {
 		t.pinAccepted(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, op.Pin, old != nil, op.At)
 	}
 	return t.success(c, op.Pin), nil

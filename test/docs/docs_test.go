@@ -14,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -54,9 +55,13 @@ func TestCommandsOfPages(t *testing.T) {
 			}
 			shell := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script.String())
 			shell.Dir = root
+			before, _ := filepath.Glob(root + "/*")
 			out, err := shell.CombinedOutput()
 			if err != nil {
 				t.Fatalf("the last command failed: %v\n%s", err, out)
+			}
+			if after, _ := filepath.Glob(root + "/*"); !slices.Equal(after, before) {
+				t.Errorf("the commands leave files in the checkout; use mktemp. It has %v", after)
 			}
 			t.Logf("%s", out)
 			if page == "README.md" && !bytes.Contains(out, []byte("PINNED")) {
