@@ -38,6 +38,9 @@ type Repair struct {
 	Moving  bool   // moves are being attempted
 }
 
+// maxObserved is the most events in one command. With the longest texts they fit in a log entry of 512 KiB.
+const maxObserved = 128
+
 // Observer records the changes of peers, alerts and repairs during one leadership term. It compares what it
 // sees with the last recorded event about each, so a change of leader neither loses nor repeats one. The
 // caller sets all exported fields.
@@ -113,6 +116,7 @@ func (o *Observer) round(ctx context.Context) error {
 	if len(events) == 0 || ctx.Err() != nil { // a leader that steps down drops its alerts
 		return nil
 	}
+	events = events[:min(len(events), maxObserved)] // the next round finds the rest again
 	for i, now := 0, o.Wall(); i < len(events); i++ {
 		events[i].Time = now
 	}

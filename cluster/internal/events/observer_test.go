@@ -2,6 +2,8 @@ package events
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +37,25 @@ func (w *alertWorld) expect(t *testing.T, period time.Duration, want api.EventTy
 	}
 	if got != want {
 		t.Errorf("within %s: event %q, want %q", period, got, want)
+	}
+}
+
+// The alerts of one round can exceed a log entry. If the round failed for that, so would every later one.
+func TestManyLongAlertsAreRecorded(t *testing.T) {
+	log, alerts := newLocalLog(t), make([]api.Alert, 600)
+	for i := range alerts {
+		alerts[i] = api.Alert{Name: api.AlertDamage, Subject: strconv.Itoa(i), Message: strings.Repeat("x", maxMessage)}
+	}
+	o := &Observer{State: log.Pinset, Log: log, Wall: time.Now, Alerts: func() []api.Alert { return alerts },
+		Views: func() []api.PeerView { return nil }, Repairs: func() []Repair { return nil }}
+	for range 10 {
+		if err := o.round(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	started, _, err := log.Events(api.EventID{}, api.EventFilter{Types: []api.EventType{api.EventAlertStarted}}, 3*len(alerts))
+	if err != nil || len(started) != len(alerts) {
+		t.Errorf("%d of %d alerts were recorded: %v", len(started), len(alerts), err)
 	}
 }
 

@@ -35,6 +35,30 @@ func (l localLog) Propose(_ context.Context, cmd agreement.Command) (*state.Resu
 	return result, nil
 }
 
+func hash(i int) multihash.Multihash {
+	sum, _ := multihash.Sum(fmt.Append(nil, i), multihash.SHA2_256, -1) // a known hash function cannot fail
+	return sum
+}
+
+// newLocalLog returns the log of a new cluster that records events.
+func newLocalLog(t *testing.T) localLog {
+	pinset, err := state.Open(vfs.NewMem(), "state")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = pinset.Close() })
+	log, founder := localLog{pinset}, api.Member{CommandVersion: state.CommandVersion}
+	if err := founder.ID.UnmarshalBinary(hash(-1)); err != nil {
+		t.Fatal(err)
+	}
+	for _, cmd := range []agreement.Command{state.InitClusterCommand{ClusterID: "c", Member: founder}, state.RaiseVersionCommand{Version: api.EventsSince}} {
+		if _, err := log.Propose(t.Context(), cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return log
+}
+
 // failingHolder reports that every pin has failed with this message.
 type failingHolder string
 
@@ -53,21 +77,9 @@ func (failingHolder) StatusOfClaim(_ api.Claim, _ api.Pin, info api.GlobalPinInf
 // The outcomes of one round can exceed a log entry. If the round failed for that, so would every later one.
 func TestManyLongFailuresAreRecorded(t *testing.T) {
 	const count = 1000
-	pinset, err := state.Open(vfs.NewMem(), "state")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer pinset.Close()
-	log, now := localLog{pinset}, time.Unix(1e9, 0)
-	hash := func(i int) multihash.Multihash {
-		sum, _ := multihash.Sum(fmt.Append(nil, i), multihash.SHA2_256, -1) // a known hash function cannot fail
-		return sum
-	}
-	founder := api.Member{CommandVersion: state.CommandVersion}
-	if err := founder.ID.UnmarshalBinary(hash(-1)); err != nil {
-		t.Fatal(err)
-	}
-	commands := []agreement.Command{state.InitClusterCommand{ClusterID: "c", Member: founder}, state.RaiseVersionCommand{Version: api.EventsSince}}
+	log, now := newLocalLog(t), time.Unix(1e9, 0)
+	pinset := log.Pinset
+	var commands []agreement.Command
 	for i := range count {
 		commands = append(commands, state.PinCommand{At: now, Action: "pin", Pin: api.Pin{Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash(i))), Type: api.TypeData,
 			MaxDepth: -1, PinOptions: api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: api.Everywhere, ReplicationFactorMax: api.Everywhere}}})
@@ -78,6 +90,7 @@ func TestManyLongFailuresAreRecorded(t *testing.T) {
 		}
 	}
 	s := &Settler{State: pinset, Log: log, Statuses: failingHolder(strings.Repeat("x", 2*maxMessage)), Wall: time.Now}
+	var err error
 	for range 10 {
 		if now = now.Add(5 * time.Second); err == nil {
 			err = s.round(t.Context(), now)
