@@ -109,7 +109,7 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 func (p *Policy) RecheckUser(r *http.Request, user string) *api.Error {
 	current := p.shared.Policy()
 	password, known := p.Users[user]
-	if current == p || !current.Required() || known && current.Users[user] == password || current.Clients.accepts(r.TLS, time.Now()) {
+	if !current.Required() || known && current.Users[user] == password || current.Clients.accepts(r.TLS, time.Now()) {
 		return nil
 	}
 	return api.Errorf(api.CodeUnauthorized, "unauthorized: the credentials of this request are no longer valid")

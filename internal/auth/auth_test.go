@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +11,18 @@ import (
 	"testing"
 	"time"
 )
+
+func TestRecheckNoticesAnExpiredCertificate(t *testing.T) {
+	ca := &x509.Certificate{Raw: []byte("ca")}
+	policy := New(Config{Clients: &ClientCAs{certs: []*x509.Certificate{ca}}}, slog.New(slog.DiscardHandler)).Policy()
+	for _, left := range []time.Duration{time.Hour, -time.Hour} {
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		r.TLS = &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{NotAfter: time.Now().Add(left)}, ca}}}
+		if err := policy.RecheckUser(r, "ann"); (err == nil) != (left > 0) {
+			t.Errorf("a certificate that expires in %s: %v", left, err)
+		}
+	}
+}
 
 // Trying a password on a token takes 600,000 rounds of PBKDF2 also with the cluster's
 // secret, which used join tokens have. All versions make the same token; this one was

@@ -89,6 +89,7 @@ func (d *Daemon) listeners() []listener {
 	c := d.opts.Config
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
+	bulk := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }
 	restricted := c.GatewayDefault == config.GatewayRestricted
 	return []listener{{&d.rest, httpserver.API{
 		Name:           "restapi",
@@ -103,9 +104,9 @@ func (d *Daemon) listeners() []listener {
 		Health:         restapi.NewHealth(d),
 		Public:         public,
 		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
-		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" },
+		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" || bulk(r) },
 		// An idle bulk write holds no resources, so it needs no body timeout.
-		NoBodyTimeout: func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" },
+		NoBodyTimeout: bulk,
 	}}, {&d.proxy, httpserver.API{
 		Name:            "ipfsproxy",
 		Listen:          c.ProxyListen,
