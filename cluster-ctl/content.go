@@ -83,7 +83,12 @@ func entryListing() show.Listing[api.Entry] {
 		Fields: []show.Field[api.Entry]{
 			{Name: "name", Value: func(e api.Entry) string { return e.Name }},
 			{Name: "type", Value: func(e api.Entry) string { return string(e.Type) }},
-			{Name: "size", Value: func(e api.Entry) string { return show.Number(e.Size) }},
+			{Name: "size", Value: func(e api.Entry) string {
+				if e.Type == api.EntryUnknown {
+					return ""
+				}
+				return show.Number(e.Size)
+			}},
 			{Name: "cid", Value: func(e api.Entry) string { return e.Cid.String() }},
 			{Name: "target", Value: func(e api.Entry) string { return e.Target }},
 		},
@@ -155,12 +160,9 @@ func byteCountFlag(c *cli.Context, name string) (uint64, error) {
 	return size, nil
 }
 
-// stdoutIsTerminal reports whether a user reads the output.
-func (p *program) stdoutIsTerminal() bool { return p.Lines != nil && p.Lines() > 0 }
-
 // writeToStdout copies and closes a download. It draws progress unless that would mix with the content.
 func (p *program) writeToStdout(download api.Download) error {
-	if !p.stdoutIsTerminal() {
+	if !p.outTerminal {
 		download = p.withProgress(download)
 	}
 	defer download.Close()

@@ -51,7 +51,7 @@ func (p *program) get(c *cli.Context) error {
 		return usagef("--output is empty; name a file or directory, or omit the flag")
 	case target.Path == "-" && !archive:
 		return usagef("--output - needs --format tar or car; 'cluster-ctl cat' writes a file to stdout")
-	case target.Path == "-" && p.stdoutIsTerminal():
+	case target.Path == "-" && p.outTerminal:
 		return usagef("refusing to write an archive to a terminal; redirect the output, or name a file with --output")
 	case target.Path == "-":
 		download, err := p.cluster.ReadArchive(c.Context, string(path), format)

@@ -26,7 +26,8 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	screen := show.Screen{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stderr.Fd())), Lines: terminalLines,
 		Columns: terminalColumns(os.Stdout), ErrColumns: terminalColumns(os.Stderr)}
-	p := &program{Screen: screen, in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd()))}
+	p := &program{Screen: screen, in: os.Stdin, interactive: term.IsTerminal(int(os.Stdin.Fd())),
+		outTerminal: term.IsTerminal(int(os.Stdout.Fd()))}
 	code := p.run(ctx, os.Args)
 	stop()
 	os.Exit(code)
@@ -47,6 +48,7 @@ type program struct {
 	args        []string // the command line
 	in          io.Reader
 	interactive bool           // in is a terminal, so prompts are possible
+	outTerminal bool           // stdout is a terminal, also one that reports no size
 	compat      bool           // print output as ipfs-cluster-ctl does
 	hasAPIToken bool           // the credential is an API token
 	cluster     *client.Client // set before a command runs

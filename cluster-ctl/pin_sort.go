@@ -21,6 +21,9 @@ func parseSort(c *cli.Context) (pinOrder, error) {
 	if c.IsSet("after") {
 		return nil, usagef("--after pages through the pins in the order of their CIDs, so it cannot be combined with --sort")
 	}
+	if c.Bool("count") {
+		return nil, usagef("--count prints only a number, so it cannot be combined with --sort")
+	}
 	switch key := c.String("sort"); key {
 	case "size":
 		return largestFirst, nil

@@ -15,17 +15,6 @@ func pinsetCommand(p *program) *cli.Command {
 		pinsetPublishCommand(p), pinsetLsCommand(p), pinsetUnpublishCommand(p))
 }
 
-// withoutArguments returns an action that refuses arguments. One that was meant as a namespace must not
-// be ignored, or the default namespace would be published.
-func withoutArguments(action cli.ActionFunc) cli.ActionFunc {
-	return func(c *cli.Context) error {
-		if c.Args().Present() {
-			return usagef("'pinset %s' takes no arguments; choose a namespace with --namespace", c.Command.Name)
-		}
-		return action(c)
-	}
-}
-
 func pinsetPublishCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "publish",
@@ -35,13 +24,13 @@ func pinsetPublishCommand(p *program) *cli.Command {
 			"is complete. Needs the scope admin, and the setting ipfs.public to reach other clusters.\n\n" +
 			"Example:\n  cluster-ctl pinset publish --namespace datasets",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the IPNS name"}},
-		Action: withoutArguments(func(c *cli.Context) error {
+		Action: func(c *cli.Context) error {
 			publication, err := p.cluster.PublishPinset(c.Context)
 			if c.Bool("quieter") {
 				return printResult(&p.Screen, publication, err, func(w io.Writer, pub api.Publication) { fmt.Fprintln(w, show.Name(pub.Name)) })
 			}
 			return printResult(&p.Screen, publication, err, show.NewPublication)
-		}),
+		},
 	}
 }
 
@@ -51,12 +40,12 @@ func pinsetLsCommand(p *program) *cli.Command {
 		Usage:       "Show the published pinset of a namespace",
 		Description: "Example:\n  cluster-ctl pinset ls --all-namespaces",
 		Flags:       []cli.Flag{allNamespacesFlag("list those of all namespaces; needs the scope admin")},
-		Action: withoutArguments(func(c *cli.Context) error {
+		Action: func(c *cli.Context) error {
 			if _, err := p.applyAllNamespaces(c); err != nil {
 				return err
 			}
 			return show.List(&p.Screen, p.cluster.Publications(c.Context), show.Publications())
-		}),
+		},
 	})
 }
 
@@ -66,11 +55,11 @@ func pinsetUnpublishCommand(p *program) *cli.Command {
 		Usage: "Stop publishing a namespace's pins",
 		Description: "The pins stay. Followers keep the last version, and what was published stays known. Publishing again uses the " +
 			"same IPNS name.\n\nExample:\n  cluster-ctl pinset unpublish --namespace datasets",
-		Action: withoutArguments(func(c *cli.Context) error {
+		Action: func(c *cli.Context) error {
 			err := p.cluster.UnpublishPinset(c.Context)
 			return printResult(&p.Screen, map[string]bool{"published": false}, err, func(w io.Writer, _ map[string]bool) {
 				fmt.Fprintln(w, "the pinset is no longer published; followers keep the last version")
 			})
-		}),
+		},
 	}
 }

@@ -51,6 +51,9 @@ func parseWait(c *cli.Context, target api.TrackerStatus) (waitOptions, error) {
 	if w.limit < 0 {
 		return w, usagef("--wait-limit %d is negative", w.limit)
 	}
+	if w.wait && c.Bool("dry-run") {
+		return w, usagef("--dry-run changes nothing, so there is nothing to wait for")
+	}
 	if w.timeout < 0 {
 		return w, usagef("--wait-timeout %s is negative", w.timeout)
 	}

@@ -79,3 +79,11 @@ func Timestamp(t time.Time) string {
 	}
 	return utc(t)
 }
+
+// numberIf formats n. It returns "" for a zero that only means that the value is unknown or does not apply.
+func numberIf(applies bool, n uint64) string {
+	if !applies && n == 0 {
+		return ""
+	}
+	return Number(n)
+}

@@ -64,14 +64,6 @@ func eventDetails(e api.Event, escape func(string) string) string {
 	return strings.Join(parts, ", ")
 }
 
-// numberIf formats a field of an event. It returns "" for a zero in a field that the event's type lacks.
-func numberIf(applies bool, n uint64) string {
-	if !applies && n == 0 {
-		return ""
-	}
-	return Number(n)
-}
-
 func eventFields() []Field[api.Event] {
 	return []Field[api.Event]{
 		{"id", func(e api.Event) string { return e.ID.String() }},

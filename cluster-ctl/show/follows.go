@@ -15,7 +15,7 @@ func Follows(now time.Time, namespaces bool) Listing[api.Follow] {
 	name, namespace := func(f follow) string { return f.Name }, func(f follow) string { return f.Namespace }
 	state := func(f follow) string { return string(f.State) }
 	current := func(f follow) api.FollowVersion { v, _ := f.Current(); return v }
-	pinned := func(f follow) string { return followCid(current(f).Cid) }
+	pinned := func(f follow) string { return current(f).Cid.String() }
 	age := func(f follow) string { return timeSince(current(f).Seen, now, "") }
 	checked := func(f follow) string { return timeSince(f.LastCheck, now, " ago") }
 	versions := func(f follow) string { return Number(uint64(len(f.Versions))) }
@@ -38,8 +38,8 @@ func Follows(now time.Time, namespaces bool) Listing[api.Follow] {
 		Empty:   "no names are followed; add one with 'cluster-ctl follow add /ipns/NAME'",
 		Fields: []Field[follow]{{Name: "name", Value: name}, {Name: "namespace", Value: namespace}, {Name: "state", Value: state},
 			{Name: "cid", Value: pinned}, {Name: "seen", Value: func(f follow) string { return Timestamp(current(f).Seen) }},
-			{Name: "bytes", Value: func(f follow) string { return Number(current(f).Bytes) }},
-			{Name: "target", Value: func(f follow) string { return followCid(f.Target) }}, {Name: "versions", Value: versions},
+			{Name: "bytes", Value: func(f follow) string { return numberIf(current(f).Cid.Defined(), current(f).Bytes) }},
+			{Name: "target", Value: func(f follow) string { return f.Target.String() }}, {Name: "versions", Value: versions},
 			{Name: "last_check", Value: func(f follow) string { return Timestamp(f.LastCheck) }},
 			{Name: "failing_since", Value: func(f follow) string { return Timestamp(f.FailingSince) }},
 			{Name: "last_error", Value: func(f follow) string { return f.LastError }}},
@@ -84,13 +84,6 @@ func followNotes(f api.Follow, now time.Time) (notes []string) {
 		notes = append(notes, fmt.Sprintf("failing for %s: %s", timeSince(f.FailingSince, now, ""), f.LastError))
 	}
 	return notes
-}
-
-func followCid(c api.Cid) string {
-	if !c.Defined() {
-		return ""
-	}
-	return c.String()
 }
 
 // timeSince returns the time from t to now, followed by suffix, or "" if t is zero.

@@ -15,7 +15,7 @@ import (
 func OrbitDBs() Listing[api.OrbitDB] {
 	type db = api.OrbitDB
 	address, name, kind := func(d db) string { return d.Address }, func(d db) string { return d.Name }, func(d db) string { return d.Type }
-	entries := func(d db) string { return Number(d.Entries) }
+	entries := func(d db) string { return numberIf(d.Error == "", d.Entries) }
 	return Listing[db]{
 		Text: writeOrbitDB,
 		Columns: []Column[db]{{Name: "ADDRESS", Fit: OwnLine, Cell: address}, {Name: "NAME", Fit: Wrapped, Cell: name},
@@ -25,7 +25,7 @@ func OrbitDBs() Listing[api.OrbitDB] {
 		Notes: func(d db) []string { return []string{"index " + orbitDBIndexes(d), d.Error} },
 		Empty: "no databases; pin one with 'cluster-ctl orbitdb pin ADDRESS --head CID'",
 		Fields: []Field[db]{{Name: "address", Value: address}, {Name: "name", Value: name}, {Name: "type", Value: kind}, {Name: "entries", Value: entries},
-			{Name: "bytes", Value: func(d db) string { return Number(d.Bytes) }},
+			{Name: "bytes", Value: func(d db) string { return numberIf(d.Error == "", d.Bytes) }},
 			{Name: "heads", Value: func(d db) string { return strings.Join(d.Heads, " ") }},
 			{Name: "indexes", Value: orbitDBIndexes}, {Name: "error", Value: func(d db) string { return d.Error }}},
 	}

@@ -22,12 +22,7 @@ func Publications() Listing[api.Publication] {
 	type pub = api.Publication
 	namespace, name := func(p pub) string { return p.Namespace }, func(p pub) string { return p.Name }
 	pins, updated := func(p pub) string { return Number(p.Pins) }, func(p pub) string { return Timestamp(p.Updated) }
-	root := func(p pub) string {
-		if !p.Root.Defined() {
-			return ""
-		}
-		return p.Root.String()
-	}
+	root := func(p pub) string { return p.Root.String() }
 	return Listing[pub]{
 		Text: func(w io.Writer, p pub) {
 			fmt.Fprintf(w, "%s | %s | %s | Pins: %d | Bytes: %d | Updated: %s\n", Name(p.Name), Name(p.Namespace),
