@@ -7860,7 +7860,7 @@ components:
         cid:
           type: string
         name:
-          description: the name in the directory, or else the last segment of the path. It is chosen by whoever made the directory and can be any text, including ".."
+          description: the name in the directory, or else the last segment of the path. It is untrusted input and can be any text, including ".."
           type: string
         size:
           description: the length of a file in bytes. For a directory it is the size of all blocks below it, as the directory states it

@@ -48,7 +48,7 @@ func (p *Publisher) Lead(ctx context.Context) {
 			if _, busy := running.LoadOrStore(namespace.Name, true); !busy {
 				workers.Go(func() {
 					defer running.Delete(namespace.Name)
-					p.maintain(api.WithCaller(ctx, api.Caller{Namespace: namespace.Name, User: "publisher"}), namespace.Name)
+					p.maintain(api.WithCaller(ctx, api.Caller{Namespace: namespace.Name, User: "(publisher)"}), namespace.Name)
 				})
 			}
 		}

@@ -107,13 +107,6 @@ func (w *wireRef) ref() (ref, error) {
 	return ref{c, Totals{Entries: w.Entries, Bytes: w.Bytes, Smallest: w.Smallest, IndexBytes: w.IndexBytes}}, nil
 }
 
-// IsRoot reports whether a block declares itself the root of an index, of any version.
-func IsRoot(c cid.Cid, data []byte) bool {
-	var root wireRoot
-	_ = unmarshal(data, &root) // the other fields of a later version may not decode
-	return c.Type() == cid.DagCBOR && root.Format == formatName
-}
-
 func decodeRoot(data []byte) (ref, error) {
 	root, err := decode[wireRoot](data)
 	switch {

@@ -21,17 +21,14 @@ func (s *Service) Follows(follows *follow.Service) Follows { return Follows{s, f
 func (f Follows) admit(ctx context.Context) error {
 	s := f.service
 	namespace, err := s.readScope(ctx)
-	if err == nil && s.pinset.Version() < api.EventsSince {
-		err = s.cluster.Barrier(ctx)
+	if err == nil {
+		err = s.cluster.EventsEnabled(ctx)
 	}
-	switch version := s.pinset.Version(); {
+	switch {
 	case err != nil:
 		return err
 	case namespace == api.AllNamespaces:
 		return api.Errorf(api.CodeInvalid, "a follow belongs to one namespace; name it instead of %q", namespace)
-	case version < api.EventsSince:
-		return api.Errorf(api.CodeUnsupported, "follows need command version %d, and the cluster is at %d; "+
-			"upgrade every peer and unset cluster.hold_version", api.EventsSince, version)
 	}
 	return s.catchUp(ctx)
 }
