@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -42,6 +44,20 @@ func TestAllAddressesChange(t *testing.T) {
 	start()
 	if _, err := c.peers[0].rest.Pin(t.Context(), rawCid(t, 1, 1), api.PinOptions{}); err != nil {
 		t.Errorf("a write after all: %v", err)
+	}
+	for _, p := range c.peers { // each peer announces its address periodically
+		eventually(t, startTime, p.name+" has stored the new addresses", func(ctx context.Context) error {
+			id, err := p.rest.ID(ctx)
+			if err != nil {
+				return err
+			}
+			for _, addr := range all {
+				if stored := fmt.Sprint(id.ClusterPeersAddresses); !strings.Contains(stored, addr+"/") {
+					return fmt.Errorf("%s is not in %s", addr, stored)
+				}
+			}
+			return nil
+		})
 	}
 	stop()
 	delete(told.env, "CLUSTER_JOIN")
