@@ -45,14 +45,14 @@ func TestAllAddressesChange(t *testing.T) {
 	if _, err := c.peers[0].rest.Pin(t.Context(), rawCid(t, 1, 1), api.PinOptions{}); err != nil {
 		t.Errorf("a write after all: %v", err)
 	}
-	for _, p := range c.peers { // each peer announces its address periodically
+	for i, p := range c.peers { // each peer announces its address periodically
 		eventually(t, startTime, p.name+" has stored the new addresses", func(ctx context.Context) error {
 			id, err := p.rest.ID(ctx)
 			if err != nil {
 				return err
 			}
-			for _, addr := range all {
-				if stored := fmt.Sprint(id.ClusterPeersAddresses); !strings.Contains(stored, addr+"/") {
+			for j, addr := range all { // the list leaves out the peer itself
+				if stored := fmt.Sprint(id.ClusterPeersAddresses); j != i && !strings.Contains(stored, addr+"/") {
 					return fmt.Errorf("%s is not in %s", addr, stored)
 				}
 			}
