@@ -21,7 +21,7 @@ import (
 )
 
 // rawCid returns the CID of a raw block that does not exist.
-func rawCid(t *testing.T, seed, n uint64) api.Cid {
+func rawCid(t testing.TB, seed, n uint64) api.Cid {
 	t.Helper()
 	var text [16]byte
 	binary.BigEndian.PutUint64(text[:8], seed)
@@ -36,7 +36,7 @@ func rawCid(t *testing.T, seed, n uint64) api.Cid {
 
 // pinners pins CIDs from many concurrent clients.
 type pinners struct {
-	t       *testing.T
+	t       testing.TB
 	peers   []*testPeer
 	clients int
 	seed    uint64
@@ -303,7 +303,7 @@ func TestKillMinusNineSinglePeer(t *testing.T) {
 }
 
 // settledPinset returns the pinset once the peer is leader again and has applied its log.
-func (p *testPeer) settledPinset(t *testing.T) (map[string]string, error) {
+func (p *testPeer) settledPinset(t testing.TB) (map[string]string, error) {
 	t.Helper()
 	eventually(t, startTime, p.name+" leads", func(ctx context.Context) error {
 		id, err := p.rest.ID(ctx)

@@ -21,13 +21,15 @@ import (
 
 // testCluster is a cluster of peer processes.
 type testCluster struct {
-	t     *testing.T
+	t     testing.TB
 	base  string // holds the peers' data directories and logs
 	peers []*testPeer
+	// program is the cluster-service of new peers, or "" for the one under test.
+	program string
 }
 
 // workDir returns a directory for the test, which is kept if E2E_KEEP is set.
-func workDir(t *testing.T) string {
+func workDir(t testing.TB) string {
 	t.Helper()
 	keep := os.Getenv("E2E_KEEP")
 	if keep == "" {
@@ -48,8 +50,15 @@ func workDir(t *testing.T) string {
 // and daemon for each of the others. settings apply to all.
 func newCluster(t *testing.T, n int, settings map[string]string) *testCluster {
 	t.Helper()
-	c := &testCluster{t: t, base: workDir(t)}
+	return newClusterOf(t, "", n, settings)
+}
+
+// newClusterOf is newCluster with another cluster-service, unless program is "".
+func newClusterOf(t testing.TB, program string, n int, settings map[string]string) *testCluster {
+	t.Helper()
+	c := &testCluster{t: t, base: workDir(t), program: program}
 	first := newPeer(t, c.base, "peer0", settings)
+	first.program = program
 	first.mustService("init", "--private")
 	first.startReady()
 	c.peers = append(c.peers, first)
@@ -67,6 +76,7 @@ func newCluster(t *testing.T, n int, settings map[string]string) *testCluster {
 func (c *testCluster) join(name string, settings map[string]string) *testPeer {
 	c.t.Helper()
 	p := newPeer(c.t, c.base, name, settings)
+	p.program = c.program
 	p.mustService("join", "--private", c.token())
 	p.start()
 	c.peers = append(c.peers, p)

@@ -76,7 +76,7 @@ func TestLargePinset(t *testing.T) {
 }
 
 // envNumber reads a numeric test setting from the environment.
-func envNumber(t *testing.T, name string, fallback uint64) uint64 {
+func envNumber(t testing.TB, name string, fallback uint64) uint64 {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {

@@ -27,7 +27,7 @@ const startTime = 2 * time.Minute
 
 // testPeer is one cluster-service process with its data directory and ports.
 type testPeer struct {
-	t     *testing.T
+	t     testing.TB
 	name  string
 	dir   string
 	logAt string
@@ -49,7 +49,7 @@ type testPeer struct {
 type peerPorts struct{ rest, proxy, pinsvc, cluster, swarm, gateway int }
 
 // newPeer assigns a data directory and ports to a peer. It starts nothing.
-func newPeer(t *testing.T, base, name string, settings map[string]string) *testPeer {
+func newPeer(t testing.TB, base, name string, settings map[string]string) *testPeer {
 	t.Helper()
 	p := &testPeer{t: t, name: name, dir: filepath.Join(base, name), logAt: filepath.Join(base, name+".log"),
 		ports: peerPorts{freePort(t), freePort(t), freePort(t), freePort(t), freePort(t), freePort(t)}}

@@ -98,7 +98,7 @@ func TestRealTree(t *testing.T) {
 }
 
 // stopwatch returns a function that logs the duration of each step.
-func stopwatch(t *testing.T) func(what string) {
+func stopwatch(t testing.TB) func(what string) {
 	last := time.Now()
 	return func(what string) {
 		t.Helper()
@@ -299,7 +299,7 @@ func (c *testCluster) waitTwoCopies(root api.Cid) []*testPeer {
 	return pinned
 }
 
-func waitStatus(t *testing.T, p *testPeer, root api.Cid, want api.TrackerStatus) {
+func waitStatus(t testing.TB, p *testPeer, root api.Cid, want api.TrackerStatus) {
 	t.Helper()
 	eventually(t, time.Minute, fmt.Sprintf("%s is %s on %s", root, want, p.name), func(ctx context.Context) error {
 		info, err := p.status(ctx, root)
@@ -338,7 +338,7 @@ func (c *testCluster) checkGone(blocks map[string]bool, from ...*testPeer) {
 }
 
 // multihashes drops the version and codec of the CIDs, as a block store does.
-func multihashes(t *testing.T, cids map[string]bool) map[string]bool {
+func multihashes(t testing.TB, cids map[string]bool) map[string]bool {
 	t.Helper()
 	out := make(map[string]bool, len(cids))
 	for text := range cids {

@@ -26,7 +26,7 @@ const (
 
 // releaseProgram returns the path of cluster-service or cluster-ctl of a release.
 // It skips the test if the releases are not built.
-func releaseProgram(t *testing.T, release, program string) string {
+func releaseProgram(t testing.TB, release, program string) string {
 	t.Helper()
 	releases := os.Getenv("RELEASES")
 	if releases == "" {

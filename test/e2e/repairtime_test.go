@@ -99,7 +99,7 @@ func (c *testCluster) pinSmall(favoured peer.ID) {
 
 // waitCopies waits until the running peers have want complete copies in total, and reports the
 // incomplete ones.
-func (c *testCluster) waitCopies(t *testing.T, limit time.Duration, want uint64) {
+func (c *testCluster) waitCopies(t testing.TB, limit time.Duration, want uint64) {
 	t.Helper()
 	alive := c.alive()
 	err := poll(t.Context(), limit, func(ctx context.Context) error {

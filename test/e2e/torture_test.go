@@ -138,7 +138,7 @@ func (c *testCluster) injectFaults(random *rand.Rand, length time.Duration) (fau
 // writers pins and unpins. Each CID belongs to one client, which retries each request with the same
 // idempotency key until it gets a response, so the expected pinset is known exactly.
 type writers struct {
-	t     *testing.T
+	t     testing.TB
 	peers []*testPeer
 	rngs  []*rand.Rand // one per client
 	seed  uint64

@@ -18,7 +18,7 @@ import (
 const pollInterval = 50 * time.Millisecond
 
 // eventually calls check until it returns nil. After limit it fails the test with the last error.
-func eventually(t *testing.T, limit time.Duration, what string, check func(ctx context.Context) error) {
+func eventually(t testing.TB, limit time.Duration, what string, check func(ctx context.Context) error) {
 	t.Helper()
 	if err := poll(t.Context(), limit, check); err != nil {
 		t.Fatalf("%s: not within %s: %v", what, limit, err)
@@ -57,7 +57,7 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 // seeded returns the test's random source and logs its seed.
-func seeded(t *testing.T) *rand.Rand {
+func seeded(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed := uint64(time.Now().UnixNano())
 	if text := os.Getenv("E2E_SEED"); text != "" {
@@ -77,7 +77,7 @@ var lastPort atomic.Uint32
 const firstPort, ports = 10240, 20000
 
 // freePort returns an unused TCP port.
-func freePort(t *testing.T) int {
+func freePort(t testing.TB) int {
 	t.Helper()
 	lastPort.CompareAndSwap(0, uint32(os.Getpid()*40%ports)+1)
 	for range ports {
