@@ -187,6 +187,10 @@ type Deps struct {
 	Guard      collecting.Guard              // delays GC while unfinished pins may need the blocks; optional
 	Logger     *slog.Logger
 	Wall       func() time.Time // wall clock for stored times; nil means time.Now
+	// Expedite asks the leader's log to send the entries up to index to some peers without delay, and
+	// Demand asks for this peer's. Both are optional, and matter only for learners.
+	Expedite func(index uint64, to []peer.ID)
+	Demand   func()
 	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
 }
@@ -276,7 +280,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 		deciding.Config{DefaultMin: cfg.DefaultMin, DefaultMax: cfg.DefaultMax, SpreadBy: cfg.SpreadBy, Require: cfg.Require,
 			Avoid: cfg.Avoid, BelowMaxGrace: cfg.BelowMaxGrace, Unpins: cfg.Unpins},
 		deciding.Deps{State: deps.State, Log: deps.Log, Monitor: deps.Peers, Statuses: c.Statuses, Agreement: c.agreement,
-			Peers: others, Wall: deps.Wall, Logger: deps.Logger})
+			Peers: others, Expedite: deps.Expedite, Wall: deps.Wall, Logger: deps.Logger})
 	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
 
 	seats := membership.NewSeats(

@@ -29,7 +29,7 @@ type Config struct {
 	// LeaderLease is how long a leader stays leader without contact to a quorum (HeartbeatTimeout). It
 	// must be at most HeartbeatTimeout.
 	LeaderLease time.Duration
-	// CommitTimeout is how often an idle leader sends its commit index to each follower (50 ms, with
+	// CommitTimeout is how often an idle leader sends its commit index to each voter (50 ms, with
 	// jitter of up to 100%).
 	CommitTimeout time.Duration
 
@@ -56,12 +56,12 @@ const (
 	entriesInFlight = 4    // maximum uncommitted entries
 	// After an entry with at least busyBatchSize proposals, the next entry waits up to busyBatchDelay
 	// for the entries in flight to commit.
-	busyBatchSize   = 8
-	busyBatchDelay  = 10 * time.Millisecond
-	announceDelay   = 5 * time.Millisecond // idle time before the last commit is announced to followers
-	entriesCached   = 16                   // up to 8 MiB; each entry is read for every follower and once to be applied
-	transferTimeout = time.Second
-	failureGrace    = 2 * time.Second // after a failure, how long to wait for Raft's main goroutine, which may have exited
+	busyBatchSize    = 8
+	busyBatchDelay   = 10 * time.Millisecond
+	announceDelay    = 5 * time.Millisecond // idle time before the last commit is announced to followers
+	maxAppendEntries = 64                   // entries per message
+	transferTimeout  = time.Second
+	failureGrace     = 2 * time.Second // after a failure, how long to wait for Raft's main goroutine, which may have exited
 )
 
 func (c Config) withDefaults() Config {
@@ -112,7 +112,7 @@ func (c Config) raftConfig() *raft.Config {
 		SnapshotThreshold:  c.SnapshotThreshold,
 		SnapshotInterval:   c.SnapshotInterval,
 		TrailingLogs:       keepAllEntries, // until the first snapshot; see backlog
-		MaxAppendEntries:   64,
+		MaxAppendEntries:   maxAppendEntries,
 		// The machine persists its own state. disk.recover restores a snapshot only if that is newer.
 		NoSnapshotRestoreOnStart: true,
 		// A removed peer stays an idle follower; the daemon decides when it stops.

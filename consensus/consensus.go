@@ -45,6 +45,8 @@ type Log struct {
 	*membership
 	*leaderLoop
 	*disk
+	*pacer
+	*demander
 
 	handle    *raftHandle
 	failure   *failure
@@ -69,13 +71,10 @@ func New(config Config, deps Deps) (*Log, error) {
 	if deps.Machine == nil || deps.Transport == nil || deps.Logs == nil || deps.Stable == nil || deps.FS == nil {
 		return nil, errors.New("configure consensus: Machine, Transport, Logs, Stable and FS are required")
 	}
-	recent, err := raft.NewLogCache(entriesCached, deps.Logs)
-	if err != nil {
-		return nil, fmt.Errorf("configure consensus: %w", err)
-	}
+	recent := &entryCache{LogStore: deps.Logs}
 	logger := cmp.Or(deps.Logger, slog.New(slog.DiscardHandler))
 	l := &Log{
-		handle:    &raftHandle{self: config.ID},
+		handle:    &raftHandle{self: config.ID, server: serverID(config.ID)},
 		failure:   newFailure(logger),
 		transport: fenceTransport(deps.Transport),
 		logger:    logger,
@@ -95,7 +94,10 @@ func New(config Config, deps Deps) (*Log, error) {
 	l.batcher = &batcher{handle: l.handle, maxCommands: config.MaxBatchCommands, maxBytes: config.MaxBatchBytes,
 		queue: make(chan *proposal, queueLength), slots: make(chan struct{}, entriesInFlight),
 		idle: make(chan struct{}, 1), stopping: l.stopping, done: l.done}
-	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin}
+	l.pacer = &pacer{handle: l.handle, watermark: l.applied, stopping: l.stopping, lanes: map[raft.ServerID]*lane{}}
+	l.demander = &demander{handle: l.handle, needed: make(chan struct{}, 1), stopping: l.stopping}
+	l.membership = &membership{handle: l.handle, logger: logger, snapshotForJoin: l.compactor.snapshotForJoin,
+		stopPacing: func(ctx context.Context, id peer.ID) { l.pacer.suspend(ctx, serverID(id), config.HeartbeatTimeout) }}
 	l.leaderLoop = &leaderLoop{handle: l.handle, members: l.membership, failure: l.failure, logger: logger,
 		lead: deps.Lead, barrier: l.ReadIndex, stopping: l.stopping}
 	return l, nil
@@ -114,6 +116,7 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 		if have >= index {
 			return nil
 		}
+		l.Demand()
 		select {
 		case <-changed:
 		case <-l.done:

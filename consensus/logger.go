@@ -21,6 +21,9 @@ var _ hclog.Logger = raftLogger{}
 
 func (l raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	ctx := context.Background()
+	if isLearnerTimeout(msg) {
+		level = hclog.Debug
+	}
 	if !l.out.Enabled(ctx, slogLevel(level)) {
 		return
 	}
@@ -33,6 +36,13 @@ func (l raftLogger) Log(level hclog.Level, msg string, args ...any) {
 		}
 	}
 	l.out.Log(ctx, slogLevel(level), msg, args...)
+}
+
+// isLearnerTimeout recognizes Raft's warnings that a learner has had no heartbeat for a while,
+// which is normal: the leader paces them.
+func isLearnerTimeout(msg string) bool {
+	return msg == "not part of stable configuration, aborting election" ||
+		msg == "heartbeat timeout reached, not part of a stable configuration or a non-voter, not triggering a leader election"
 }
 
 func slogLevel(level hclog.Level) slog.Level {

@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"log/slog"
+	"slices"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -15,6 +17,8 @@ type membership struct {
 	handle          *raftHandle
 	logger          *slog.Logger
 	snapshotForJoin func()
+	stopPacing      func(context.Context, peer.ID) // see pacer.suspend
+	decoded         atomic.Pointer[decodedMembers]
 }
 
 // Members returns the latest membership known to this peer, committed or not.
@@ -23,8 +27,23 @@ func (m *membership) Members() []api.RaftMember {
 	if r == nil {
 		return nil
 	}
-	var out []api.RaftMember
-	for _, server := range r.GetConfiguration().Configuration().Servers {
+	servers := r.GetConfiguration().Configuration().Servers
+	last := m.decoded.Load()
+	if last == nil || !slices.Equal(last.servers, servers) {
+		last = &decodedMembers{servers: slices.Clone(servers), members: m.decode(servers)}
+		m.decoded.Store(last)
+	}
+	return slices.Clone(last.members)
+}
+
+// decodedMembers is the last result of Members, which is called for every fetch and status query.
+type decodedMembers struct {
+	servers []raft.Server
+	members []api.RaftMember
+}
+
+func (m *membership) decode(servers []raft.Server) (out []api.RaftMember) {
+	for _, server := range servers {
 		id, err := m.handle.peerIDs.decode(server.ID)
 		if err != nil {
 			m.logger.Warn("Raft member has an invalid peer ID", "server", server.ID, "error", err)
@@ -46,6 +65,7 @@ func (m *membership) AddLearner(ctx context.Context, id peer.ID) error {
 
 // AddVoter adds a voter or promotes a learner.
 func (m *membership) AddVoter(ctx context.Context, id peer.ID) error {
+	m.stopPacing(ctx, id)
 	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.AddVoter(serverID(id), serverAddress(id), 0, 0) })
 }
 
@@ -62,6 +82,7 @@ func (m *membership) Remove(ctx context.Context, id peer.ID) error {
 	if err := m.checkNotLastVoter(id); err != nil {
 		return err
 	}
+	m.stopPacing(ctx, id)
 	return m.handle.change(ctx, func(r *raft.Raft) raft.Future { return r.RemoveServer(serverID(id), 0, 0) })
 }
 

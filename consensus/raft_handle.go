@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -16,8 +17,11 @@ import (
 // waits for them, because Raft resolves futures only while it runs.
 type raftHandle struct {
 	self    peer.ID
+	server  raft.ServerID // self, as Raft names it
 	peerIDs peerIDCache
 	raft    atomic.Pointer[raft.Raft] // nil until Raft has started
+
+	lastLeader atomic.Pointer[knownLeader] // nil until there is one
 
 	// A call is counted in submitting until Raft accepts it, then in inFlight until its future
 	// resolves. mu ensures that no call starts once closed is set.
@@ -34,8 +38,52 @@ func (d *raftHandle) leader() (peer.ID, bool) {
 		return "", false
 	}
 	_, id := r.LeaderWithID()
+	if id == "" {
+		id = d.quietLeader(r)
+	}
 	leader, err := d.peerIDs.decode(id)
 	return leader, err == nil
+}
+
+// knownLeader is a leader that this peer has heard from.
+type knownLeader struct {
+	id   raft.ServerID
+	term uint64
+}
+
+// leaderPatience is how long a learner believes in a silent leader. It is twice heartbeatPace.
+const leaderPatience = 2 * heartbeatPace
+
+// quietLeader returns the leader that Raft has forgotten between two paced messages, or "". Raft's
+// own timeout stays short, so that a learner that was promoted without knowing it votes at once.
+func (d *raftHandle) quietLeader(r *raft.Raft) raft.ServerID {
+	last := d.lastLeader.Load()
+	if last == nil || last.id == d.server || last.term != r.CurrentTerm() || time.Since(r.LastContact()) >= leaderPatience {
+		return ""
+	}
+	if isLearner, _ := d.learner(d.server); !isLearner {
+		return ""
+	}
+	return last.id
+}
+
+// learner reports whether a server is a learner in the latest membership, and how many there are.
+func (d *raftHandle) learner(id raft.ServerID) (isLearner bool, learners int) {
+	r := d.raft.Load()
+	if r == nil {
+		return false, 0
+	}
+	for _, server := range r.GetConfiguration().Configuration().Servers {
+		if server.Suffrage == raft.Nonvoter {
+			isLearner, learners = isLearner || server.ID == id, learners+1
+		}
+	}
+	return isLearner, learners
+}
+
+// leads reports whether this peer is the leader of a term.
+func (d *raftHandle) leads(term uint64) bool {
+	return d.elected() && d.raft.Load().CurrentTerm() == term
 }
 
 // elected reports whether Raft considers this peer the leader, even if its machine has not caught up.
@@ -108,7 +156,19 @@ func (d *raftHandle) close() {
 
 // peerIDCache caches decoded peer IDs. The leader and the members are queried several times a
 // second, and decoding would dominate the cost.
-type peerIDCache struct{ known sync.Map } // raft.ServerID -> peer.ID; never evicted
+type peerIDCache struct {
+	known   sync.Map // raft.ServerID -> peer.ID; never evicted
+	servers sync.Map // the inverse
+}
+
+func (n *peerIDCache) encode(id peer.ID) raft.ServerID {
+	if server, ok := n.servers.Load(id); ok {
+		return server.(raft.ServerID)
+	}
+	server := serverID(id)
+	n.servers.Store(id, server)
+	return server
+}
 
 func (n *peerIDCache) decode(server raft.ServerID) (peer.ID, error) {
 	if id, ok := n.known.Load(server); ok {

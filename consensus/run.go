@@ -20,19 +20,22 @@ func (l *Log) Run(ctx context.Context) error {
 	defer close(l.done)
 	notify := make(chan bool)
 	fence := newSnapshotFence(l.transport, l.store, l.fenced, l.applied, l.failure, &l.resyncing)
-	r, err := l.start(notify, fence.transport())
+	paced := newPacedTransport(fence.transport(), l.pacer)
+	r, err := l.start(notify, paced.transport())
 	if err != nil {
 		close(l.stopping)
 		l.rejectQueued()
 		_ = l.transport.Close() // err is the more useful error
 		return fmt.Errorf("start consensus: %w", err)
 	}
-	r.RegisterObserver(raft.NewObserver(nil, false, l.countLeaderChange))
+	r.RegisterObserver(raft.NewObserver(nil, false, l.observeLeader))
 	l.handle.raft.Store(r)
 	close(l.ready)
 
 	var fencing, batching, leadership, compacting sync.WaitGroup
+	fence.deliver = paced.deliver
 	fencing.Go(fence.run)
+	fencing.Go(func() { l.demander.run(l.transport) })
 	batching.Go(func() { l.batcher.run(r) })
 	compacting.Go(func() { l.compactor.run(r) })
 	stopped := make(chan struct{})
@@ -55,10 +58,16 @@ func (l *Log) Run(ctx context.Context) error {
 	return nil
 }
 
-// countLeaderChange is an observer filter that counts leader changes. Raft calls it synchronously.
-// It returns false so that no observation is sent.
-func (l *Log) countLeaderChange(o *raft.Observation) bool {
-	if seen, ok := o.Data.(raft.LeaderObservation); ok && seen.LeaderID != "" {
+// observeLeader is an observer filter that follows leader changes. Raft calls it synchronously. It
+// returns false so that no observation is sent.
+func (l *Log) observeLeader(o *raft.Observation) bool {
+	seen, ok := o.Data.(raft.LeaderObservation)
+	if !ok {
+		return false
+	}
+	l.pacer.reset()
+	if seen.LeaderID != "" && seen.LeaderID != l.handle.quietLeader(o.Raft) {
+		l.handle.lastLeader.Store(&knownLeader{id: seen.LeaderID, term: o.Raft.CurrentTerm()})
 		l.leaderChanges.Add(1)
 	}
 	return false

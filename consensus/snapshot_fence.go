@@ -31,12 +31,14 @@ type snapshotFence struct {
 	resyncing *atomic.Bool // see Config.Resync
 	rpcs      chan raft.RPC
 	quit      chan struct{} // closed to stop run
+	// deliver passes a filtered message on. It may be replaced before run.
+	deliver func(rpc raft.RPC, to chan<- raft.RPC, quit <-chan struct{})
 }
 
 func newSnapshotFence(transport closableTransport, store *snapshots.Store, logs *fencedLogs, mark *watermark,
 	failure *failure, resyncing *atomic.Bool) *snapshotFence {
 	return &snapshotFence{closableTransport: transport, store: store, logs: logs, applied: mark, failure: failure, resyncing: resyncing,
-		rpcs: make(chan raft.RPC), quit: make(chan struct{})}
+		rpcs: make(chan raft.RPC), quit: make(chan struct{}), deliver: deliver}
 }
 
 // preVoteFence is a snapshotFence over a transport that supports pre-votes.
@@ -46,7 +48,7 @@ type preVoteFence struct {
 }
 
 // transport returns f as a raft.Transport, with pre-vote support if the wrapped transport has it.
-func (f *snapshotFence) transport() raft.Transport {
+func (f *snapshotFence) transport() closableTransport {
 	if preVote, ok := f.closableTransport.(raft.WithPreVote); ok {
 		return preVoteFence{f, preVote}
 	}
@@ -116,11 +118,15 @@ func (f *snapshotFence) run() {
 				RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}}
 			answering.Go(func() { f.answer(snapshot, answer) })
 		}
-		select {
-		case f.rpcs <- rpc:
-		case <-f.quit:
-			return
-		}
+		f.deliver(rpc, f.rpcs, f.quit)
+	}
+}
+
+// deliver passes a message to Raft, unless quit is closed first.
+func deliver(rpc raft.RPC, to chan<- raft.RPC, quit <-chan struct{}) {
+	select {
+	case to <- rpc:
+	case <-quit:
 	}
 }
 
@@ -141,13 +147,8 @@ func (f *snapshotFence) covers(index, term uint64) bool {
 // trim returns the corrected form of a request. It does not modify the original, which may be
 // shared with the sender.
 func (f *snapshotFence) trim(request *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	newest := f.newest()
-	proven := request.PrevLogEntry
-	if n := len(request.Entries); n > 0 {
-		proven = request.Entries[n-1].Index
-	}
-	heartbeat := request.PrevLogEntry == 0 && len(request.Entries) == 0
-	old := !heartbeat && newest > 0 && request.PrevLogEntry <= newest
+	newest, proven := f.newest(), lastProven(request)
+	old := !isHeartbeat(request) && newest > 0 && request.PrevLogEntry <= newest
 	if !old && request.LeaderCommitIndex <= proven {
 		return request
 	}
@@ -162,6 +163,18 @@ func (f *snapshotFence) trim(request *raft.AppendEntriesRequest) *raft.AppendEnt
 		}
 	}
 	return &fixed
+}
+
+// lastProven returns the index up to which a follower that accepts a request has the leader's log.
+func lastProven(request *raft.AppendEntriesRequest) uint64 {
+	if n := len(request.Entries); n > 0 {
+		return request.Entries[n-1].Index
+	}
+	return request.PrevLogEntry
+}
+
+func isHeartbeat(request *raft.AppendEntriesRequest) bool {
+	return request.PrevLogEntry == 0 && len(request.Entries) == 0
 }
 
 // answer responds to a skipped snapshot with the response to the substitute heartbeat. It drains

@@ -58,6 +58,9 @@ type Deps struct {
 	Peers     *peers.Peers
 	Wall      func() time.Time
 	Logger    *slog.Logger
+	// Expedite is told the holders of a pin that was committed on its own, so that learners among them
+	// need not wait for their next batch of entries. It is optional.
+	Expedite func(index uint64, holders []peer.ID)
 }
 
 // Decider is the leader's side of pin writes. It never forwards a request: on a follower it returns

@@ -87,6 +87,9 @@ func (c *Decider) Decide(ctx context.Context, id api.Cid, next func(context.Cont
 	if refusal != nil {
 		return api.PinResult{}, c.deps.Agreement.Certain(ctx, refusal) // outside the CID lock
 	}
+	if err == nil && c.deps.Expedite != nil {
+		c.deps.Expedite(result.Index, result.Pin.Allocations)
+	}
 	return result, err
 }
 

@@ -300,6 +300,8 @@ func (d *Daemon) openCluster() (err error) {
 		Conditions:    d.conditions,
 		DrainWarnings: warnings.Of,
 		Guard:         &d.gc,
+		Expedite:      d.log.Expedite,
+		Demand:        d.log.Demand,
 	}
 	if d.backups != nil {
 		deps.Backup = d.backups.Report

@@ -136,6 +136,9 @@ func (n *network) find(id peer.ID) *process {
 
 // noteLeader records that a peer acts as the leader of a term.
 func (n *network) noteLeader(term uint64, id peer.ID) {
+	if term == 0 { // a learner's demand for entries
+		return
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	first, known := n.leaders[term]

@@ -1,0 +1,110 @@
+package consensus
+
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
+
+// pacedTransport connects the pacer to Raft's messages. Pacing adds two signals to the protocol, in
+// forms that a peer of an earlier release ignores:
+//
+//   - A learner accepts pacing by setting NoRetryBackoff in a successful response. Raft reads that
+//     field only after a failure. A learner that does not set it is not paced, because it would
+//     forget its leader and could not demand entries.
+//   - A learner demands entries with an AppendEntries request of term 0, which no leader has.
+type pacedTransport struct {
+	closableTransport
+	pacer *pacer
+}
+
+func newPacedTransport(inner closableTransport, pacer *pacer) *pacedTransport {
+	return &pacedTransport{closableTransport: inner, pacer: pacer}
+}
+
+// transport returns t as a raft.Transport, with pre-vote support if the wrapped transport has it.
+func (t *pacedTransport) transport() raft.Transport {
+	if preVote, ok := t.closableTransport.(raft.WithPreVote); ok {
+		return struct {
+			*pacedTransport
+			raft.WithPreVote
+		}{t, preVote}
+	}
+	return t
+}
+
+// AppendEntries sends a request. A heartbeat is held before it is sent. Other requests are held
+// after their response, so that Raft builds the next one from the log as it is then.
+func (t *pacedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	heartbeat := isHeartbeat(args)
+	if heartbeat {
+		t.pacer.holdHeartbeat(id, args.Term)
+	}
+	err := t.closableTransport.AppendEntries(id, target, args, resp)
+	succeeded := err == nil && resp.Success
+	t.pacer.record(id, args, succeeded, succeeded && resp.NoRetryBackoff)
+	if succeeded && !heartbeat {
+		t.pacer.holdEntries(id, args)
+	}
+	return err
+}
+
+// AppendEntriesPipeline opens a pipeline, except to a learner.
+func (t *pacedTransport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	if !t.pacer.mayPipeline(id) {
+		return nil, raft.ErrPipelineReplicationNotSupported
+	}
+	pipeline, err := t.closableTransport.AppendEntriesPipeline(id, target)
+	if err != nil {
+		return nil, err
+	}
+	return voterPipeline{AppendPipeline: pipeline, id: id, pacer: t.pacer}, nil
+}
+
+var errDemoted = errors.New("the peer is now a learner, which is sent entries in batches")
+
+// voterPipeline is a pipeline that fails once its follower is a learner. Raft then continues without one.
+type voterPipeline struct {
+	raft.AppendPipeline
+	id    raft.ServerID
+	pacer *pacer
+}
+
+// AppendEntries sends entries, unless the follower was demoted.
+func (p voterPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if !p.pacer.mayPipeline(p.id) {
+		return nil, errDemoted
+	}
+	return p.AppendPipeline.AppendEntries(args, resp)
+}
+
+// deliver passes an incoming message to Raft. It answers a demand itself, and on a learner marks
+// Raft's response as accepting pacing.
+func (t *pacedTransport) deliver(rpc raft.RPC, to chan<- raft.RPC, quit <-chan struct{}) {
+	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	if !ok {
+		deliver(rpc, to, quit)
+		return
+	}
+	if request.Term == 0 {
+		t.pacer.demand(raft.ServerID(request.ID))
+		rpc.Respond(&raft.AppendEntriesResponse{}, nil)
+		return
+	}
+	handle := t.pacer.handle
+	if isLearner, _ := handle.learner(handle.server); !isLearner {
+		deliver(rpc, to, quit)
+		return
+	}
+	answer := make(chan raft.RPCResponse, 1)
+	deliver(raft.RPC{Command: request, RespChan: answer}, to, quit)
+	select {
+	case got := <-answer: // waiting delays nothing, because Raft handles one message at a time
+		if response, ok := got.Response.(*raft.AppendEntriesResponse); ok && response.Success {
+			response.NoRetryBackoff = true
+		}
+		rpc.Respond(got.Response, got.Error)
+	case <-quit:
+	}
+}
