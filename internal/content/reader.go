@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -44,7 +45,8 @@ type Deps struct {
 
 // Reader reads content for the caller in each context. It is safe for concurrent use.
 type Reader struct {
-	deps Deps
+	deps      Deps
+	readAhead readahead.Budget
 
 	mu          sync.Mutex
 	active      int
@@ -98,11 +100,14 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	if len(path) > maxPathBytes {
 		return nil, api.Errorf(api.CodeInvalid, "the path has %d bytes; the limit is %d", len(path), maxPathBytes)
 	}
-	release, err := r.admit(api.CallerOf(ctx))
+	leave, err := r.admit(api.CallerOf(ctx))
 	if err != nil {
 		return nil, err
 	}
-	req := &request{store: &store{deps: &r.deps}, paths: []string{string(path)}, release: release}
+	lifetime, cancel := context.WithCancel(ctx)
+	release := func() { cancel(); leave() }
+	newSession := func() contract.Reading { return r.readAhead.Wrap(lifetime, r.deps.Peers()) }
+	req := &request{store: &store{deps: &r.deps, newSession: newSession}, paths: []string{string(path)}, release: release}
 	if err := req.resolve(ctx); err != nil {
 		release()
 		return nil, err

@@ -27,8 +27,9 @@ const (
 // store reads the blocks of one request: from the local node, then from the peers, then from the
 // network if that is allowed. It implements ipld.NodeGetter, and is safe for concurrent use.
 type store struct {
-	deps *Deps
-	only cid.Cid // if defined, the one block that the caller may read
+	deps       *Deps
+	newSession func() contract.Reading // reads from the peers
+	only       cid.Cid                 // if defined, the one block that the caller may read
 
 	nodeAway atomic.Bool // the local node was unavailable, so it is not asked again
 	peers    atomic.Pointer[contract.Reading]
@@ -100,7 +101,7 @@ func (s *store) check(ctx context.Context, id cid.Cid) error {
 }
 
 // readFromPeers completes the results. After a timeout it tries once more in a new session, which
-// asks all peers instead of the one that has stopped sending.
+// searches the peers instead of asking the one that has stopped sending.
 func (s *store) readFromPeers(ctx context.Context, missing []*result) {
 	for retried := false; len(missing) > 0; {
 		var err error
@@ -132,7 +133,7 @@ func (s *store) readFromPeers(ctx context.Context, missing []*result) {
 func (s *store) askPeers(parent context.Context, missing []*result) (left []*result, timedOut bool, err error) {
 	session := s.peers.Load()
 	if session == nil {
-		session = new(s.deps.Peers())
+		session = new(s.newSession())
 		s.peers.Store(session)
 	}
 	var ids []cid.Cid
