@@ -23,6 +23,11 @@ type Peers struct {
 	// ByNode maps the ID of an IPFS node to the cluster peer that runs it, or to "" if that peer is
 	// unknown or unavailable.
 	ByNode func(peer.ID) peer.ID
+	// Holders, if set, returns the peers to which a CID is allocated, or nil if it is not pinned.
+	Holders func(api.Cid) []peer.ID
+	// Zone is this peer's zone. Unless it is the zero value, View must return the members' reports.
+	Zone Zone
+	View func() []api.PeerView
 }
 
 // FromNode fetches blocks from the cluster peer that runs the given IPFS node, and yields those of
@@ -37,8 +42,8 @@ func (p Peers) FromNode(ctx context.Context, node peer.ID, wanted []cid.Cid) ite
 }
 
 // NewSession returns a function that fetches related blocks, such as those of one file, trying the
-// last successful peer first. Blocks arrive in any order, and an error ends the sequence. Its code
-// is CodeNotFound only if every peer confirmed that it lacks a block.
+// last successful peer first and then the others in searchOrder. Blocks arrive in any order, and an
+// error ends the sequence. Its code is CodeNotFound only if every peer confirmed that it lacks a block.
 func (p Peers) NewSession() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] {
 	r := &session{peers: p}
 	return r.read
@@ -47,8 +52,9 @@ func (p Peers) NewSession() func(context.Context, []cid.Cid) iter.Seq2[blocks.Bl
 type session struct {
 	peers Peers
 
-	mu     sync.Mutex
-	source peer.ID // the peer that had the last blocks, if any
+	mu      sync.Mutex
+	source  peer.ID   // the peer that had the last blocks, if any
+	holders []peer.ID // of the last pinned CID that was searched for, usually the root of the read
 }
 
 func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
@@ -59,8 +65,9 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 			return yield(b, nil)
 		}
 		for len(missing) > 0 {
-			if source := r.last(); source != "" {
-				for b, err := range r.peers.fetch(ctx, source, slices.Clone(missing)) {
+			tried := r.last()
+			if tried != "" {
+				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(missing)) {
 					if err != nil {
 						break // other peers may have the rest
 					}
@@ -72,7 +79,7 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 			if len(missing) == 0 {
 				return
 			}
-			b, source, err := r.peers.search(ctx, missing[0])
+			b, source, err := r.peers.search(ctx, missing[0], r.holdersFor(missing[0]), tried)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -83,6 +90,20 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 			}
 		}
 	}
+}
+
+// holdersFor returns the peers that are likely to have a block.
+func (r *session) holdersFor(c cid.Cid) []peer.ID {
+	var allocated []peer.ID
+	if r.peers.Holders != nil {
+		allocated = r.peers.Holders(api.NewCid(c))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(allocated) > 0 {
+		r.holders = allocated
+	}
+	return r.holders
 }
 
 func (r *session) last() peer.ID {
@@ -145,47 +166,6 @@ func verify(from peer.ID, sent api.Block, asked map[api.Cid]bool) (blocks.Block,
 		return nil, api.Errorf(api.CodeInternal, "peer %s sent block %s: %w", from, sent.Cid, errHashMismatch)
 	}
 	return blocks.NewBlockWithCid(sent.Data, sent.Cid.Cid)
-}
-
-// search queries all peers concurrently and returns the first copy of the block.
-func (p Peers) search(ctx context.Context, c cid.Cid) (blocks.Block, peer.ID, error) {
-	type answer struct {
-		from  peer.ID
-		block blocks.Block // nil if the peer lacks it
-		err   error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	peers, all := p.Up()
-	answers := make(chan answer, len(peers))
-	var asked sync.WaitGroup
-	defer asked.Wait()
-	defer cancel()
-	for _, from := range peers {
-		asked.Go(func() {
-			a := answer{from: from}
-			for a.block, a.err = range p.fetch(ctx, from, []cid.Cid{c}) {
-				break
-			}
-			answers <- a
-		})
-	}
-	var unknown error
-	if !all {
-		unknown = errors.New("some peers are down")
-	}
-	for range peers {
-		a := <-answers
-		if a.err == nil && a.block != nil {
-			return a.block, a.from, nil
-		}
-		if a.err != nil {
-			unknown = a.err
-		}
-	}
-	if unknown != nil {
-		return nil, "", api.Errorf(api.CodeUnavailable, "cannot determine whether the cluster has block %s: %w", c, unknown)
-	}
-	return nil, "", api.Errorf(api.CodeNotFound, "no peer of the cluster has block %s", c)
 }
 
 // Candidates returns the other members that are not known to be down, and whether that is all of

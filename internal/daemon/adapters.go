@@ -102,6 +102,12 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 		Fetch:  d.remote.Blocks,
 		Up:     func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
 		ByNode: func(node peer.ID) peer.ID { return blocktransfer.PeerOfNode(d.monitor.View(), node) },
+		Holders: func(c api.Cid) []peer.ID {
+			pin, _, _ := d.state.Get(c.Cid) // without a pin, all peers are asked
+			return pin.Allocations
+		},
+		Zone: blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
+		View: d.monitor.View,
 	}
 }
 

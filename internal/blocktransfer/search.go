@@ -1,0 +1,97 @@
+package blocktransfer
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// groupTimeout is how long a search waits for a group of peers before it also asks the next.
+const groupTimeout = 500 * time.Millisecond
+
+// searchOrder divides the peers into the groups that a search asks in turn: one holder, the other
+// holders, and the peers that are not holders, each time those nearby first. A peer in tried, which
+// has just failed to supply the block, comes last.
+func searchOrder(up, holders, nearby []peer.ID, tried peer.ID) [][]peer.ID {
+	var nearHolders, farHolders, near, rest []peer.ID
+	for _, i := range rand.Perm(len(up)) {
+		id := up[i]
+		switch holds, isNear := slices.Contains(holders, id), slices.Contains(nearby, id); {
+		case id == tried, !holds && !isNear:
+			rest = append(rest, id)
+		case !holds:
+			near = append(near, id)
+		case isNear:
+			nearHolders = append(nearHolders, id)
+		default:
+			farHolders = append(farHolders, id)
+		}
+	}
+	if len(nearHolders) == 0 {
+		nearHolders, farHolders = farHolders, nil
+	}
+	one := min(1, len(nearHolders))
+	groups := [][]peer.ID{nearHolders[:one], nearHolders[one:], farHolders, near, rest}
+	return slices.DeleteFunc(groups, func(group []peer.ID) bool { return len(group) == 0 })
+}
+
+// answer is a peer's reply to a search.
+type answer struct {
+	from  peer.ID
+	block blocks.Block // nil if the peer lacks it
+	err   error
+}
+
+// search returns the first copy of a block that a peer sends. holders and tried are as in searchOrder.
+func (p Peers) search(ctx context.Context, c cid.Cid, holders []peer.ID, tried peer.ID) (blocks.Block, peer.ID, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	up, all := p.Up()
+	groups := searchOrder(up, holders, p.nearby(func(r *api.PeerReport) peer.ID { return r.Peer }), tried)
+	answers := make(chan answer, len(up))
+	var asked sync.WaitGroup
+	defer asked.Wait()
+	defer cancel()
+	var unknown error
+	if !all {
+		unknown = errors.New("some peers are down")
+	}
+	var next <-chan time.Time
+	for waiting, late := 0, false; waiting > 0 || len(groups) > 0; {
+		if len(groups) > 0 && (waiting == 0 || late) {
+			for _, from := range groups[0] {
+				asked.Go(func() { answers <- p.ask(ctx, from, c) })
+			}
+			waiting, groups, late, next = waiting+len(groups[0]), groups[1:], false, time.After(groupTimeout)
+		}
+		select {
+		case <-next:
+			late = true
+		case a := <-answers:
+			if waiting--; a.err != nil {
+				unknown = a.err
+			} else if a.block != nil {
+				return a.block, a.from, nil
+			}
+		}
+	}
+	if unknown != nil {
+		return nil, "", api.Errorf(api.CodeUnavailable, "cannot determine whether the cluster has block %s: %w", c, unknown)
+	}
+	return nil, "", api.Errorf(api.CodeNotFound, "no peer of the cluster has block %s", c)
+}
+
+func (p Peers) ask(ctx context.Context, from peer.ID, c cid.Cid) answer {
+	for b, err := range p.fetch(ctx, from, []cid.Cid{c}) {
+		return answer{from, b, err}
+	}
+	return answer{from: from}
+}

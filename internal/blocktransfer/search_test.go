@@ -1,0 +1,110 @@
+package blocktransfer
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// zoned returns a client in whose zone are the peers named near…, and for which root is allocated to holders.
+func zoned(w *fakePeers, root blocks.Block, holders ...peer.ID) Peers {
+	p := w.client()
+	p.Zone = ZoneOf(map[string]string{"zone": "near"}, nil)
+	p.View = func() (views []api.PeerView) {
+		for id := range w.has {
+			views = append(views, api.PeerView{Report: api.PeerReport{Peer: id, Tags: map[string]string{"zone": string(id[:4])}}})
+		}
+		return views
+	}
+	p.Holders = func(c api.Cid) []peer.ID {
+		if c.Equals(root.Cid()) {
+			return holders
+		}
+		return nil
+	}
+	return p
+}
+
+func TestSearchAsksFewPeers(t *testing.T) {
+	a := block("a")
+	for _, test := range []struct {
+		name               string
+		holders, has, want []peer.ID
+	}{
+		{"the nearby holder", []peer.ID{"away1", "near1"}, []peer.ID{"away1", "near1"}, []peer.ID{"near1"}},
+		{"the only holder", []peer.ID{"away1"}, []peer.ID{"away1"}, []peer.ID{"away1"}},
+		{"a holder is still fetching", []peer.ID{"away1", "near1"}, []peer.ID{"away1"}, []peer.ID{"away1", "near1"}},
+		{"not pinned, nearby", nil, []peer.ID{"away1", "near2"}, []peer.ID{"near1", "near2"}},
+		{"not on a holder", []peer.ID{"away1"}, []peer.ID{"away2"}, []peer.ID{"away1", "away2", "near1", "near2"}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &fakePeers{has: map[peer.ID][]blocks.Block{"near1": {}, "near2": {}, "away1": {}, "away2": {}}}
+			for _, id := range test.has {
+				w.has[id] = []blocks.Block{a}
+			}
+			got, err := read(t, zoned(w, a, test.holders...).NewSession(), a)
+			if asked := slices.Sorted(maps.Keys(w.asked)); err != nil || len(got) != 1 || !slices.Equal(asked, test.want) {
+				t.Errorf("%s: got %q, %v, from %q", test.name, got, err, asked)
+			}
+		})
+	}
+}
+
+// When the source fails, the read continues at another holder of its root.
+func TestSessionMovesToAnotherHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root, child := block("root"), block("child")
+		w := &fakePeers{has: map[peer.ID][]blocks.Block{"near1": {root, child}, "near2": {}, "away1": {root, child}, "away2": {}}}
+		reading := zoned(w, root, "near1", "away1").NewSession()
+		if _, err := read(t, reading, root); err != nil {
+			t.Fatal(err)
+		}
+		w.has["near1"] = nil
+		if got, err := read(t, reading, child); err != nil || len(got) != 1 || !maps.Equal(w.asked, map[peer.ID]int{"near1": 2, "away1": 1}) {
+			t.Errorf("got %q, %v, from %v", got, err, w.asked)
+		}
+	})
+}
+
+func TestSearchPassesASilentHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := block("a")
+		w := &fakePeers{has: map[peer.ID][]blocks.Block{"near1": {a}, "away1": {a}}}
+		p := zoned(w, a, "near1", "away1")
+		fetch := p.Fetch
+		p.Fetch = func(ctx context.Context, from peer.ID, wanted []api.Cid) iter.Seq2[api.Block, error] {
+			if from == "near1" {
+				<-ctx.Done()
+			}
+			return fetch(ctx, from, wanted)
+		}
+		began := time.Now()
+		if _, err := read(t, p.NewSession(), a); err != nil || time.Since(began) != groupTimeout {
+			t.Errorf("%v after %s", err, time.Since(began))
+		}
+	})
+}
+
+func TestZoneOf(t *testing.T) {
+	for _, test := range []struct {
+		tags map[string]string
+		want Zone
+	}{
+		{map[string]string{"region": "eu", "zone": "a"}, Zone{"zone", "a"}},
+		{map[string]string{"region": "eu", "rack": "2"}, Zone{"region", "eu"}},
+		{map[string]string{"disk": "ssd"}, Zone{}},
+	} {
+		if got := ZoneOf(test.tags, []string{"region", "rack"}); got != test.want {
+			t.Errorf("%v: %v", test.tags, got)
+		}
+	}
+}
