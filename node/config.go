@@ -148,6 +148,12 @@ type Config struct {
 	// the blocks that the member has, verified against their CIDs, and ends with an error if the
 	// request fails. If it is nil, Fetch uses only bitswap.
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
+	// Nearby, if set, returns the members' IPFS nodes that Fetch prefers, such as those in the same zone.
+	Nearby func() []peer.ID
+	// Elsewhere, if set, starts a read of related blocks from the other members, which are then asked
+	// for missing blocks before bitswap. RPC commands that only read, and the gateway with
+	// GatewayFetch, do not store the blocks that members supply.
+	Elsewhere func() contract.Reading
 	// Wanted, if set, is called once per GC run. The function it returns lists the pins whose local
 	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
 	// that have not changed since the first.
@@ -237,14 +243,7 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
 		}
 	}
-	if c.Lend != nil {
-		c.Lend = func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-			if config := target.Load(); config != nil {
-				return config.Lend(ctx, node, wanted)
-			}
-			return func(yield func(blocks.Block, error) bool) { yield(nil, errClosing) }
-		}
-	}
+	c.forwardMemberCallbacks(&target)
 	if c.Aside != nil {
 		c.Aside = func(dir string) uint64 {
 			if config := target.Load(); config != nil {
@@ -260,4 +259,33 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 		return nil
 	}
 	return c, func() { target.Store(nil) }
+}
+
+// forwardMemberCallbacks makes the callbacks that reach other members call those of target, until it is nil.
+func (c *Config) forwardMemberCallbacks(target *atomic.Pointer[Config]) {
+	closed := func(yield func(blocks.Block, error) bool) { yield(nil, errClosing) }
+	if c.Lend != nil {
+		c.Lend = func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+			if config := target.Load(); config != nil {
+				return config.Lend(ctx, node, wanted)
+			}
+			return closed
+		}
+	}
+	if c.Nearby != nil {
+		c.Nearby = func() []peer.ID {
+			if config := target.Load(); config != nil {
+				return config.Nearby()
+			}
+			return nil
+		}
+	}
+	if c.Elsewhere != nil {
+		c.Elsewhere = func() contract.Reading {
+			if config := target.Load(); config != nil {
+				return config.Elsewhere()
+			}
+			return func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] { return closed }
+		}
+	}
 }

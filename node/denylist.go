@@ -19,7 +19,6 @@ import (
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"go.uber.org/fx"
 
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
@@ -28,44 +27,29 @@ import (
 // every block. So bitswap checks them for nodes outside the cluster only, and the
 // blockstore and the resolvers only for contexts that carry a readCheck.
 
-// deniedRepo carries a node's denylist filter to the fx options registered in init, which Kubo
-// applies to all nodes of the process.
-type deniedRepo struct {
-	repo.Repo
-	serves func(peer.ID, cid.Cid) bool
-}
-
-func init() {
-	core.RegisterFXOptionFunc(func(info core.FXNodeInfo) ([]fx.Option, error) {
-		return append(info.FXOptions,
-			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
-			fx.Decorate(checkBlocks)), nil
-	})
-}
-
 func bitswapFilter(r repo.Repo) []bitswap.Option {
-	if denied, ok := r.(deniedRepo); ok {
-		return []bitswap.Option{bitswap.WithPeerBlockRequestFilter(denied.serves)}
+	if own, _ := r.(extendedRepo); own.serves != nil {
+		return []bitswap.Option{bitswap.WithPeerBlockRequestFilter(own.serves)}
 	}
 	return nil
 }
 
 func checkBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
-	if _, ok := r.(deniedRepo); ok {
+	if own, _ := r.(extendedRepo); own.serves != nil {
 		return checkedBlocks{base}
 	}
 	return base
 }
 
-// withDenylists wraps r so that the Kubo node built on it applies Config.Denied, if that is set.
-func (n *Node) withDenylists(r repo.Repo) repo.Repo {
+// denylistFilter returns whether bitswap serves a block to a node, or nil without Config.Denied.
+func (n *Node) denylistFilter() func(peer.ID, cid.Cid) bool {
 	if n.config.Denied == nil {
-		return r
+		return nil
 	}
-	return deniedRepo{r, func(id peer.ID, c cid.Cid) bool {
+	return func(id peer.ID, c cid.Cid) bool {
 		_, member := n.peers.memberSet()[id]
 		return member || n.config.Denied.Block(c) == nil
-	}}
+	}
 }
 
 // checkPaths makes Kubo's name and path resolvers apply the denylists. Call it before building the

@@ -112,6 +112,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 	}
 	ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 	defer end()
+	ctx = n.withMembers(ctx, !storesNothing[call.Name])
 	if call.Name == "files/rm" {
 		defer o.space.AllowCleanup()()
 	}
@@ -142,17 +143,17 @@ var bulkCommands = map[string]bool{"block/get": true, "cat": true, "dag/export":
 type noFlushWriter struct{ http.ResponseWriter }
 
 // Gateway returns a read-only handler for /ipfs and /ipns. With GatewayFetch, blocks that are not
-// local come from the IPFS network. Otherwise they come from elsewhere, which is called once per
-// request and may be nil.
+// local come from Config.Elsewhere and then from the IPFS network. Otherwise they come from
+// elsewhere, which is called once per request and may be nil.
 func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 	return n.whileOpen("gateway ", func(ctx context.Context, o *openNode, w http.ResponseWriter, r *http.Request) {
 		var read gateway.Reading
 		if n.config.GatewayFetch {
 			watched, end := o.store.Watch(ctx, n.config.StallTimeout)
 			defer end()
-			ctx = watched
+			ctx = n.withMembers(watched, false)
 		} else if elsewhere != nil {
-			read = elsewhere()
+			read = n.readAhead.Wrap(ctx, elsewhere())
 		}
 		gateway.Serve(o.gateway, read, w, r.WithContext(ctx))
 	})

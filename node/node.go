@@ -22,6 +22,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
@@ -51,6 +52,8 @@ type Node struct {
 	roots   *rootBatcher
 	members *peerfetch.Members
 	limiter *ratelimit.Limiter
+
+	readAhead readahead.Budget // of the gateway and the RPC commands
 
 	// Garbage collection.
 	gc           *gcScheduler
@@ -107,7 +110,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		peers:           peerManager{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
 		descents:        make(chan struct{}, maxDescents),
 		roots:           newRootBatcher(),
-		members:         peerfetch.NewMembers(c.Lend),
+		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
 		limiter:         ratelimit.New(c.FetchRate),
 		gcLock:          gcLock,
 		recentWrites:    gclock.NewRecentWrites(c.LeaseLinger),
@@ -208,8 +211,9 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	}
 	// Cancel this context if NewNode fails, because NewNode leaves a goroutine waiting for it.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
+	extended := extendedRepo{Repo: repo, serves: n.denylistFilter(), members: n.membersOf(repo.store)}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: true, Permanent: true, Repo: n.withDenylists(repo), Routing: n.routing(repo.config), Host: n.peers.buildHost,
+		Online: true, Permanent: true, Repo: extended, Routing: n.routing(repo.config), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {

@@ -80,6 +80,8 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return sources().FromNode(ctx, node, wanted)
 		},
+		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
+		Elsewhere:          func() contract.Reading { return sources().NewSession() },
 		FetchRate:          uint64(c.FetchBytes),
 		PinMost:            uint64(c.PinMost),
 		Bootstrap:          network.Bootstrap,

@@ -60,6 +60,15 @@ func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	return b, err
 }
 
+// Put counts a fetched block as read. One that is not stored is fetched for every read, and so never
+// passes through Get.
+func (s filteredStore) Put(ctx context.Context, b blocks.Block) error {
+	if err := requestFrom(ctx).countRead(b.Cid(), len(b.RawData())); err != nil {
+		return err
+	}
+	return s.Blockstore.Put(ctx, b)
+}
+
 // filteredBackend applies the denylists to paths, including those reached through names and
 // _redirects rules.
 type filteredBackend struct {

@@ -49,6 +49,7 @@ const (
 // concurrent use.
 type Members struct {
 	request RequestFunc
+	nearby  func() []peer.ID
 
 	mu    sync.Mutex
 	last  peer.ID               // the member that most recently supplied a block, or ""
@@ -68,18 +69,24 @@ type link struct {
 }
 
 // NewMembers returns a Members whose sources fetch blocks by calling request. If request is nil it
-// returns nil, which is valid and has no sources.
-func NewMembers(request RequestFunc) *Members {
+// returns nil, which is valid and has no sources. nearby, which may be nil, returns the nodes to prefer.
+func NewMembers(request RequestFunc, nearby func() []peer.ID) *Members {
 	if request == nil {
 		return nil
 	}
-	return &Members{request: request, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
+	if nearby == nil {
+		nearby = func() []peer.ID { return nil }
+	}
+	return &Members{request: request, nearby: nearby, avoid: map[peer.ID]time.Time{}, slow: map[peer.ID]time.Time{}, links: map[peer.ID]*link{}}
 }
 
 // Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
 // lists the members' nodes. The source tries up to maxHolders of those in holders, plus one other:
 // the last member to supply a block, or a random one. That finds content that was added on one
 // member and allocated to others.
+//
+// If only some holders are nearby, the source prefers those, and keeps to them when they are slow:
+// bitswap would fetch from the others as well.
 func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holders, all, false) }
 
 // LastResort is like Source but includes slow members. Use it when bitswap has stalled.
@@ -89,14 +96,20 @@ func (m *Members) source(holders, all []peer.ID, allowSlow bool) *Source {
 	if m == nil {
 		return nil
 	}
+	preferred := m.preferred(holders, all)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}
+	for _, id := range preferred {
+		if len(s.candidates) < maxHolders && !time.Now().Before(m.avoid[id]) {
+			s.candidates = append(s.candidates, &candidate{node: id, preferred: true})
+		}
+	}
 	var others []peer.ID
 	last := false
 	for _, i := range rand.Perm(len(all)) {
 		switch id := all[i]; {
-		case time.Now().Before(m.avoid[id]), !allowSlow && time.Now().Before(m.slow[id]):
+		case slices.Contains(preferred, id), time.Now().Before(m.avoid[id]), !allowSlow && time.Now().Before(m.slow[id]):
 		case len(s.candidates) < maxHolders && slices.Contains(holders, id):
 			s.candidates = append(s.candidates, &candidate{node: id})
 		case id == m.last:
@@ -115,6 +128,21 @@ func (m *Members) source(holders, all []peer.ID, allowSlow bool) *Source {
 		return nil
 	}
 	return s
+}
+
+// preferred returns the nearby members among holders in random order, or nil if that is all of them.
+func (m *Members) preferred(holders, all []peer.ID) []peer.ID {
+	nearby := m.nearby()
+	if len(nearby) == 0 {
+		return nil
+	}
+	members := slices.DeleteFunc(slices.Clone(all), func(id peer.ID) bool { return !slices.Contains(holders, id) })
+	near := slices.DeleteFunc(slices.Clone(members), func(id peer.ID) bool { return !slices.Contains(nearby, id) })
+	if len(near) == len(members) {
+		return nil
+	}
+	rand.Shuffle(len(near), func(i, j int) { near[i], near[j] = near[j], near[i] })
+	return near
 }
 
 func (m *Members) linkTo(id peer.ID) *link {
@@ -183,10 +211,11 @@ type Source struct {
 
 // candidate is a member that a source may use. It is guarded by Source.mu.
 type candidate struct {
-	node     peer.ID
-	busy     int  // requests in progress
-	empty    bool // its last request returned no blocks
-	excluded bool // it failed or was too slow, so this source does not use it again
+	node      peer.ID
+	preferred bool // it is nearby and other holders are not; never changes
+	busy      int  // requests in progress
+	empty     bool // its last request returned no blocks
+	excluded  bool // it failed or was too slow, so this source does not use it again
 }
 
 // GetBlocks tries the members in turn for the blocks that are still missing. It closes the channel
@@ -214,14 +243,25 @@ func (s *Source) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks
 	return out, nil
 }
 
-// pick returns the next untried member, preferring those that had blocks, and then the least busy.
+// before reports whether c is tried before other: it had blocks, or else is preferred, or else is less busy.
+func (c *candidate) before(other *candidate) bool {
+	switch {
+	case c.empty != other.empty:
+		return other.empty
+	case c.preferred != other.preferred:
+		return c.preferred
+	}
+	return c.busy < other.busy
+}
+
+// pick returns the next untried member.
 func (s *Source) pick(tried map[*candidate]bool) (best *candidate) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.candidates {
 		switch {
 		case tried[l], l.excluded:
-		case best == nil, best.empty && !l.empty, best.empty == l.empty && l.busy < best.busy:
+		case best == nil, l.before(best):
 			best = l
 		}
 	}
@@ -237,7 +277,7 @@ func (s *Source) fetchFrom(ctx context.Context, l *candidate, wanted []cid.Cid, 
 	at := s.members.linkTo(l.node)
 	select {
 	case at.slots <- struct{}{}:
-		received, failed = s.request(ctx, l.node, at, wanted, out)
+		received, failed = s.request(ctx, l, at, wanted, out)
 		<-at.slots
 		s.members.recordResult(l.node, len(received) > 0, failed)
 	case <-time.After(slotTimeout):
@@ -260,7 +300,7 @@ func (s *Source) exclude(node peer.ID) {
 
 // request makes one request and returns the blocks received and whether the member failed. It is
 // not the member's fault if this node read too slowly or cancelled early.
-func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted []cid.Cid,
+func (s *Source) request(parent context.Context, l *candidate, at *link, wanted []cid.Cid,
 	out chan<- blocks.Block) (received map[cid.Cid]bool, failed bool) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
@@ -269,7 +309,7 @@ func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted 
 	defer s.members.beginRequest(at)()
 	begun, gotBlock, waited := time.Now(), false, time.Duration(0)
 	received = map[cid.Cid]bool{}
-	for b, err := range s.members.request(ctx, node, wanted) {
+	for b, err := range s.members.request(ctx, l.node, wanted) {
 		if err != nil {
 			failed = waited < readerTimeout
 			break
@@ -284,8 +324,8 @@ func (s *Source) request(parent context.Context, node peer.ID, at *link, wanted 
 			return received, false
 		}
 		waited = max(waited, time.Since(offered))
-		if !s.members.recordBlock(node, at, len(b.RawData())) && !s.allowSlow {
-			s.exclude(node)
+		if !s.members.recordBlock(l.node, at, len(b.RawData())) && !s.allowSlow && !l.preferred {
+			s.exclude(l.node)
 			return received, false
 		}
 		slow.Reset(blockTimeout)

@@ -66,7 +66,7 @@ func get(t *testing.T, s *Source, wanted []cid.Cid) (n int) {
 func TestSeveralHolders(t *testing.T) {
 	all, cids := makeBlocks(10)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"a": all[:4], "b": all[2:9], "c": nil}, broke: map[peer.ID]bool{"a": true}}
-	s := NewMembers(w.ask).Source([]peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"})
+	s := NewMembers(w.ask, nil).Source([]peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"})
 	if got := get(t, s, cids); got != 8 { // 0 of a, and 2 to 8 of b
 		t.Errorf("%d blocks came", got)
 	}
@@ -80,7 +80,7 @@ func TestSeveralHolders(t *testing.T) {
 func TestContentElsewhere(t *testing.T) {
 	all, cids := makeBlocks(2)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"z": all}}
-	m, others := NewMembers(w.ask), []peer.ID{"x", "y", "z"}
+	m, others := NewMembers(w.ask, nil), []peer.ID{"x", "y", "z"}
 	for range 1000 {
 		if get(t, m.Source([]peer.ID{"x"}, others), cids) == 2 {
 			break
@@ -95,7 +95,7 @@ func TestContentElsewhere(t *testing.T) {
 
 // There is no source without usable members.
 func TestNoMembers(t *testing.T) {
-	if NewMembers(nil).Source(nil, []peer.ID{"x"}) != nil || NewMembers((&fakeMembers{}).ask).Source([]peer.ID{"x"}, nil) != nil {
+	if NewMembers(nil, nil).Source(nil, []peer.ID{"x"}) != nil || NewMembers((&fakeMembers{}).ask, nil).Source([]peer.ID{"x"}, nil) != nil {
 		t.Error("a source of nobody")
 	}
 }
@@ -104,7 +104,7 @@ func TestNoMembers(t *testing.T) {
 func TestAbandonedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, cids := makeBlocks(3)
-		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask).Source(nil, []peer.ID{"a"})
+		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask, nil).Source(nil, []peer.ID{"a"})
 		ctx, cancel := context.WithCancel(t.Context())
 		for range 2 * requestsPerSource {
 			if _, err := s.GetBlocks(ctx, cids); err != nil {
@@ -126,7 +126,7 @@ func TestAvoided(t *testing.T) {
 				return w.ask(ctx, node, wanted)
 			}
 			return func(func(blocks.Block, error) bool) { <-ctx.Done() }
-		})
+		}, nil)
 		holders := []peer.ID{"hangs", "good"}
 		for len(m.avoid) == 0 { // until that member is tried first
 			if got := get(t, m.Source(holders, holders), cids); got != len(all) {
@@ -163,7 +163,7 @@ func TestSlowLink(t *testing.T) {
 						}
 					}
 				}
-			})
+			}, nil)
 			holders := []peer.ID{"a"}
 			_, cids := makeBlocks(max(was.blocks, 300))
 			if got := get(t, m.Source(nil, holders), cids); got > was.blocks || got < was.blocks-2 {
@@ -174,4 +174,34 @@ func TestSlowLink(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A nearby holder is the only one asked while it has the blocks, even if it is slow.
+func TestNearbyHolderIsPreferred(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cids := makeBlocks(100)
+		data, holders := make([]byte, largeBlockSize), []peer.ID{"far1", "far2", "far3", "far4", "near"}
+		var all []blocks.Block
+		for _, c := range cids {
+			b, _ := blocks.NewBlockWithCid(data, c)
+			all = append(all, b)
+		}
+		w := &fakeMembers{has: map[peer.ID][]blocks.Block{"far1": all, "far2": all, "far3": all, "far4": all, "near": all}}
+		m := NewMembers(func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+			time.Sleep(2 * rateWindow)
+			return w.ask(ctx, node, wanted)
+		}, func() []peer.ID { return []peer.ID{"near"} })
+		for range 10 {
+			if got := get(t, m.Source(holders, holders), cids); got != len(cids) {
+				t.Fatalf("%d blocks came", got)
+			}
+		}
+		if asked := slices.Compact(w.asked); !slices.Equal(asked, []peer.ID{"near"}) {
+			t.Errorf("asked %q", asked)
+		}
+		w.has["near"] = nil
+		if got := get(t, m.LastResort(holders, holders), cids); got != len(cids) {
+			t.Errorf("%d blocks came from the other holders", got)
+		}
+	})
 }

@@ -1,0 +1,165 @@
+package peerread
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+const (
+	// After the members fail to supply a block, a read uses only bitswap for minBackoff, which doubles
+	// up to maxBackoff. Outside content would otherwise cost a request to every member per block.
+	minBackoff = time.Second
+	maxBackoff = 16 * time.Second
+	// maxCachedBytes limits the blocks that one read keeps in memory. The cache is for the blocks along
+	// a path, which Kubo reads several times.
+	maxCachedBytes = 4 << 20
+)
+
+// read is the state that the fetches of one request share.
+type read struct {
+	source    contract.Reading
+	transient bool // the members' blocks are not stored
+
+	mu          sync.Mutex
+	backoff     time.Duration
+	retryAt     time.Time // when to ask the members again
+	cache       map[cid.Cid]blocks.Block
+	cachedBytes int
+}
+
+func (r *read) untilRetry() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Until(r.retryAt)
+}
+
+// recordAttempt updates the backoff. Concurrent failures count once.
+func (r *read) recordAttempt(complete bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if complete {
+		r.backoff, r.retryAt = 0, time.Time{}
+	} else if time.Until(r.retryAt) <= 0 {
+		r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
+		r.retryAt = time.Now().Add(r.backoff)
+	}
+}
+
+func (r *read) cached(id cid.Cid) blocks.Block {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.cache[id]
+}
+
+func (r *read) remember(b blocks.Block) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, transient := b.(transientBlock); !transient || r.cachedBytes+len(b.RawData()) > maxCachedBytes {
+		return
+	}
+	if r.cache == nil {
+		r.cache = map[cid.Cid]blocks.Block{}
+	}
+	r.cache[b.Cid()], r.cachedBytes = b, r.cachedBytes+len(b.RawData())
+}
+
+// fetcher is an exchange.Fetcher. Like bitswap, it waits for a block that nobody has until its
+// context ends.
+type fetcher struct {
+	*read
+	bitswap func() exchange.Fetcher
+	damaged func(cid.Cid) bool
+}
+
+func (f fetcher) GetBlock(ctx context.Context, id cid.Cid) (blocks.Block, error) {
+	found := f.cached(id)
+	if found != nil {
+		return found, nil
+	}
+	err := f.fetch(ctx, []cid.Cid{id}, func(b blocks.Block) { found = b })
+	switch {
+	case found != nil:
+		f.remember(found)
+		return found, nil
+	case err != nil:
+		return nil, err
+	}
+	return nil, ipld.ErrNotFound{Cid: id}
+}
+
+func (f fetcher) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan blocks.Block, error) {
+	out := make(chan blocks.Block)
+	go func() {
+		defer close(out)
+		_ = f.fetch(ctx, ids, func(b blocks.Block) { // closing the channel early is the only way to fail
+			select {
+			case out <- b:
+			case <-ctx.Done():
+			}
+		})
+	}()
+	return out, nil
+}
+
+// fetch calls deliver once for each block. While it waits for bitswap it keeps asking the members,
+// because a holder may return, and its IPFS node need not be connected to this one.
+func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	missing := slices.Clone(ids)
+	receive := func(b blocks.Block) {
+		if slices.Contains(missing, b.Cid()) && ctx.Err() == nil {
+			missing = slices.DeleteFunc(missing, b.Cid().Equals)
+			deliver(b)
+		}
+	}
+	var outside <-chan blocks.Block
+	for len(missing) > 0 && ctx.Err() == nil {
+		if f.untilRetry() <= 0 {
+			f.askMembers(ctx, slices.Clone(missing), receive)
+			if ctx.Err() != nil {
+				break
+			}
+			if f.recordAttempt(len(missing) == 0); len(missing) == 0 {
+				break
+			}
+		}
+		if outside == nil {
+			var err error
+			if outside, err = f.bitswap().GetBlocks(ctx, slices.Clone(missing)); err != nil {
+				return err
+			}
+		}
+		select {
+		case b, open := <-outside:
+			if !open {
+				return ctx.Err()
+			}
+			receive(b)
+		case <-time.After(f.untilRetry()):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid, receive func(blocks.Block)) {
+	for b, err := range f.source(ctx, ids) {
+		if err != nil {
+			return
+		}
+		if f.transient && !f.damaged(b.Cid()) {
+			b = transientBlock{b}
+		}
+		receive(b)
+	}
+}

@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+
+	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/go-cid"
+	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/repo"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
+	"github.com/holdfast-ipfs/holdfast/node/internal/peerread"
+)
+
+// membersOf returns the members as a source of the blocks that store lacks, or nil without Config.Elsewhere.
+func (n *Node) membersOf(store *blockrepo.Store) *peerread.Members {
+	if n.config.Elsewhere == nil {
+		return nil
+	}
+	return &peerread.Members{NewSession: n.config.Elsewhere,
+		Damaged: func(c cid.Cid) bool { return store.Corrupt().Check(blockrepo.Key(c)) != nil }}
+}
+
+// readFromMembers decorates Kubo's block service, on which its DAG service and resolvers are built.
+func readFromMembers(r repo.Repo, config *kuboconfig.Config, inner blockservice.BlockService) blockservice.BlockService {
+	own, _ := r.(extendedRepo)
+	if own.members == nil {
+		return inner
+	}
+	return own.members.Service(inner, blockservice.WriteThrough(config.Datastore.WriteThrough.WithDefault(kuboconfig.DefaultWriteThrough)))
+}
+
+// storesNothing is the set of RPC commands that do not store the blocks that they read from members.
+// refs is not in it, because 'ipfs refs -r' is the usual way to copy content to a node.
+var storesNothing = map[string]bool{
+	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
+	"get": true, "ls": true, "resolve": true,
+}
+
+// withMembers returns the context of a request, which ends with ctx, in which Kubo reads missing
+// blocks from the members in one session.
+func (n *Node) withMembers(ctx context.Context, store bool) context.Context {
+	switch {
+	case n.config.Elsewhere == nil:
+		return ctx
+	case store:
+		return peerread.WithSession(ctx, n.config.Elsewhere())
+	}
+	return peerread.WithoutStoring(ctx, n.readAhead.Wrap(ctx, n.config.Elsewhere()))
+}
