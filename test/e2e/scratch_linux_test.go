@@ -135,9 +135,15 @@ func (s *scratchRoot) copyIn(dir string, paths ...string) {
 // inNetwork calls listen on a thread in the scratch root's network namespace.
 func (s *scratchRoot) inNetwork(listen func()) {
 	s.t.Helper()
-	namespace, err := os.Open(fmt.Sprintf("/proc/%s/ns/net", s.pid))
+	inNamespace(s.t, fmt.Sprintf("/proc/%s/ns/net", s.pid), listen)
+}
+
+// inNamespace calls f on a thread in a network namespace.
+func inNamespace(t testing.TB, path string, f func()) {
+	t.Helper()
+	namespace, err := os.Open(path)
 	if err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 	defer namespace.Close()
 	done := make(chan struct{})
@@ -145,11 +151,11 @@ func (s *scratchRoot) inNetwork(listen func()) {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
-			listen()
+			f()
 		}
 	}()
 	if <-done; err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 }
 
