@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
 	"github.com/holdfast-ipfs/holdfast/internal/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/capacity"
@@ -52,6 +53,7 @@ func (d *Daemon) openSwarm(g *group) (err error) {
 		Version:     d.opts.Version.Version,
 		Gater:       d.gater,
 		Traffic:     &d.traffic,
+		Urgent:      libp2ptransport.Protocol,
 	})
 	if err == nil {
 		g.atStop("cluster swarm", d.host.Close)

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -8,8 +9,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/libp2p/go-libp2p/core/transport"
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
@@ -30,20 +33,23 @@ type Config struct {
 	Version     string         // for the user agent
 	Gater       *Gater         // nil for a host that serves no requests
 	Traffic     *Traffic       // optional
+	Urgent      protocol.ID    // blocks avoid a connection that carries this protocol; optional
 }
 
 // Open starts this peer's libp2p host in the cluster swarm, the members' private network. That is
 // separate from the IPFS swarm, so that Raft and RPC are unreachable from the public network. Its
 // pre-shared key rules out QUIC.
 func Open(c Config) (host.Host, error) {
+	incoming := newTransferListener()
 	options := []libp2p.Option{
 		libp2p.Ping(false), // unused
 		libp2p.Identity(c.Key),
 		libp2p.PrivateNetwork(c.Secret),
-		libp2p.Transport(tcp.NewTCPTransport),
+		libp2p.Transport(incoming.hostTransport),
 		libp2p.Security(libp2ptls.ID, newTimelessTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(muxer.ID, muxer.New()),
+		libp2p.Muxer(transferMuxer, muxer.New()),
 		libp2p.DisableRelay(),
 		libp2p.UserAgent("holdfast/" + c.Version),
 	}
@@ -76,9 +82,17 @@ func Open(c Config) (host.Host, error) {
 	}
 	h, err := libp2p.New(options...)
 	if err != nil {
-		return nil, fmt.Errorf("open the cluster swarm: %w", err)
+		return nil, errors.Join(fmt.Errorf("open the cluster swarm: %w", err), incoming.Close())
 	}
-	return h, nil
+	transfers, err := openTransfers(c, h, incoming)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("open the cluster swarm: %w", err), incoming.Close(), h.Close())
+	}
+	return withTransfers(h, c.Urgent, transfers), nil
+}
+
+func newTCP(upgrade transport.Upgrader, resources network.ResourceManager) (*tcp.TcpTransport, error) {
+	return tcp.NewTCPTransport(upgrade, resources, nil)
 }
 
 // AddressOf returns the IPv4 address or IPv6 /64 from which a peer is connected, or the zero prefix
