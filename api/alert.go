@@ -35,8 +35,8 @@ type AlertRecord struct {
 // RaisedByLeader reports whether the named alert concerns the cluster rather than one peer, and so
 // is raised by the current leader.
 func RaisedByLeader(name string) bool {
-	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins, AlertFollow},
-		name)
+	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins, AlertFollow,
+		AlertMaintenance}, name)
 }
 
 // Condition is a current problem that a peer has detected locally. A PeerReport lists only the

@@ -218,7 +218,7 @@ func (o *Observer) hasEnded(ctx context.Context, alert string, gone *absence) bo
 	switch {
 	case gone.wasActive && alert != api.AlertStuck: // stuck also disappears while a holder starts again
 		return true
-	case !api.RaisedByLeader(alert), alert == api.AlertElections, alert == api.AlertUnpins: // these need no scan
+	case !api.RaisedByLeader(alert), alert == api.AlertElections, alert == api.AlertUnpins, alert == api.AlertMaintenance: // these need no scan
 		return time.Since(o.elected) >= settleTime
 	case time.Since(gone.since) >= leaderAlertTime:
 		return true

@@ -99,3 +99,14 @@ func TestStartingNodeIsNoAlert(t *testing.T) {
 		w.expect(t, observeInterval, api.EventAlertStarted)
 	})
 }
+
+func TestMaintenanceAlertContinuesUnderTheNextLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newAlertWorld(api.Event{Alert: api.AlertMaintenance, Subject: "a"})
+		w.alerts = []api.Alert{{Name: api.AlertMaintenance, Peer: "leader", Subject: "a"}}
+		w.expect(t, time.Minute, "")
+
+		w = newAlertWorld(w.recorded...) // the window ended during the election
+		w.expect(t, settleTime+time.Second, api.EventAlertEnded)
+	})
+}
