@@ -178,6 +178,7 @@ type Deps struct {
 	Tracker    Tracker
 	Node       Node
 	Remote     Remote
+	Reads      agreement.Reads               // makes consistent reads cheaper; optional
 	Key        crypto.PrivKey                // signs storage proofs; nil disables them
 	Addresses  func() []multiaddr.Multiaddr  // this peer's dialable addresses, without /p2p
 	Connected  func(peer.ID) bool            // reports whether a peer is connected; optional
@@ -236,7 +237,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Membership
 	}{deps.Log, deps.Membership}
 	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger,
-		LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
+		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
 		Connected: deps.Connected, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
 	others, clock := peers.New(peerDeps), peers.NewClock(peerDeps)

@@ -128,7 +128,7 @@ func (l *Log) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 // Reach returns the index of the last log entry that may change the state machine, committed or
-// not. It skips unapplied no-ops at the end of the log, which come from elections, consistent reads
+// not. It skips unapplied no-ops at the end of the log, which come from elections, read barriers
 // and commit announcements (docs/internals/decisions/raft-log.md).
 func (l *Log) Reach() uint64 {
 	stats := l.Stats()

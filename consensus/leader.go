@@ -17,7 +17,8 @@ import (
 
 // leaderTerm is one uninterrupted period as leader.
 type leaderTerm struct {
-	ended <-chan struct{}
+	number uint64 // the Raft term
+	ended  <-chan struct{}
 	// caughtUp is set once the machine has applied all commits of earlier leaders.
 	caughtUp atomic.Bool
 }
@@ -38,9 +39,10 @@ type leaderLoop struct {
 }
 
 // IsLeader reports whether this peer believes it is the leader and has applied all commits of
-// earlier leaders. Only a commit proves that it still leads; see ReadIndex.
-func (l *leaderLoop) IsLeader() bool {
-	current := l.last.Load()
+// earlier leaders. Only a majority can confirm that it still leads; see ReadIndex and Leadership.
+func (l *leaderLoop) IsLeader() bool { return l.leadsIn(l.last.Load()) }
+
+func (l *leaderLoop) leadsIn(current *leaderTerm) bool {
 	if current == nil || !current.caughtUp.Load() || !l.handle.elected() {
 		return false
 	}
@@ -69,7 +71,8 @@ func (l *leaderLoop) run(base context.Context, notify <-chan bool, stopped <-cha
 			ctx, cancel := context.WithCancelCause(base)
 			before, finished := last, make(chan struct{})
 			end, last = cancel, finished
-			current := &leaderTerm{ended: ctx.Done()}
+			// Raft cannot lead in another term before this loop has received the end of this one.
+			current := &leaderTerm{number: l.handle.raft.Load().CurrentTerm(), ended: ctx.Done()}
 			l.last.Store(current)
 			go func() {
 				defer close(finished)

@@ -54,7 +54,7 @@ var accessRules = map[string]rule{
 	"Cluster.Allocate":           {roles: members, doc: "chooses the peers for content that is about to be added"},
 	"Cluster.ConfirmUnpins":      {roles: members, doc: "confirms a mass unpin that was refused as a possible accident"},
 	"Cluster.Manage":             {roles: members, doc: "changes a namespace or an API token, or adds a record to the audit log"},
-	"Cluster.ReadIndex":          {roles: members, doc: "returns a log index that covers every acknowledged write"},
+	"Cluster.ReadIndex":          {roles: members, doc: "commits an empty entry and returns its index, which covers every acknowledged write"},
 	"Cluster.RemovePeer":         {roles: members, doc: "removes a member"},
 	"Cluster.SetRole":            {roles: members, doc: "sets the desired role of a member"},
 	"Cluster.TransferLeadership": {roles: members, doc: "transfers leadership to another voter"},
@@ -85,6 +85,8 @@ var accessRules = map[string]rule{
 	"Tracker.Scrub":       {roles: members, doc: "reports, starts or pauses the peer's scrub"},
 	"Tracker.Prove": {roles: members, doc: "answers a storage challenge with a signed hash of blocks chosen by its nonce; " +
 		"reads at most 8 MiB and serves two callers at a time"},
+	"Reads.Term":                {roles: members, doc: "returns the peer's Raft term, with which the leader confirms that it still leads"},
+	"Reads.Index":               {roles: members, doc: "returns a log index that covers every acknowledged write, without writing to the log"},
 	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},
 	"Node.DrainWarnings":        {roles: members, doc: "lists what a drain would leave behind on the peer's IPFS node"},

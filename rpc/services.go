@@ -116,6 +116,7 @@ type Services struct {
 	Events  Events
 	Tracing Tracing // nil if tracing is off
 	Follows Follows // may be nil
+	Reads   Reads   // may be nil
 }
 
 // Reply carries a result or a coded error.

@@ -26,6 +26,7 @@ type libp2pTransport struct {
 	host   host.Host
 	client *rpc.Client
 	slots  chan struct{} // semaphore for large incoming block frames
+	reads  readStreams
 }
 
 // Serve serves this peer's services over libp2p and returns the transport to other peers.
@@ -41,7 +42,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	}
 	server := rpc.NewServer(guarded, protocol.ID(api.RPCProtocol), options...)
 	for name, object := range services.objects() {
-		if name == serviceJoiner {
+		if name == serviceJoiner || name == serviceReads {
 			continue
 		}
 		if err := server.RegisterName(name, object); err != nil {
@@ -50,6 +51,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 	}
 	newJoinServer(services).register(h)
 	(&blockServer{host: guarded, roleOf: roleOf, node: &nodeService{handler: services.Node}, events: services.Events}).register()
+	h.SetStreamHandler(api.ReadsProtocol, readsServer{service: &readsService{handler: services.Reads}, roleOf: roleOf, events: services.Events}.serve)
 	return NewTransport(h), nil
 }
 
@@ -62,6 +64,9 @@ func NewTransport(h host.Host) Transport {
 func (t *libp2pTransport) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
 	if service == serviceJoiner {
 		return t.callJoiner(ctx, to, method, in, out)
+	}
+	if service == serviceReads {
+		return t.callReads(ctx, to, method, in.(uint64), out.(*Reply[uint64]))
 	}
 	return wireError(to, t.client.CallContext(ctx, to, service, method, in, out))
 }
@@ -129,6 +134,7 @@ func (s Services) objects() map[string]any {
 		serviceNode:    &nodeService{handler: s.Node},
 		serviceTracing: &tracingService{handler: s.Tracing},
 		serviceFollows: &followsService{handler: s.Follows},
+		serviceReads:   &readsService{handler: s.Reads},
 	}
 }
 

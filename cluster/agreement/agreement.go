@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/readindex"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -29,12 +30,20 @@ type Remote interface {
 	ReadIndex(ctx context.Context, to peer.ID) (uint64, error)
 }
 
+// Reads obtains read indexes without writing to the log.
+type Reads interface {
+	// Index makes one attempt to get from the leader, which may be this peer, an index that covers
+	// every change to the pinset that was committed before the call. Errors: no_leader, unavailable.
+	Index(ctx context.Context) (uint64, error)
+}
+
 // Deps holds the dependencies and settings of an Agreement.
 type Deps struct {
 	Self   peer.ID
 	State  *state.Pinset
 	Log    Log
 	Remote Remote
+	Reads  Reads // if nil, every consistent read commits a log entry
 	Logger *slog.Logger
 	// LeaderWait is how long a request is retried while there is no leader.
 	LeaderWait time.Duration
@@ -46,8 +55,8 @@ type Deps struct {
 // leader and orders reads.
 type Agreement struct {
 	deps        Deps
-	leaderReads *readIndexBatcher // batches the checks that this peer is still the leader
-	sharedReads *readIndexBatcher // batches the read-index requests made for non-members
+	leaderReads *readindex.Batcher // batches the checks that this peer is still the leader
+	sharedReads *readindex.Batcher // batches the read-index requests made for non-members
 
 	// written is the highest log index of a write made through this peer. Local reads wait for it
 	// (read-your-writes).
@@ -57,7 +66,8 @@ type Agreement struct {
 // New returns this peer's access to the Raft log and its leader. It starts nothing.
 func New(deps Deps) *Agreement {
 	c := &Agreement{deps: deps}
-	c.leaderReads, c.sharedReads = newReadIndexBatcher(c.deps.Log.ReadIndex), newReadIndexBatcher(c.ReadIndex)
+	c.leaderReads = readindex.NewBatcher(c.deps.Log.ReadIndex, minConfirmInterval)
+	c.sharedReads = readindex.NewBatcher(c.ReadIndex, minConfirmInterval)
 	return c
 }
 
@@ -106,7 +116,7 @@ func (c *Agreement) ProposeHere(ctx context.Context, cmd Command) (*state.Result
 func (c *Agreement) Certain(ctx context.Context, refusal error) error {
 	switch api.CodeOf(refusal) {
 	case api.CodeNotFound, api.CodeInvalid, api.CodeConflict, api.CodeProtected, api.CodeOverQuota:
-		if _, err := c.leaderReads.get(ctx); err != nil {
+		if _, err := c.leaderReads.Get(ctx); err != nil {
 			return err
 		}
 	}

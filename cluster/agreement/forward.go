@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -110,15 +109,22 @@ const leaderPollInterval = 100 * time.Millisecond
 // or partitioned machine would otherwise take long to fail.
 func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there func(context.Context, peer.ID) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for backoff.Sleep(ctx, leaderPollInterval) {
+	defer cancel()
+	// Most calls end before the first check, and so start no goroutine.
+	watched := make(chan struct{})
+	watch := time.AfterFunc(leaderPollInterval, func() {
+		defer close(watched)
+		for again := true; again; again = backoff.Sleep(ctx, leaderPollInterval) {
 			if now, known := c.deps.Log.Leader(); known && now != leader {
 				cancel()
 			}
 		}
 	})
-	defer wg.Wait()
-	defer cancel()
+	defer func() {
+		if !watch.Stop() {
+			cancel()
+			<-watched
+		}
+	}()
 	return there(ctx, leader)
 }

@@ -3,13 +3,11 @@ package agreement
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // readTimeout bounds how long ReadAt waits for this peer to catch up.
@@ -25,7 +23,7 @@ func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	if at.Consistent {
-		if err := c.Barrier(ctx); err != nil {
+		if err := c.awaitPinset(ctx); err != nil {
 			return 0, err
 		}
 	}
@@ -37,10 +35,31 @@ func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error
 	return c.deps.State.Applied(), nil
 }
 
-// ReadIndex returns the log index that a read must reach to see every write acknowledged so far.
+// awaitPinset waits until the local pinset contains every write that any peer acknowledged before the
+// call (INV-LINEAR). Unlike Barrier, it writes nothing and does not wait for entries that leave the
+// pinset as it is.
+func (c *Agreement) awaitPinset(ctx context.Context) error {
+	if c.deps.Reads == nil {
+		return c.Barrier(ctx)
+	}
+	remote := func(ctx context.Context, _ peer.ID) (uint64, error) { return c.deps.Reads.Index(ctx) }
+	index, err := c.indexFromLeader(ctx, c.deps.Reads.Index, remote)
+	if err != nil {
+		return err
+	}
+	return c.deps.Log.WaitApplied(ctx, index)
+}
+
+// ReadIndex returns the log index that a read must reach to see every write acknowledged so far. The
+// leader commits an empty entry for it.
 func (c *Agreement) ReadIndex(ctx context.Context) (uint64, error) {
 	remote := func(ctx context.Context, leader peer.ID) (uint64, error) { return c.deps.Remote.ReadIndex(ctx, leader) }
-	index, err := onLeader(ctx, c, c.deps.Log.ReadIndex, remote)
+	return c.indexFromLeader(ctx, c.deps.Log.ReadIndex, remote)
+}
+
+func (c *Agreement) indexFromLeader(ctx context.Context, here func(context.Context) (uint64, error),
+	there func(context.Context, peer.ID) (uint64, error)) (uint64, error) {
+	index, err := onLeader(ctx, c, here, there)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return 0, api.Errorf(api.CodeUnavailable, "the request timed out before the leader confirmed that this peer is up to date: %w",
 			context.DeadlineExceeded)
@@ -49,7 +68,8 @@ func (c *Agreement) ReadIndex(ctx context.Context) (uint64, error) {
 }
 
 // Barrier waits until the local pinset contains every write that any peer acknowledged before the
-// call. Errors: no_leader, unavailable.
+// call. It commits an empty entry, so it also proves that the cluster can write; ReadAt is cheaper.
+// Errors: no_leader, unavailable.
 func (c *Agreement) Barrier(ctx context.Context) error {
 	index, err := c.ReadIndex(ctx)
 	if err != nil {
@@ -87,89 +107,12 @@ func (c *Agreement) CatchUp(ctx context.Context) {
 // repeats invalid requests could otherwise fill the log.
 const minConfirmInterval = 100 * time.Millisecond
 
-// readIndexBatcher lets concurrent callers share one ReadIndex call, and so one log entry. Each
-// caller gets the result of the first call that starts after it arrived.
-type readIndexBatcher struct {
-	readIndex func(context.Context) (uint64, error)
-	running   chan struct{} // one-slot lock, held by the caller that runs the batch
-	last      time.Time     // start of the last batch; guarded by running
-
-	mu   sync.Mutex
-	next *readIndexBatch // the batch that new callers join; not started yet
-}
-
-func newReadIndexBatcher(readIndex func(context.Context) (uint64, error)) *readIndexBatcher {
-	return &readIndexBatcher{readIndex: readIndex, running: make(chan struct{}, 1)}
-}
-
-type readIndexBatch struct {
-	done      chan struct{} // closed when the other fields are set
-	index     uint64
-	err       error
-	abandoned bool // the caller that ran the batch was cancelled
-}
-
-// get returns the result of a ReadIndex call that started after get was called. Errors: no_leader,
-// unavailable.
-func (c *readIndexBatcher) get(ctx context.Context) (uint64, error) {
-	for ctx.Err() == nil {
-		batch := c.join()
-		select {
-		case <-batch.done:
-		case c.running <- struct{}{}:
-			c.run(ctx, batch)
-			<-c.running
-		case <-ctx.Done():
-		}
-		select {
-		case <-batch.done:
-			if !batch.abandoned {
-				return batch.index, batch.err
-			}
-		default: // ctx ended before the batch finished; another caller runs it
-		}
-	}
-	return 0, api.Errorf(api.CodeUnavailable, "gave up waiting for a quorum to confirm the leader; nothing was changed: %w",
-		context.Cause(ctx))
-}
-
-func (c *readIndexBatcher) join() *readIndexBatch {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.next == nil {
-		c.next = &readIndexBatch{done: make(chan struct{})}
-	}
-	return c.next
-}
-
-// run executes a batch unless another caller already has. The caller holds c.running.
-func (c *readIndexBatcher) run(ctx context.Context, batch *readIndexBatch) {
-	begun := func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.next != batch
-	}
-	if begun() {
-		return
-	}
-	if wait := minConfirmInterval - time.Since(c.last); wait > 0 && !backoff.Sleep(ctx, wait) {
-		return
-	}
-	c.mu.Lock()
-	c.next = nil
-	c.mu.Unlock()
-	c.last = time.Now()
-	batch.index, batch.err = c.readIndex(ctx)
-	batch.abandoned = batch.err != nil && ctx.Err() != nil
-	close(batch.done)
-}
-
 // StillLeads confirms with a quorum that this peer is the leader and returns the read index.
 // Concurrent callers share one log entry. Errors: no_leader, unavailable.
-func (c *Agreement) StillLeads(ctx context.Context) (uint64, error) { return c.leaderReads.get(ctx) }
+func (c *Agreement) StillLeads(ctx context.Context) (uint64, error) { return c.leaderReads.Get(ctx) }
 
 // SharedReadIndex is ReadIndex, batched and rate-limited so that it is safe to serve to
 // non-members.
 func (c *Agreement) SharedReadIndex(ctx context.Context) (uint64, error) {
-	return c.sharedReads.get(ctx)
+	return c.sharedReads.Get(ctx)
 }

@@ -192,7 +192,7 @@ func (v *testPeer) alive(t testing.TB, from host.Host) error {
 // A peer serves exactly the protocols that the fuzzers cover.
 func TestOfferedProtocols(t *testing.T) {
 	v := startTestPeer(t)
-	want := []protocol.ID{api.BlocksProtocol, api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.RPCProtocol, "/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0"}
+	want := []protocol.ID{api.BlocksProtocol, api.JoinProtocol, api.LendProtocol, libp2ptransport.Protocol, api.ReadsProtocol, api.RPCProtocol, "/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0"}
 	if got := v.offered(); !slices.Equal(got, want) {
 		t.Errorf("offered %v, want %v", got, want)
 	}

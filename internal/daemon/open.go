@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
+	"github.com/holdfast-ipfs/holdfast/internal/readindex"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/upload"
@@ -286,6 +287,7 @@ func (d *Daemon) openCluster() (err error) {
 	d.remote = rpc.NewClient(d.tracedTransport(rpc.Observed(transport, events)))
 	d.openMonitor()
 	warnings := drainwarning.Checker{Self: d.ID(), Node: d.node, GetPin: d.state.Get, Remote: d.remote.DrainWarnings}
+	reads := readindex.New(readindex.Deps{Self: d.ID(), Log: d.log, Remote: d.remote, PinsetIndex: d.state.Applied})
 	deps := cluster.Deps{
 		State:         d.state,
 		Log:           d.tracedLog(),
@@ -294,6 +296,7 @@ func (d *Daemon) openCluster() (err error) {
 		Tracker:       d.tracker,
 		Node:          d.node,
 		Remote:        d.remote,
+		Reads:         reads,
 		Key:           d.opts.Identity.Key,
 		Addresses:     d.seams.Addresses,
 		Logger:        d.loggerFor("cluster"),
@@ -330,6 +333,7 @@ func (d *Daemon) openCluster() (err error) {
 		Events:  events,
 		Tracing: d.rpcTracing(),
 		Follows: d.followLeader,
+		Reads:   reads,
 	}, d.roleOf)
 	return err
 }

@@ -57,7 +57,7 @@ var layers = []layer{
 		"internal/dag", "internal/denylist", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer", "internal/readahead")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
-	{pkg: "cluster/agreement", may: []string{"state"}, why: whyUseCase},
+	{pkg: "cluster/agreement", may: []string{"state", "internal/readindex"}, why: whyUseCase},
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
 	{pkg: "cluster/asking", may: useCase, why: whyUseCase},
 	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
@@ -106,6 +106,7 @@ var layers = []layer{
 	{pkg: "internal/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
+	{pkg: "internal/readindex", why: whyFeature},
 	{pkg: "internal/telemetry", why: whyFeature},
 	{pkg: "internal/tenancy", may: []string{"cluster", "state", "internal/auth", "internal/eventfeed", "internal/follow", "internal/webhook"}, why: "it only narrows the cluster to one namespace"},
 	{pkg: "internal/tracing", may: []string{"rpc", "internal/auth", "internal/httpx", "internal/tracing/span"}, why: whyFeature},

@@ -50,7 +50,7 @@ func (c *clients) perform(p *Peer, o *operation, options api.PinOptions) (seen s
 			}
 			return err
 		}
-		if err := via.Barrier(ctx); err != nil {
+		if _, err := via.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
 			return err
 		}
 		pin, err := via.Allocation(ctx, Cid(o.key))

@@ -1,4 +1,4 @@
-package agreement
+package readindex
 
 import (
 	"context"
@@ -14,20 +14,21 @@ import (
 )
 
 // A batch that started before a call does not answer it, and a cancelled caller does not fail the others.
-func TestReadIndexBatcher(t *testing.T) {
+func TestBatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const interval = 100 * time.Millisecond
 		var begun uint64
-		c := newReadIndexBatcher(func(ctx context.Context) (uint64, error) {
+		c := NewBatcher(func(ctx context.Context) (uint64, error) {
 			begun++
 			index := begun
 			if !backoff.Sleep(ctx, time.Second) {
 				return 0, api.Errorf(api.CodeUnavailable, "called off: %w", ctx.Err())
 			}
 			return index, nil
-		})
+		}, interval)
 		get := func(ctx context.Context, want uint64) func() {
 			return func() {
-				if got, err := c.get(ctx); err != nil || got != want {
+				if got, err := c.Get(ctx); err != nil || got != want {
 					t.Errorf("confirmed by %d, %v; want %d", got, err, want)
 				}
 			}
@@ -46,20 +47,20 @@ func TestReadIndexBatcher(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancel()
 		asking.Go(func() {
-			if _, err := c.get(ctx); !errors.Is(err, context.DeadlineExceeded) {
+			if _, err := c.Get(ctx); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("the cancelled caller got %v", err)
 			}
 		})
-		time.Sleep(minConfirmInterval / 2) // it now runs the batch
+		time.Sleep(interval / 2) // it now runs the batch
 		for range 10 {
 			asking.Go(get(t.Context(), 4))
 		}
 		asking.Wait()
 
-		deposed := newReadIndexBatcher(func(context.Context) (uint64, error) {
+		deposed := NewBatcher(func(context.Context) (uint64, error) {
 			return 0, api.Errorf(api.CodeNoLeader, "deposed")
-		})
-		if _, err := deposed.get(t.Context()); api.CodeOf(err) != api.CodeNoLeader || !strings.Contains(err.Error(), "deposed") {
+		}, interval)
+		if _, err := deposed.Get(t.Context()); api.CodeOf(err) != api.CodeNoLeader || !strings.Contains(err.Error(), "deposed") {
 			t.Errorf("a deposed leader confirms %v", err)
 		}
 	})
