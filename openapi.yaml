@@ -665,6 +665,7 @@ paths:
                       - filter
                       - cids
                       - local
+                      - omit-remote
                       - name
                       - name-prefix
                       - meta-KEY
@@ -682,6 +683,7 @@ paths:
                   - method: GET
                     parameters:
                       - local
+                      - omit-remote
                       - consistent
                       - wait-index
                       - namespace
@@ -4037,6 +4039,11 @@ paths:
           name: local
           schema:
             type: boolean
+        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence
+          in: query
+          name: omit-remote
+          schema:
+            type: boolean
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
           in: query
           name: namespace
@@ -4293,6 +4300,11 @@ paths:
         - description: only this peer
           in: query
           name: local
+          schema:
+            type: boolean
+        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence
+          in: query
+          name: omit-remote
           schema:
             type: boolean
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'

@@ -258,6 +258,17 @@ type StatusQuery struct {
 	// status only, to save space. Nothing is cryptographically signed. Older versions repeat them in
 	// every status.
 	SignedOnce bool
+	// OmitRemote leaves the entries with StatusRemote out of each PeerMap, which may then be empty. It
+	// does not change which pins are selected, and has no effect with a Filter.
+	OmitRemote bool
+}
+
+// Shows reports whether a PeerMap in the result includes the entries that have status s.
+func (q StatusQuery) Shows(s TrackerStatus) bool {
+	if q.Filter == StatusUndefined {
+		return !q.OmitRemote || s != StatusRemote
+	}
+	return s.Match(q.Filter)
 }
 
 // GlobalInfo returns a GlobalPinInfo for p with an empty PeerMap.

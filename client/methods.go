@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -172,12 +173,25 @@ func (c *Client) Explain(ctx context.Context, id api.Cid) (api.Explanation, erro
 	return fetch[api.Explanation](ctx, c.sender, call{method: http.MethodGet, path: "/pins/" + id.String() + "/explain"})
 }
 
-// StatusAll yields the statuses that a query selects.
+// StatusAll yields the statuses that a query selects. An older peer ignores OmitRemote, so the client
+// then removes those entries itself.
 func (c *Client) StatusAll(ctx context.Context, query api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	q := statusQuery(query)
 	setText(q, "after", query.After.String())
 	setInt(q, "limit", query.Limit)
-	return listing[api.GlobalPinInfo](ctx, c.sender, call{method: http.MethodGet, path: "/pins", query: q})
+	setBool(q, "omit-remote", query.OmitRemote)
+	all := listing[api.GlobalPinInfo](ctx, c.sender, call{method: http.MethodGet, path: "/pins", query: q, optional: []string{"omit-remote"}})
+	if !query.OmitRemote || query.Shows(api.StatusRemote) {
+		return all
+	}
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		for info, err := range all {
+			maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return short.Status == api.StatusRemote })
+			if !yield(info, err) {
+				return
+			}
+		}
+	}
 }
 
 // Recover retries a failed pin immediately.

@@ -21,6 +21,7 @@ func statusCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "filter", Usage: "only pins with one of these comma-separated `STATUSES`: " + api.StatusNames()},
 			localFlag("show only the status on the contacted peer"),
+			&cli.BoolFlag{Name: "omit-remote", Usage: "leave out the peers that do not hold the pin; the default for a list on a terminal"},
 			allNamespacesFlag("show the pins of all namespaces; needs the scope admin"),
 		}, filterFlags(), watchFlags()),
 		Action: func(c *cli.Context) error {
@@ -43,6 +44,7 @@ func statusCommand(p *program) *cli.Command {
 			if len(query.Cids) > 0 && (pins.After.Defined() || pins.Limit > 0) {
 				return usagef("--after and --limit cannot be combined with CID arguments")
 			}
+			query.OmitRemote = c.Bool("omit-remote") || !c.IsSet("omit-remote") && p.Width() > 0 && len(query.Cids) == 0 && !query.Local
 			if _, err := p.applyAllNamespaces(c); err != nil {
 				return err
 			}
@@ -57,7 +59,7 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 		n, err := p.cluster.CountStatuses(c.Context, query)
 		return to.Count(n, err)
 	}
-	if len(query.Cids) == 1 && query.Filter == api.StatusUndefined && query.Pins.SelectsAll() {
+	if len(query.Cids) == 1 && query.Filter == api.StatusUndefined && query.Pins.SelectsAll() && !query.OmitRemote {
 		info, err := p.cluster.Status(c.Context, query.Cids[0], query.Local)
 		if err != nil {
 			return err

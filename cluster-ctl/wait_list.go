@@ -34,7 +34,7 @@ func (p *program) newListWait(options waitOptions) *listWait {
 	w := &listWait{program: p, options: options, added: map[api.Cid]bool{}, live: p.Live()}
 	w.list = pinwait.List{Target: options.target, Interval: waitInterval, Progress: w.showProgress, Failure: w.showFailure,
 		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
-			return p.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids})
+			return p.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, OmitRemote: true})
 		}}
 	return w
 }

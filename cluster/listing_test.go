@@ -153,3 +153,45 @@ func TestChangesFollow(t *testing.T) {
 		}
 	})
 }
+
+// OmitRemote removes the remote entries and nothing else, on every path of a listing. Pins without
+// another entry stay listed.
+func TestOmitRemote(t *testing.T) {
+	w := newWorld(t, 3, nil)
+	var cids []api.Cid
+	for i := range 12 {
+		o := api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1, Name: "x", UserAllocations: []peer.ID{testPeer(i % 3)}}
+		if _, err := w.cluster.Pin(t.Context(), pinRequest(testCid(i), o)); err != nil {
+			t.Fatal(err)
+		}
+		cids = append(cids, testCid(i))
+	}
+	w.others[testPeer(1)].set(testCid(0), api.StatusUnpinning) // a former holder
+	w.others[testPeer(2)].err = api.Errorf(api.CodeUnavailable, "gone")
+	list := func(q api.StatusQuery, skip api.TrackerStatus) (lines []string) {
+		for info, err := range w.cluster.StatusAll(t.Context(), q) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			lines = append(lines, info.Cid.String())
+			for i := range 3 {
+				if short := info.PeerMap[testPeer(i).String()]; short.Status&^skip != 0 {
+					lines = append(lines, fmt.Sprint(i, short.Status))
+				}
+			}
+		}
+		return lines
+	}
+	for _, q := range []api.StatusQuery{{}, {Limit: 5}, {Pins: api.PinFilter{Name: "x"}}, {Pins: api.PinFilter{Namespace: api.DefaultNamespace}},
+		{Cids: cids}, {Cids: cids[1:2]}, {Cids: []api.Cid{testCid(99)}}, {Filter: api.StatusRemote}, {Filter: api.StatusError}} {
+		for _, q.Local = range []bool{false, true} {
+			skip := api.StatusRemote &^ q.Filter
+			q.OmitRemote = false
+			want := list(q, skip)
+			q.OmitRemote = true
+			if got := list(q, api.StatusUndefined); !slices.Equal(got, want) {
+				t.Errorf("%+v:\ngot  %q\nwant %q", q, got, want)
+			}
+		}
+	}
+}

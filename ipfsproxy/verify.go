@@ -55,7 +55,8 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
 	if err := p.catchUp(ctx); err != nil {
 		return err
 	}
-	for info, err := range p.deps.Service.StatusAll(ctx, api.StatusQuery{Pins: api.PinFilter{Types: []api.PinType{api.TypeData}}}) {
+	query := api.StatusQuery{Pins: api.PinFilter{Types: []api.PinType{api.TypeData}}, OmitRemote: true}
+	for info, err := range p.deps.Service.StatusAll(ctx, query) {
 		if err == nil {
 			err = ctx.Err() // after a timeout, holders would look unreachable and their pins broken
 		}

@@ -49,6 +49,24 @@ func TestPinFilters(t *testing.T) {
 	}
 }
 
+func TestOmitRemote(t *testing.T) {
+	var got api.StatusQuery
+	service := &fake.Service{OnStatusAll: func(q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+		got = q
+		return fake.Yields(nil, fullStatus())
+	}}
+	c := fullStatus().Cid
+	for path, want := range map[string]api.StatusQuery{
+		"/pins":                  {},
+		"/pins?omit-remote=true": {OmitRemote: true},
+		"/pins/" + c.String() + "?omit-remote=true&local=true": {Cids: []api.Cid{c}, Local: true, OmitRemote: true},
+	} {
+		if resp, body := ask(t, service, "GET", path, "", ""); resp.StatusCode != 200 || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %d %s\ngot  %+v\nwant %+v", path, resp.StatusCode, body, got, want)
+		}
+	}
+}
+
 func utc(at time.Time) time.Time {
 	if at.IsZero() {
 		return time.Time{}

@@ -80,3 +80,6 @@ var addParams = []route.Param{
 	{Name: "shard", Kind: route.Bool, Description: "not supported; must be false"},
 	{Name: "nocopy", Kind: route.Bool, Description: "not supported; must be false"},
 }
+
+var omitRemoteParam = route.Param{Name: "omit-remote", Kind: route.Bool,
+	Description: "leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence"}

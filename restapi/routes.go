@@ -270,14 +270,14 @@ func (s *server) listOperations() []operation {
 			Params: []route.Param{
 				{Name: "filter", Kind: route.Names, Description: "only pins that have one of these statuses on some peer: " + api.StatusNames()},
 				{Name: "cids", Kind: route.Cids, Description: "only these CIDs"},
-				localParam,
+				localParam, omitRemoteParam,
 			},
 			Sets: []route.Set{filterParams, pageParams}, Responses: []any{api.GlobalPinInfo{}, countBody{}}, Stream: true,
 			Example: "filter=error"})),
 		s.withReadPoint(op("GET", "/pins/{cid}", s.status, route.Route{
 			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
-			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}})),
+			Params:  []route.Param{localParam, omitRemoteParam}, Responses: []any{api.GlobalPinInfo{}}})),
 		s.withReadPoint(op("GET", "/pins/{cid}/explain", s.explain, route.Route{
 			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary:   "Explains a pin's placement and, for each peer, its current activity, last error and next retry.",

@@ -9,7 +9,7 @@ import (
 
 func (s *server) statusAll(w http.ResponseWriter, r *http.Request, q *query) {
 	req := api.StatusQuery{Cids: q.cids("cids"), Local: q.boolean("local", false), After: q.cid("after"), Limit: q.count("limit"),
-		Pins: q.pinFilter()}
+		Pins: q.pinFilter(), OmitRemote: q.boolean("omit-remote", false)}
 	filter, err := api.ParseTrackerStatus(q.text("filter"))
 	q.rejectWith("filter", err)
 	req.Filter = filter
@@ -33,7 +33,7 @@ func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetO
 	if pinsetOnly {
 		return s.service.Count(ctx, req.Pins)
 	}
-	req.After, req.Limit = api.Cid{}, 0
+	req.After, req.Limit, req.OmitRemote = api.Cid{}, 0, true
 	n := uint64(0)
 	for _, err := range s.service.StatusAll(ctx, req) {
 		if err != nil {
@@ -45,7 +45,19 @@ func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetO
 }
 
 func (s *server) status(w http.ResponseWriter, r *http.Request, q *query) {
-	s.statusOfOne(w, r, q, s.service.Status)
+	get := s.service.Status
+	if q.boolean("omit-remote", false) {
+		get = s.statusWithoutRemote
+	}
+	s.statusOfOne(w, r, q, get)
+}
+
+// statusWithoutRemote is Service.Status without the remote entries. A query for one CID has one result.
+func (s *server) statusWithoutRemote(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
+	for info, err := range s.service.StatusAll(ctx, api.StatusQuery{Cids: []api.Cid{c}, Local: local, OmitRemote: true}) {
+		return info, err
+	}
+	return api.GlobalPinInfo{}, api.Errorf(api.CodeInternal, "the query for %s returned no status", c)
 }
 
 func (s *server) recoverOne(w http.ResponseWriter, r *http.Request, q *query) {

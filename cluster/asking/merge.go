@@ -1,10 +1,8 @@
 package asking
 
 import (
-	"bytes"
 	"context"
 	"iter"
-	"maps"
 	"sync"
 	"time"
 
@@ -166,7 +164,7 @@ func (m *merge) next(ctx context.Context) (api.GlobalPinInfo, bool, error) {
 	if inPinset {
 		m.fill(global, pin)
 	}
-	maps.DeleteFunc(global.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(m.query.Filter) })
+	keepMatching(global, m.query)
 	return global, true, nil
 }
 
@@ -180,7 +178,7 @@ func (m *merge) fill(global api.GlobalPinInfo, pin api.Pin) {
 		if pin.AllocatedTo(s.member) {
 			status = api.StatusPinQueued
 		}
-		if status.Match(m.query.Filter) {
+		if m.query.Shows(status) {
 			short := s.base
 			short.Status, short.Timestamp = status, pin.Timestamp
 			global.PeerMap[s.key] = short
@@ -193,7 +191,7 @@ func (m *merge) minCid() (api.Cid, bool, error) {
 	var smallest api.Cid
 	found := false
 	consider := func(c api.Cid) {
-		if !found || bytes.Compare(c.Bytes(), smallest.Bytes()) < 0 {
+		if !found || c.KeyString() < smallest.KeyString() {
 			smallest, found = c, true
 		}
 	}

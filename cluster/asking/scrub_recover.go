@@ -49,7 +49,7 @@ func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub
 
 // Recover makes the holders of a failed pin retry it now.
 func (c *Statuses) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return c.callHolders(ctx, id, local, c.local.LocalRecover, c.remote.Recover)
+	return c.callHolders(ctx, id, api.StatusQuery{Local: local}, c.local.LocalRecover, c.remote.Recover)
 }
 
 // RecoverAll makes the peers retry their failed pins now and streams the pins they queued. A peer's

@@ -104,7 +104,7 @@ func (s claimSource) statusesOf(ctx context.Context, entries []entry) ([]api.Glo
 		}
 	}
 	reported := map[api.Cid]api.GlobalPinInfo{}
-	for _, info := range s.statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
+	for _, info := range s.statuses.StatusOf(ctx, pins, api.StatusQuery{OmitRemote: true}) {
 		reported[info.Cid] = info
 	}
 	out := make([]api.GlobalPinInfo, len(entries))

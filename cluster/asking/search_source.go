@@ -89,7 +89,7 @@ func (s pinSource) statusesOf(ctx context.Context, pins []entry) ([]api.GlobalPi
 	if len(pins) == 0 {
 		return nil, nil // an empty query would select all pins
 	}
-	query, reported := api.StatusQuery{}, map[api.Cid]api.GlobalPinInfo{}
+	query, reported := api.StatusQuery{OmitRemote: true}, map[api.Cid]api.GlobalPinInfo{}
 	for _, pin := range pins {
 		query.Cids = append(query.Cids, pin.Cid)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -65,10 +64,12 @@ func NewStatuses(cfg Config, deps Deps) *Statuses {
 // does not answer is reported as cluster_error, and a CID that is not in the pinset as unpinned.
 // Statuses are never cached (INV-STATUS).
 func (c *Statuses) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return c.callHolders(ctx, id, local, c.local.LocalStatus, c.remote.Status)
+	return c.callHolders(ctx, id, api.StatusQuery{Local: local}, c.local.LocalStatus, c.remote.Status)
 }
 
-func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
+// callHolders calls the holders of a CID, or only this peer if q.Local is set. It adds the other peers
+// if q shows them.
+func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuery,
 	callLocal func(context.Context, api.Cid) (api.PinInfo, error),
 	callRemote func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)) (api.GlobalPinInfo, error) {
 	c.agreement.CatchUp(ctx)
@@ -80,7 +81,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
 		pin = api.Pin{Cid: id}
 	}
 	global := pin.GlobalInfo()
-	if local {
+	if q.Local {
 		info, err := callLocal(ctx, id)
 		global.PeerMap[c.cfg.Self.String()] = info.PinInfoShort
 		return global, err
@@ -91,9 +92,11 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, local bool,
 	var wg sync.WaitGroup
 	for _, member := range c.peers.Members() {
 		if exists && !pin.AllocatedTo(member) {
-			mu.Lock() // earlier goroutines may be writing
-			global.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.Timestamp, "")
-			mu.Unlock()
+			if q.Shows(api.StatusRemote) {
+				mu.Lock() // earlier goroutines may be writing
+				global.PeerMap[member.String()] = c.localView(member, api.StatusRemote, pin.Timestamp, "")
+				mu.Unlock()
+			}
 			continue
 		}
 		wg.Go(func() {
@@ -180,7 +183,7 @@ func (c *Statuses) pinOf(id api.Cid) (api.Pin, bool) {
 }
 
 // StatusOf fetches the statuses of pins from all peers in parallel, under one deadline. Statuses
-// that q.Filter does not select are omitted.
+// that q does not show are omitted, and with q.Filter so are the pins that then have none.
 func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
 	if len(pins) == 0 {
 		return nil
@@ -199,9 +202,9 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	}
 	wg.Wait()
 	// Look up each member's name and addresses once, not per pin.
-	remote := make([]api.PinInfoShort, len(members))
+	remote, keys := make([]api.PinInfoShort, len(members)), make([]string, len(members))
 	for i, member := range members {
-		remote[i] = c.localView(member, api.StatusRemote, time.Time{}, "")
+		remote[i], keys[i] = c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
 	}
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
 	for _, pin := range pins {
@@ -222,10 +225,11 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 				short = remote[i]
 				short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
 			}
-			global.PeerMap[member.String()] = short
+			if q.Shows(short.Status) {
+				global.PeerMap[keys[i]] = short
+			}
 		}
-		maps.DeleteFunc(global.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(q.Filter) })
-		if peers.Mark(global, doubts); len(global.PeerMap) > 0 {
+		if peers.Mark(global, doubts); isListed(global, q) {
 			out = append(out, global)
 		}
 	}

@@ -70,15 +70,15 @@ func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2
 			return
 		}
 		all, sent := q, 0
-		all.Filter, all.Limit = api.StatusUndefined, 0
+		all.Filter, all.Limit, all.OmitRemote = api.StatusUndefined, 0, !q.Shows(api.StatusRemote)
 		for info, err := range c.StatusAll(ctx, all) {
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)
 				return
 			}
-			shown := q.Filter
+			shown := q
 			if c.isStuck(q.Pins.Namespace, info) {
-				shown |= unfinished | api.StatusClusterError | api.StatusPinned
+				shown.Filter |= unfinished | api.StatusClusterError | api.StatusPinned
 				addRemovedHolders(info)
 			}
 			if !keepMatching(info, shown) {
@@ -91,10 +91,16 @@ func (c *Statuses) statusStuck(ctx context.Context, q api.StatusQuery) iter.Seq2
 	}
 }
 
-// keepMatching removes the statuses that filter does not select, and reports whether any remain.
-func keepMatching(info api.GlobalPinInfo, filter api.TrackerStatus) bool {
-	maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !short.Status.Match(filter) })
-	return len(info.PeerMap) > 0
+// keepMatching removes the statuses that q does not show, and reports whether the pin is still listed.
+func keepMatching(info api.GlobalPinInfo, q api.StatusQuery) bool {
+	maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return !q.Shows(short.Status) })
+	return isListed(info, q)
+}
+
+// isListed reports whether q lists a pin, given the statuses that it shows. Without a filter it also
+// lists one that has none, such as a pin whose holders were all removed.
+func isListed(info api.GlobalPinInfo, q api.StatusQuery) bool {
+	return len(info.PeerMap) > 0 || q.Filter == api.StatusUndefined
 }
 
 // isStuck reports whether the namespace pins the CID, no holder has a complete copy, and none can fetch
@@ -145,7 +151,7 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 		for sent := 0; q.Limit == 0 || sent < q.Limit; {
 			info, ok, err := m.next(ctx)
 			if ok && isScoped(q.Pins.Namespace) {
-				info, err = c.inDefault(info, q.Filter, alone)
+				info, err = c.inDefault(info, q, alone)
 			}
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)
@@ -154,7 +160,7 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 			if !ok {
 				return
 			}
-			if len(info.PeerMap) == 0 {
+			if !info.Cid.Defined() || !isListed(info, q) {
 				continue
 			}
 			if peers.Mark(info, doubts); !yield(info, nil) {
@@ -188,6 +194,9 @@ func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[
 // the pinset are rare and are fetched one by one.
 func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery) (map[string]api.GlobalPinInfo, error) {
 	out := map[string]api.GlobalPinInfo{}
+	status := func(ctx context.Context, id api.Cid, _ bool) (api.GlobalPinInfo, error) {
+		return c.callHolders(ctx, id, q, c.local.LocalStatus, c.remote.Status)
+	}
 	var pins []api.Pin
 	for _, id := range cids {
 		pin, exists, err := pinIn(c.state, q.Pins.Namespace, id.Cid)
@@ -202,11 +211,11 @@ func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.Statu
 		case !q.Pins.SelectsAll() && !(exists && q.Pins.Selects(pin)):
 			continue
 		}
-		info, err := c.StatusIn(ctx, q.Pins.Namespace, id, q.Local)
+		info, err := c.callHoldersIn(ctx, q.Pins.Namespace, id, q.Local, status)
 		if err != nil {
 			return nil, err
 		}
-		if keepMatching(info, q.Filter) {
+		if keepMatching(info, q) {
 			out[id.KeyString()] = info
 		}
 	}

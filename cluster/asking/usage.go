@@ -129,7 +129,7 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 		at[member.String()] = len(out.Peers)
 		out.Peers = append(out.Peers, api.PeerUsage{Peer: member, PeerName: c.peers.NameOf(member)})
 	}
-	for info, err := range c.StatusAll(ctx, api.StatusQuery{Pins: filter}) {
+	for info, err := range c.StatusAll(ctx, api.StatusQuery{Pins: filter, OmitRemote: true}) {
 		if err != nil {
 			return api.Usage{}, err
 		}

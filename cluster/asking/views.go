@@ -134,9 +134,9 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 	return out, true, c.restrict(namespace, out)
 }
 
-// inDefault converts a pin's status to what the default namespace may see. The PeerMap of the
-// result is empty if there is nothing to show. alone says that no other namespace has pins.
-func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus, alone bool) (api.GlobalPinInfo, error) {
+// inDefault converts a pin's status to what the default namespace may see. The result has no CID
+// if it may not see the pin. alone says that no other namespace has pins.
+func (c *Statuses) inDefault(info api.GlobalPinInfo, q api.StatusQuery, alone bool) (api.GlobalPinInfo, error) {
 	switch {
 	case info.Namespace != "":
 		return api.GlobalPinInfo{}, nil
@@ -146,7 +146,7 @@ func (c *Statuses) inDefault(info api.GlobalPinInfo, filter api.TrackerStatus, a
 		return info, nil
 	}
 	info, _, err := c.StatusAsSeenIn(api.DefaultNamespace, info)
-	keepMatching(info, filter)
+	keepMatching(info, q)
 	return info, err
 }
 
@@ -158,13 +158,14 @@ func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.Sta
 	for i := range views {
 		views[i] = asPlaced(views[i])
 	}
-	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local}) // the namespace's size limits can change a status, so filter later
+	// The namespace's size limits can change a status, so filter later.
+	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local, OmitRemote: !q.Shows(api.StatusRemote)})
 	for _, info := range infos {
 		if err := c.restrict(q.Pins.Namespace, info); err != nil {
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(infos, func(info api.GlobalPinInfo) bool { return !keepMatching(info, q.Filter) }), nil
+	return slices.DeleteFunc(infos, func(info api.GlobalPinInfo) bool { return !keepMatching(info, q) }), nil
 }
 
 // restrict rewrites the peers' statuses in info so that they reveal nothing of other namespaces'

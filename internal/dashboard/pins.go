@@ -209,7 +209,7 @@ func (v *request) addStatuses(ctx context.Context, namespace string, rows []pinR
 	if len(rows) == 0 {
 		return nil
 	}
-	query := api.StatusQuery{Pins: api.PinFilter{Namespace: namespace}}
+	query := api.StatusQuery{Pins: api.PinFilter{Namespace: namespace}, OmitRemote: true}
 	position := map[api.Cid]int{}
 	for i, row := range rows {
 		query.Cids, position[row.Cid] = append(query.Cids, row.Cid), i

@@ -65,7 +65,7 @@ func (d Deps) sizes(ctx context.Context, namespace string, cids []api.Cid) (map[
 	if len(cids) == 0 {
 		return sizes, nil
 	}
-	for info, err := range d.Cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: namespace}}) {
+	for info, err := range d.Cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: namespace}, OmitRemote: true}) {
 		if err != nil {
 			return nil, err
 		}

@@ -183,7 +183,8 @@ func (r *run) removeOversized(ctx context.Context) error {
 // because a filtered listing omits the holders that have a copy.
 func (r *run) removeFailed(ctx context.Context, cids []api.Cid) error {
 	var failed []cid.Cid
-	for info, err := range r.Cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: r.follow.Namespace}}) {
+	query := api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: r.follow.Namespace}, OmitRemote: true}
+	for info, err := range r.Cluster.StatusAll(ctx, query) {
 		if err != nil {
 			return err
 		}

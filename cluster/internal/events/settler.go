@@ -79,7 +79,7 @@ func (s *Settler) round(ctx context.Context, now time.Time) error {
 		return err
 	}
 	statuses := make(map[api.Cid]api.GlobalPinInfo, len(pins))
-	for _, info := range s.Statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
+	for _, info := range s.Statuses.StatusOf(ctx, pins, api.StatusQuery{OmitRemote: true}) {
 		statuses[info.Cid] = info
 	}
 	results := make([]result, len(picked))

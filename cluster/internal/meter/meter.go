@@ -152,7 +152,7 @@ func (m *Meter) poll(ctx context.Context, pending []api.Claim) ([]*observation, 
 		}
 		o.claims = append(o.claims, claim)
 	}
-	for _, info := range m.Statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
+	for _, info := range m.Statuses.StatusOf(ctx, pins, api.StatusQuery{OmitRemote: true}) {
 		byCid[info.Cid].info = info
 	}
 	return out, ctx.Err()
