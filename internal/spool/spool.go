@@ -106,6 +106,21 @@ func (q *Spool) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// copyBufferSize is the largest buffer of WriteTo.
+const copyBufferSize = 32 << 10
+
+// WriteTo writes the data to w until Read would return io.EOF. Most spools hold one short response, for
+// which the buffer of io.Copy would cost more than the rest of the request.
+func (q *Spool) WriteTo(w io.Writer) (int64, error) {
+	size := int64(copyBufferSize)
+	q.mu.Lock()
+	if q.ended {
+		size = min(size, q.len()+1) // a buffer must not be empty
+	}
+	q.mu.Unlock()
+	return io.CopyBuffer(w, struct{ io.Reader }{q}, make([]byte, size))
+}
+
 // releaseMemory drops the data in memory and releases its reservation. The caller holds mu.
 func (q *Spool) releaseMemory() {
 	q.store.release(q.reserved, 0)

@@ -21,7 +21,7 @@ import (
 
 // kuboCLI builds the unmodified ipfs command of the Kubo version in go.mod. It uses a copy of
 // go.mod, because the command needs additional modules.
-func kuboCLI(t *testing.T) string {
+func kuboCLI(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, name := range []string{"go.mod", "go.sum"} {
@@ -44,7 +44,7 @@ func kuboCLI(t *testing.T) string {
 
 // kuboUser runs ipfs commands.
 type kuboUser struct {
-	t    *testing.T
+	t    testing.TB
 	bin  string
 	home string
 	api  string // "" to use the local repository without a daemon
@@ -250,7 +250,7 @@ func checkBrowserRequests(t *testing.T, port int) {
 }
 
 // writeTestDir creates a directory with a few files.
-func writeTestDir(t *testing.T, base string) string {
+func writeTestDir(t testing.TB, base string) string {
 	t.Helper()
 	dir := filepath.Join(base, "folder")
 	files := map[string][]byte{"a.txt": []byte("text of a"), "sub/b.txt": []byte("text of b"), ".hidden": []byte("h"), "empty": nil,

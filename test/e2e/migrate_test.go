@@ -85,7 +85,7 @@ func TestMigrateFromIPFSCluster(t *testing.T) {
 }
 
 // startKubo runs 'ipfs daemon' on the repository of u until stop is called.
-func startKubo(t *testing.T, u kuboUser) (stop func()) {
+func startKubo(t testing.TB, u kuboUser) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(u.bin, "daemon")
 	cmd.Env = []string{"HOME=" + u.home, "IPFS_PATH=" + filepath.Join(u.home, "repo"), "IPFS_TELEMETRY=off"}
@@ -122,7 +122,7 @@ func startKubo(t *testing.T, u kuboUser) (stop func()) {
 
 // newKuboRepo creates a repository with a pinned directory, a pinned block and a file in MFS, and
 // returns the first two CIDs. Kubo adds a third pin, of the empty directory.
-func newKuboRepo(t *testing.T, profile string) (u kuboUser, folder, block api.Cid) {
+func newKuboRepo(t testing.TB, profile string) (u kuboUser, folder, block api.Cid) {
 	t.Helper()
 	u = kuboUser{t, kuboCLI(t), t.TempDir(), ""}
 	u.run(nil, "init", "--empty-repo", "--profile", profile)
