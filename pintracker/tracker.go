@@ -26,7 +26,7 @@ type Config struct {
 	DeadAfter  int           // failures after which a pin is retried only every DeadDelay; default 12
 	DeadDelay  time.Duration // default 6h
 	PinMost    uint64        // maximum pin size in bytes; 0 means no limit
-	CacheBytes int64         // cache size of the status store; default 16 MiB
+	CacheBytes int64         // largest cache size of the status store; default 16 MiB
 	ScrubEvery time.Duration // period in which all pinned blocks are read once; default 30 days, negative for manual only
 	ScrubBytes int           // maximum scrub rate in bytes per second; default 32 MiB
 	// KeepLayout keeps a status store that Holdfast's first release wrote in its old format, so that

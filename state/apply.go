@@ -64,6 +64,7 @@ func (p *Pinset) Apply(index uint64, commands [][]byte) ([]any, error) {
 		p.failed = fmt.Errorf("apply log entry %d: %w", index, err)
 		return nil, p.failed
 	}
+	p.cache.Fit(p.Size())
 	p.notify()
 	return results, nil
 }

@@ -106,7 +106,7 @@ func (p *Pinset) openCopy(dir, target string) (*generation, error) {
 	if err := pebbledb.CheckTables(p.fs, target); err != nil {
 		return nil, err
 	}
-	g, err := openGeneration(p.fs, target, p.cache, false, p.maxVersion)
+	g, err := openGeneration(p.fs, target, p.cache.Cache, false, p.maxVersion)
 	if err != nil {
 		return nil, err
 	}

@@ -5,15 +5,14 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
 
-// cacheBytes is the size of the block cache. It mainly holds table filters, about 15 MB for ten
-// million pins. Pebble charges memtables to the cache, so Open adds space for them.
-const cacheBytes = 32 << 20
+// The block cache grows with the pins between these sizes. It mainly holds table filters, about 15 MB
+// for ten million pins.
+const minCacheBytes, maxCacheBytes = 16 << 20, 48 << 20
 
 // Pinset is the replicated state: the pins that the cluster keeps, and its members. It is safe for
 // concurrent use. Apply and Restore exclude each other but do not block readers.
@@ -25,9 +24,9 @@ type Pinset struct {
 
 	fs         vfs.FS
 	dir        string
-	cache      *pebble.Cache
-	limits     limits // defaultLimits, except in tests
-	maxVersion uint32 // CommandVersion, except in tests
+	cache      *pebbledb.Cache // resized under writer
+	limits     limits          // defaultLimits, except in tests
+	maxVersion uint32          // CommandVersion, except in tests
 
 	writer   sync.Mutex // held by Apply and Restore; guards failed and lastName
 	failed   error      // if set, Apply returns it
@@ -46,13 +45,13 @@ func OpenKnowing(fs vfs.FS, dir string, known uint32) (*Pinset, error) {
 	if err != nil {
 		return nil, err
 	}
-	cache := pebble.NewCache(cacheBytes + 3*pebbledb.MemTableBytes) // one memtable is flushed while two wait
+	cache := pebbledb.NewCache(minCacheBytes, maxCacheBytes, pebbledb.MemTableBytes)
 	dbDir := fs.PathJoin(dir, name)
 	create := name == firstGeneration
-	g, err := openGeneration(fs, dbDir, cache, create, known)
+	g, err := openGeneration(fs, dbDir, cache.Cache, create, known)
 	if errors.Is(err, ErrDamaged) {
 		// Retry once, in case the read was corrupted in transit and not on disk.
-		g, err = openGeneration(fs, dbDir, cache, create, known)
+		g, err = openGeneration(fs, dbDir, cache.Cache, create, known)
 	}
 	if err != nil {
 		cache.Unref()
@@ -62,6 +61,7 @@ func OpenKnowing(fs vfs.FS, dir string, known uint32) (*Pinset, error) {
 	p.databases = newDatabases(fs, g)
 	p.filterBuilder = &filterBuilder{databases: p.databases, writer: &p.writer, due: make(chan struct{}, 1)}
 	p.reader = &reader{databases: p.databases, filterBuilder: p.filterBuilder, sortLimit: maxSortKeys}
+	cache.Fit(p.Size())
 	// Remove leftovers only after the database has opened, in case they are the only good copy.
 	for _, name := range leftovers {
 		if err := fs.RemoveAll(fs.PathJoin(dir, name)); err != nil {

@@ -4,6 +4,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+	"time"
 )
 
 func TestPercentFor(t *testing.T) {
@@ -12,7 +13,7 @@ func TestPercentFor(t *testing.T) {
 		live uint64
 		want int
 	}{
-		{0, 2000}, {1 << 20, 2000}, {32 << 20, 200}, {40 << 20, 160}, {64 << 20, 100}, {100 << 20, 60}, {128 << 20, 50}, {1 << 30, 50},
+		{0, 2000}, {1 << 20, 2000}, {32 << 20, 200}, {40 << 20, 160}, {64 << 20, 100}, {100 << 20, 60}, {128 << 20, 50}, {1 << 30, 10},
 	} {
 		if got := percentFor(test.live, room); got != test.want {
 			t.Errorf("with %d bytes in use: %d, want %d", test.live, got, test.want)
@@ -20,8 +21,29 @@ func TestPercentFor(t *testing.T) {
 	}
 }
 
+func TestHeadroomFor(t *testing.T) {
+	const mib, busy = 1 << 20, 64 << 20
+	before := heap{at: time.Unix(100, 0), allocated: 1 << 40}
+	for name, test := range map[string]struct {
+		took                             time.Duration
+		allocated, live, scannable, want uint64 // MiB
+	}{
+		"busy":                   {time.Second, 64, 40, 20, 64},
+		"no time has passed":     {0, 16, 40, 20, 64},
+		"moderate":               {10 * time.Second, 64, 40, 20, 32},
+		"idle":                   {2 * time.Minute, 10, 40, 20, 16},
+		"large without pointers": {time.Second, 64, 400, 20, 64},
+		"large with pointers":    {2 * time.Minute, 10, 400, 300, 150},
+	} {
+		now := heap{at: before.at.Add(test.took), allocated: before.allocated + test.allocated*mib, live: test.live * mib, scannable: test.scannable * mib}
+		if got := headroomFor(before, now, busy); got != test.want*mib {
+			t.Errorf("%s: %d MiB, want %d", name, got/mib, test.want)
+		}
+	}
+}
+
 func TestTuner(t *testing.T) {
-	r := &tuner{bytes: 128 << 20}
+	r := &tuner{bytes: 128 << 20} // with no earlier reading, the process counts as quiet
 	r.watch()
 	// The cleanup runs shortly after the collection.
 	for set := false; !set; {
@@ -31,8 +53,8 @@ func TestTuner(t *testing.T) {
 			if got := debug.SetGCPercent(r.percent); got != r.percent || got <= defaultPercent {
 				t.Errorf("%d percent are set, want %d, for the little that a test uses", got, r.percent)
 			}
-			if want := percentFor(liveHeap(), r.bytes); r.percent != want {
-				t.Errorf("%d percent for %d bytes in use, want %d", r.percent, liveHeap(), want)
+			if want := percentFor(r.last.live, r.bytes/quietShare); r.percent != want {
+				t.Errorf("%d percent for %d bytes in use, want %d", r.percent, r.last.live, want)
 			}
 		}
 		r.mu.Unlock()

@@ -134,7 +134,7 @@ func (b *Batch) Commit() error {
 	if err != nil {
 		return errors.Join(err, b.b.Close())
 	}
-	if err := s.write(func() error { return b.b.Commit(pebble.NoSync) }); err != nil {
+	if err := s.write(func() error { s.fitCache(counts); return b.b.Commit(pebble.NoSync) }); err != nil {
 		return fmt.Errorf("write status records: %w", err)
 	}
 	for i, given := range b.queued {

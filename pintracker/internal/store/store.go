@@ -58,6 +58,7 @@ var (
 type Store struct {
 	db     *pebble.DB
 	bursts *pebbledb.Bursts // notified of new records
+	cache  *pebbledb.Cache  // resized by the writer; valid while db is open
 
 	// disk remembers the first failed write, after which every change is refused.
 	disk *fencefs.Fence
@@ -103,24 +104,36 @@ func Open(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store,
 	return s, err
 }
 
+// memTableBytes is half that of the pinset, because a pin takes less than half as much here.
+const memTableBytes = pebbledb.MemTableBytes / 2
+
 func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) (*Store, error) {
 	if err := pebbledb.CheckManifest(fs, dir); err != nil {
 		return nil, err
 	}
-	// Pebble charges its memtables, usually two, to the cache.
-	cache := pebble.NewCache(cacheBytes + 2*pebbledb.MemTableBytes)
+	cache := pebbledb.NewCache(cacheBytes/2, cacheBytes, memTableBytes)
 	defer cache.Unref()
 	bursts := pebbledb.NewBursts()
-	db, disk, err := pebbledb.Open(dir,
-		pebbledb.Config{FS: fs, Name: "status", Cache: cache, Format: pebble.FormatNewest, Logger: logger, Bursts: bursts})
+	db, disk, err := pebbledb.Open(dir, pebbledb.Config{FS: fs, Name: "status", Cache: cache.Cache, Format: pebble.FormatNewest,
+		Logger: logger, Bursts: bursts, Tune: func(o *pebble.Options) { o.MemTableSize = memTableBytes }})
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{db: db, disk: disk, bursts: bursts}
+	s := &Store{db: db, disk: disk, bursts: bursts, cache: cache}
 	if err := errors.Join(s.load(), disk.Err()); err != nil {
 		return nil, errors.Join(pebbledb.MarkCorrupt(err), db.Close())
 	}
+	s.fitCache(s.counts)
 	return s, nil
+}
+
+// fitCache sizes the block cache for the records, given their number by status.
+func (s *Store) fitCache(counts [statusBits]uint64) {
+	var records uint64
+	for _, n := range counts {
+		records += n
+	}
+	s.cache.Fit(records)
 }
 
 // load checks the layout version, writing it in a new store, and reads the counters.

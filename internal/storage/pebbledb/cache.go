@@ -1,0 +1,36 @@
+package pebbledb
+
+import "github.com/cockroachdb/pebble/v2"
+
+const (
+	// A cache has its smallest size up to cachedPins, and then grows in proportion, in steps of cacheStep.
+	cachedPins = 1_000_000
+	cacheStep  = 1 << 20
+)
+
+// Cache is a block cache whose size follows the number of pins. What must be cached are the tables'
+// filters and indexes, which grow with the pins. A bulk write or a listing fills the rest of any cache
+// with blocks that are not read again, and that the operating system caches too.
+type Cache struct {
+	*pebble.Cache
+	least, most int64
+	size        int64  // the bytes that blocks may take
+	release     func() // ends the reservation of the rest
+}
+
+// NewCache returns a cache that holds between least and most bytes of blocks, for a database with
+// memtables of the given size. Pebble charges those to the cache, and usually has two.
+func NewCache(least, most, memTableBytes int64) *Cache {
+	c := &Cache{Cache: pebble.NewCache(most + 2*memTableBytes), least: least, most: most, size: most, release: func() {}}
+	c.Fit(0)
+	return c
+}
+
+// Fit sizes the cache for a number of pins. It is cheap, and not safe for concurrent use.
+func (c *Cache) Fit(pins uint64) {
+	size := c.least * int64(pins) / cachedPins / cacheStep * cacheStep
+	if size = min(max(size, c.least), c.most); size != c.size {
+		c.release()
+		c.size, c.release = size, c.Reserve(int(c.most-size))
+	}
+}
