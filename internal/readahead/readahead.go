@@ -19,7 +19,7 @@ import (
 const (
 	// startAfter is how many blocks a read takes before it reads ahead. Paths and short ranges take fewer.
 	startAfter = 48
-	// period is how far a read looks ahead: as many blocks as it took in about this time. A slow link or
+	// period is how far a read looks ahead: as many blocks as arrived in about this time. A slow link or
 	// client therefore gets next to nothing, and the block that it waits for has the link to itself.
 	period = time.Second
 	// windowBytes and windowBlocks limit the read-ahead among the children of one block.
@@ -59,9 +59,10 @@ type reader struct {
 	held    int               // bytes reserved for ahead
 	taken   int               // blocks yielded
 
-	// The blocks and bytes yielded in about one period before takenAt.
+	// The blocks and bytes that arrived in about one period before recentAt. Counting them when they are
+	// yielded would mistake a backlog for a fast link.
 	recentBlocks, recentBytes float64
-	takenAt                   time.Time
+	recentAt                  time.Time
 }
 
 // slot is a block that was requested before it was wanted.
@@ -94,6 +95,7 @@ func (r *reader) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Bl
 		}
 		for b, err := range r.source(ctx, rest) {
 			if err == nil {
+				r.countArrival(b)
 				r.record(b, of)
 			}
 			if !yield(b, err) {
@@ -136,8 +138,7 @@ func (r *reader) record(b blocks.Block, of *parent) {
 	links := linksOf(b)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.decay()
-	r.taken, r.recentBlocks, r.recentBytes = r.taken+1, r.recentBlocks+1, r.recentBytes+float64(len(b.RawData()))
+	r.taken++
 	r.parents.add(b.Cid(), links)
 	if of != nil {
 		of.largest = max(of.largest, len(b.RawData()))
@@ -145,10 +146,17 @@ func (r *reader) record(b blocks.Block, of *parent) {
 	}
 }
 
+func (r *reader) countArrival(b blocks.Block) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.decay()
+	r.recentBlocks, r.recentBytes = r.recentBlocks+1, r.recentBytes+float64(len(b.RawData()))
+}
+
 func (r *reader) decay() {
 	now := time.Now()
-	left := math.Exp(-float64(now.Sub(r.takenAt)) / float64(period))
-	r.recentBlocks, r.recentBytes, r.takenAt = r.recentBlocks*left, r.recentBytes*left, now
+	left := math.Exp(-float64(now.Sub(r.recentAt)) / float64(period))
+	r.recentBlocks, r.recentBytes, r.recentAt = r.recentBlocks*left, r.recentBytes*left, now
 }
 
 // extend requests the children of a block, which may be nil, up to one window beyond the position.
@@ -193,7 +201,10 @@ func (r *reader) request(links []cid.Cid, of *parent) bool {
 func (r *reader) prefetch(ctx context.Context, batch map[cid.Cid]*slot, ids []cid.Cid, of *parent) {
 	failed := false
 	for b, err := range r.source(ctx, slices.Clone(ids)) {
-		if failed = err != nil; failed || !r.fill(batch[b.Cid()], b) {
+		if failed = err != nil; failed {
+			break
+		}
+		if r.countArrival(b); !r.fill(batch[b.Cid()], b) {
 			break
 		}
 		delete(batch, b.Cid())
