@@ -53,6 +53,17 @@ type PeerReport struct {
 	Replica *ReplicaReport `json:",omitempty"`
 	// Workload holds the peer's replica counts and throughput. It is nil from older versions.
 	Workload *Workload `json:",omitempty"`
+	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
+	// changed. It is nil from older versions, and in a PeerView.
+	Has *ViewVersion `json:",omitempty"`
+}
+
+// ViewVersion identifies a state of the leader's view of all peers.
+type ViewVersion struct {
+	// Epoch is random. It changes with the leader and when a member is removed.
+	Epoch uint64
+	// Revision increases when the view of a peer changes.
+	Revision uint64
 }
 
 // BackupReport is the state of a peer's pinset backups.
@@ -64,8 +75,13 @@ type BackupReport struct {
 
 // Digest is the leader's view of all peers. It is the response to a PeerReport.
 type Digest struct {
-	Leader peer.ID `json:",omitempty"`
-	Peers  []PeerView
+	Leader peer.ID    `json:",omitempty"`
+	Peers  []PeerView // ordered by ID
+	// Version identifies this view. It is zero from older versions.
+	Version ViewVersion `json:",omitzero"`
+	// Since, unless 0, is the revision in the report's Has. Peers then omits peers that have not changed
+	// after it.
+	Since uint64 `json:",omitempty"`
 }
 
 // Absence returns the evidence that the peer is down. It is meaningless for a peer that is up.
@@ -92,6 +108,9 @@ type PeerView struct {
 	Refuses bool `json:",omitempty"`
 	// Twin is when two processes were last found using the peer's key, or zero if not recently.
 	Twin time.Time `json:",omitzero"`
+	// Undialable reports that the peer is connected to the leader but accepts no connection at its
+	// addresses, as behind NAT.
+	Undialable bool `json:",omitempty"`
 }
 
 // ReplicaReport is what a peer reports about its replica of the pinset, so that the

@@ -181,7 +181,7 @@ type Deps struct {
 	Reads      agreement.Reads               // makes consistent reads cheaper; optional
 	Key        crypto.PrivKey                // signs storage proofs; nil disables them
 	Addresses  func() []multiaddr.Multiaddr  // this peer's dialable addresses, without /p2p
-	Connected  func(peer.ID) bool            // reports whether a peer is connected; optional
+	Connected  func(peer.ID) bool            // reports whether a peer is connected or can be on demand; optional
 	Term       func() (term, leaders uint64) // the Raft term and the number of leaders seen; optional
 	Backup     func() api.BackupReport       // state of scheduled backups; nil if there are none
 	Conditions func() []api.Condition        // alerts of this peer's components; optional
@@ -194,6 +194,8 @@ type Deps struct {
 	Demand   func()
 	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
+	// LeaderChanged returns a channel that is closed when the leader next changes. It is optional.
+	LeaderChanged func() <-chan struct{}
 }
 
 // Cluster is one peer's entry point to all cluster operations. It serves reads itself and forwards
@@ -249,7 +251,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 			NoLevels: cfg.NoLevels, PeerTimeout: cfg.PeerTimeout},
 		health.Deps{State: deps.State, Log: raft, Monitor: deps.Peers, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote,
 			Peers: others, Clock: clock, Term: deps.Term, Collecting: c.Collecting, Backup: deps.Backup, Wall: deps.Wall,
-			Conditions: c.conditions, Unpins: func() []api.UnpinAccount { return c.leader.UnpinAccounts() }})
+			LeaderChanged: deps.LeaderChanged, Conditions: c.conditions, Unpins: func() []api.UnpinAccount { return c.leader.UnpinAccounts() }})
 	c.buildLeader(cfg, others, clock)
 	return c, nil
 }

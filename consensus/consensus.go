@@ -55,6 +55,7 @@ type Log struct {
 	logger    *slog.Logger
 
 	leaderChanges atomic.Uint64 // see Stats.LeaderChanges
+	leaderSignal  leaderSignal
 	started       atomic.Bool
 	resyncing     atomic.Bool   // see Config.Resync
 	ready         chan struct{} // closed when Raft has started

@@ -66,9 +66,17 @@ func (l *Log) observeLeader(o *raft.Observation) bool {
 		return false
 	}
 	l.pacer.reset()
-	if seen.LeaderID != "" && seen.LeaderID != l.handle.quietLeader(o.Raft) {
+	switch quiet := l.handle.quietLeader(o.Raft); {
+	case seen.LeaderID == "" && quiet != "":
+		l.leaderSignal.broadcastAfter(leaderPatience) // unless the next paced message arrives
+	case seen.LeaderID == "":
+		l.leaderSignal.broadcast()
+	case seen.LeaderID == quiet:
+		l.leaderSignal.cancel()
+	default:
 		l.handle.lastLeader.Store(&knownLeader{id: seen.LeaderID, term: o.Raft.CurrentTerm()})
 		l.leaderChanges.Add(1)
+		l.leaderSignal.broadcast()
 	}
 	return false
 }

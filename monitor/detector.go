@@ -3,8 +3,8 @@ package monitor
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Receive handles a peer's report on the leader and returns the leader's view of all peers. from is
-// the authenticated sender. Errors: forbidden for a non-member or a report about another peer;
-// no_leader on a follower.
+// Receive handles a peer's report on the leader and returns the leader's view of all peers, or its
+// changes if the report names a version. from is the authenticated sender. Errors: forbidden for a
+// non-member or a report about another peer; no_leader on a follower.
 func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport) (api.Digest, error) {
 	if report.Peer != from {
 		return api.Digest{}, api.Errorf(api.CodeForbidden, "peer %s sent a report about %s; a peer may only report about itself",
@@ -37,63 +37,15 @@ func (m *Monitor) Receive(_ context.Context, from peer.ID, report api.PeerReport
 	now := time.Now()
 	m.setLeading(true, now)
 	m.syncMembers(members, now)
+	var has api.ViewVersion
+	if report.Has != nil {
+		has, report.Has = *report.Has, nil
+	}
 	m.detectDuplicates(report, now)
 	if !m.isStale(m.peers[from], report, now) {
 		m.applyReport(m.peers[from], report, now)
 	}
-	return api.Digest{Leader: m.cfg.Self, Peers: m.views(allPeers)}, nil
-}
-
-// View returns all known peers, ordered by ID. On a follower it is the leader's last reply, or
-// empty before the first. The reply's age is added to each peer's Silent, and all states become
-// unknown once it is older than SuspectAfter.
-func (m *Monitor) View() []api.PeerView {
-	return m.ViewOf(allPeers)
-}
-
-// ViewOf is View for the selected peers only, which avoids copying the others.
-func (m *Monitor) ViewOf(selected func(peer.ID) bool) []api.PeerView {
-	leader, _ := m.deps.Leader()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leading {
-		return m.views(selected)
-	}
-	var out []api.PeerView
-	for i := range m.digest {
-		if selected(m.digest[i].Report.Peer) {
-			out = append(out, m.digest[i])
-		}
-	}
-	age := time.Since(m.digestAt)
-	for i := range out {
-		if out[i].Silent += age; leader == m.cfg.Self {
-			out[i].Silent = 0 // just elected; setLeading restarts the timers
-		}
-		if age >= m.cfg.SuspectAfter {
-			out[i].State, out[i].Since = api.PeerUnknown, m.digestAt.Add(m.cfg.SuspectAfter)
-		}
-	}
-	return out
-}
-
-// Confirmed returns the time since a leader last answered this peer's report, or 0 on the leader.
-// It returns false if no leader ever has.
-func (m *Monitor) Confirmed() (time.Duration, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leading {
-		return 0, true
-	}
-	return time.Since(m.digestAt), !m.digestAt.IsZero()
-}
-
-// Changed returns a channel that is closed when a peer next joins, leaves or changes state. Call it
-// before View.
-func (m *Monitor) Changed() <-chan struct{} {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.changed
+	return m.digestFor(has, report.Seq, now), nil
 }
 
 // checkTimeouts tracks leadership and, on the leader, marks silent peers suspect or down. The
@@ -107,6 +59,7 @@ func (m *Monitor) checkTimeouts(leading bool, members []peer.ID, now time.Time) 
 	for id, s := range m.peers {
 		// A peer that announced its shutdown is probably restarting.
 		s.view.Refuses = !s.view.Report.Stopping && m.deps.Refuses(id) >= m.cfg.RefusedAfter
+		s.view.Undialable = m.deps.Undialable(id)
 		switch silent := now.Sub(s.lastReport); {
 		case silent >= m.cfg.DownAfter, s.view.Refuses:
 			s.goodReports = 0
@@ -134,6 +87,7 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 		return
 	case leading:
 		m.leading, m.peers = true, make(map[peer.ID]*peerStatus)
+		m.version = api.ViewVersion{Epoch: newEpoch()}
 		for _, view := range m.digest { // the last leader's view, however old
 			view.Report.Wall, view.Skew = time.Time{}, 0 // unknown until the next report
 			last := m.shutdowns[view.Report.Peer]
@@ -143,26 +97,38 @@ func (m *Monitor) setLeading(leading bool, now time.Time) {
 			m.peers[view.Report.Peer] = &peerStatus{view: view, lastReport: now, unreported: true}
 		}
 	default:
-		m.leading, m.digest, m.digestAt, m.peers = false, m.views(allPeers), now, nil
+		m.leading, m.digest, m.digestAt, m.peers = false, m.appendLeadersView(nil, nil), now, nil
+		m.sorted, m.version = nil, api.ViewVersion{}
 	}
 }
 
 // syncMembers makes m.peers match members. The caller holds m.mu.
 func (m *Monitor) syncMembers(members []peer.ID, now time.Time) {
-	for id := range m.peers {
-		if !slices.Contains(members, id) {
-			delete(m.peers, id)
-			m.signalChange()
-		}
+	if m.sorted != nil && slices.Equal(members, m.members) {
+		return
 	}
+	before := m.peers
+	m.members, m.peers, m.sorted = slices.Clone(members), map[peer.ID]*peerStatus{}, nil
 	for _, id := range members {
-		if m.peers[id] == nil {
-			s := &peerStatus{view: api.PeerView{Report: api.PeerReport{Peer: id}}, lastReport: now, unreported: true, neverUp: true}
-			m.peers[id] = s
+		s := before[id]
+		if s == nil {
+			s = &peerStatus{view: api.PeerView{Report: api.PeerReport{Peer: id}}, lastReport: now, unreported: true, neverUp: true}
 			m.setState(s, api.PeerSuspect, now) // until its first report
 		}
+		m.peers[id] = s
+		delete(before, id)
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.peers)) {
+		m.sorted = append(m.sorted, m.peers[id])
+	}
+	if len(before) > 0 {
+		m.version.Epoch = newEpoch() // a digest of changes cannot express a removal
+		m.signalChange()
 	}
 }
+
+// newEpoch returns a random number other than 0, which means no version.
+func newEpoch() uint64 { return rand.Uint64() | 1 }
 
 // recordShutdown remembers that a peer is stopping, in case this peer becomes leader before it returns.
 func (m *Monitor) recordShutdown(report api.PeerReport) {
@@ -188,7 +154,7 @@ func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) b
 
 // applyReport updates a peer's state from its report. The caller holds m.mu.
 func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Time) {
-	s.view.Report, s.lastReport, s.unreported = report, now, false
+	s.view.Report, s.lastReport, s.unreported, s.reported = report, now, false, true
 	if report.NodeError != "" {
 		s.goodReports = 0
 		m.setState(s, s.stateWithoutNode(report, now, m.cfg.DownAfter), now)
@@ -240,28 +206,6 @@ func (m *Monitor) discountPause(now time.Time) {
 	m.polled = now
 }
 
-// views returns the leader's view, ordered by peer ID. The caller holds m.mu.
-func (m *Monitor) views(selected func(peer.ID) bool) []api.PeerView {
-	var out []api.PeerView
-	now := time.Now()
-	for id, s := range m.peers {
-		if !selected(id) {
-			continue
-		}
-		view := s.view
-		view.Silent = now.Sub(s.lastReport)
-		if wall := view.Report.Wall; !wall.IsZero() && view.Report.Peer != m.cfg.Self {
-			// Advance the reported time by its age and compare it with the current clock, which may just have been set.
-			view.Skew = wall.Add(view.Silent).Sub(m.deps.Wall())
-		}
-		out = append(out, view)
-	}
-	slices.SortFunc(out, func(a, b api.PeerView) int {
-		return strings.Compare(string(a.Report.Peer), string(b.Report.Peer))
-	})
-	return out
-}
-
 // signalChange wakes the waiters on Changed. The caller holds m.mu.
 func (m *Monitor) signalChange() {
 	close(m.changed)
@@ -289,5 +233,3 @@ func (m *Monitor) emitEvents() {
 	}
 	m.emitting = false
 }
-
-func allPeers(peer.ID) bool { return true }

@@ -84,12 +84,12 @@ type leaderless struct{ since, last time.Time }
 // the leader keeps receiving reports under that ID meanwhile, two processes share the identity, and
 // this peer's next report says so. This finds a duplicate that the leader never talks to.
 func (m *Monitor) Leaderless(id peer.ID) {
-	up := slices.ContainsFunc(m.View(), func(v api.PeerView) bool { return v.Report.Peer == id && v.State == api.PeerUp })
+	view, _ := m.Lookup(id)
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.leaderless, func(_ peer.ID, l leaderless) bool { return now.Sub(l.last) >= leaderlessGap })
-	if !up {
+	if view.State != api.PeerUp {
 		delete(m.leaderless, id)
 		return
 	}

@@ -51,9 +51,14 @@ type Deps struct {
 	// Refuses returns how long a peer's host has refused connections, which shows that its process is
 	// not running, or 0 if unknown. It may be nil.
 	Refuses func(peer.ID) time.Duration
-	Events  Events
-	Logger  *slog.Logger
-	Wall    func() time.Time // for measuring clock skew; defaults to time.Now
+	// Undialable reports whether a connected peer accepts no connections. It may be nil.
+	Undialable func(peer.ID) bool
+	// LeaderChanged returns a channel that is closed when the result of Leader next changes. If it is
+	// nil, Leader is polled.
+	LeaderChanged func() <-chan struct{}
+	Events        Events
+	Logger        *slog.Logger
+	Wall          func() time.Time // for measuring clock skew; defaults to time.Now
 }
 
 // Monitor sends this peer's reports. On the leader it tracks the state of all peers; on a follower
@@ -63,11 +68,15 @@ type Monitor struct {
 	deps    Deps
 	process uint64        // random ID of this process, sent in reports
 	seq     atomic.Uint64 // sequence number of the last report
+	buffers sync.Pool     // of *[]api.PeerView, for WithView
 
 	mu            sync.Mutex
 	changed       chan struct{}
 	leading       bool
 	peers         map[peer.ID]*peerStatus // only on the leader
+	sorted        []*peerStatus           // the values of peers, ordered by ID; nil until syncMembers
+	members       []peer.ID               // the last argument of syncMembers
+	version       api.ViewVersion         // of peers on the leader, and of digest on a follower
 	digest        []api.PeerView          // on a follower, the leader's last view
 	digestAt      time.Time               // when digest was current; zero if there is none
 	shutdowns     map[peer.ID]shutdown    // recent shutdown reports, which followers receive too
@@ -98,9 +107,13 @@ type peerStatus struct {
 	nodeErrorSince time.Time // since when it has reported a node error; zero if the last report had none
 	goodReports    int       // consecutive reports with a working node
 	duplicates     duplicateDetector
+
+	published api.PeerView // the view at revision
+	revision  uint64       // the revision of its last change; 0 before the first digest
+	reported  bool         // a report has arrived that was not compared with published yet
 }
 
-// New returns a Monitor. Call Run to start it. Refuses, Events, Logger and Wall are optional.
+// New returns a Monitor. Call Run to start it. Sender, Collect, Leader and Members are required.
 func New(cfg Config, deps Deps) *Monitor {
 	cfg.Interval = cmp.Or(cfg.Interval, 2*time.Second)
 	cfg.SuspectAfter = cmp.Or(cfg.SuspectAfter, 5*time.Second)
@@ -114,6 +127,9 @@ func New(cfg Config, deps Deps) *Monitor {
 	}
 	if deps.Refuses == nil {
 		deps.Refuses = func(peer.ID) time.Duration { return 0 }
+	}
+	if deps.Undialable == nil {
+		deps.Undialable = func(peer.ID) bool { return false }
 	}
 	return &Monitor{cfg: cfg, deps: deps, process: rand.Uint64(), changed: make(chan struct{}),
 		shutdowns: map[peer.ID]shutdown{}, leaderless: map[peer.ID]leaderless{}}

@@ -3,7 +3,6 @@ package monitor
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// pollInterval is how often timeouts and leadership are checked. The checks are cheap, so it is short.
+// pollInterval is how often the leader checks timeouts, and a peer without a leader looks for one.
 const pollInterval = 100 * time.Millisecond
 
 // Run sends reports and detects failures until ctx is cancelled. It returns nil after its
@@ -20,8 +19,8 @@ const pollInterval = 100 * time.Millisecond
 func (m *Monitor) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
+	wake := time.NewTimer(pollInterval)
+	defer wake.Stop()
 	var (
 		last    peer.ID            // the leader last reported to
 		due     time.Time          // time of the next report
@@ -32,14 +31,12 @@ func (m *Monitor) Run(ctx context.Context) error {
 	)
 	defer func() { cancel() }()
 	for {
+		var leaderChanged <-chan struct{}
+		if m.deps.LeaderChanged != nil {
+			leaderChanged = m.deps.LeaderChanged()
+		}
 		leader, known := m.deps.Leader()
-		members := m.deps.Members()
-		now := time.Now()
-		m.mu.Lock()
-		m.discountPause(now)
-		m.checkTimeouts(known && leader == m.cfg.Self, members, now)
-		m.mu.Unlock()
-		m.emitEvents()
+		now := m.check(known && leader == m.cfg.Self)
 		if known && leader != last {
 			// Report to a new leader immediately.
 			cancel()
@@ -60,8 +57,14 @@ func (m *Monitor) Run(ctx context.Context) error {
 				}
 			})
 		}
+		wait := pollInterval
+		if known && leader != m.cfg.Self && leaderChanged != nil && now.Before(due) {
+			wait = due.Sub(now) // a follower has no timeouts to check
+		}
+		wake.Reset(wait)
 		select {
-		case <-ticker.C:
+		case <-wake.C:
+		case <-leaderChanged:
 		case err := <-result:
 			busy = false
 			failing = m.logResult(err, failing, last)
@@ -70,6 +73,21 @@ func (m *Monitor) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// check tracks leadership and, on the leader, the peers' timeouts. It returns the time of the check.
+func (m *Monitor) check(leading bool) time.Time {
+	var members []peer.ID
+	if leading {
+		members = m.deps.Members()
+	}
+	defer m.emitEvents()
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.discountPause(now)
+	m.checkTimeouts(leading, members, now)
+	return now
 }
 
 // shutdownReportTimeout bounds the sending of the shutdown report.
@@ -121,6 +139,9 @@ func (m *Monitor) nextReport(ctx context.Context) api.PeerReport {
 	report := m.deps.Collect(ctx)
 	report.Peer, report.Process, report.Seq = m.cfg.Self, m.process, seq
 	report.Doubled = m.doubled()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	report.Has = new(m.version)
 	return report
 }
 
@@ -150,21 +171,4 @@ func (m *Monitor) Report(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, max(m.cfg.Interval, m.cfg.SuspectAfter/2))
 	defer cancel()
 	return m.report(ctx, leader)
-}
-
-// storeDigest caches the leader's view unless this peer now leads. The view is dated from the
-// request, because the reply may have been delayed.
-func (m *Monitor) storeDigest(digest api.Digest, sent time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leading || sent.Before(m.digestAt) {
-		return
-	}
-	same := slices.EqualFunc(m.digest, digest.Peers, func(a, b api.PeerView) bool {
-		return a.Report.Peer == b.Report.Peer && a.State == b.State
-	})
-	m.digest, m.digestAt = digest.Peers, sent
-	if !same {
-		m.signalChange()
-	}
 }

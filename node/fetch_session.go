@@ -27,6 +27,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 			return err
 		}
 	}
+	f.node.peers.demand.add(idsOf(f.holders)) // bitswap asks only connected nodes
 	sessionCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var again <-chan time.Time

@@ -42,7 +42,7 @@ type Node struct {
 	logger          *slog.Logger
 	detachCallbacks func() // see Config.withDetachableCallbacks
 	ops             opTracker
-	peers           peerManager
+	peers           *peerManager
 	offline         offlineDetector
 	counters        counters
 	pinMu           sync.Mutex    // serializes pin batches
@@ -107,7 +107,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		logger:          logger,
 		detachCallbacks: detach,
 		ops:             opTracker{running: map[uint64]operation{}},
-		peers:           peerManager{config: c, logger: logger, self: id, changed: make(chan struct{}, 1)},
+		peers:           newPeerManager(c, logger, id),
 		descents:        make(chan struct{}, maxDescents),
 		roots:           newRootBatcher(),
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby),

@@ -8,13 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs/boxo/peering"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
-	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
 
@@ -30,21 +29,30 @@ const (
 	startupGrace = 2 * dialTimeout
 )
 
-// peerManager keeps the node connected to the cluster's other IPFS nodes and decides which peers
-// may connect.
+// peerManager connects the node to the cluster's other IPFS nodes and decides which peers may
+// connect. See docs/internals/decisions/connections.md.
 type peerManager struct {
-	config  Config
-	logger  *slog.Logger
-	changed chan struct{} // capacity 1
+	config      Config
+	logger      *slog.Logger
+	changed     chan struct{} // capacity 1
+	demand      demand
+	idleTimeout time.Duration // how long a connection on demand outlasts its last use
 
-	mu      sync.Mutex
-	self    peer.ID                   // "" until the repository exists
-	members map[peer.ID]peer.AddrInfo // the cluster's other IPFS nodes; the map is replaced, never modified
+	mu         sync.Mutex
+	self       peer.ID                   // "" until the repository exists
+	members    map[peer.ID]peer.AddrInfo // the cluster's other IPFS nodes; the map is replaced, never modified
+	neighbours map[peer.ID]bool          // the members to stay connected to; replaced like members
 }
 
-// Peer replaces the set of nodes to stay connected to. A node that is neither Public nor Private
-// disconnects from peers that are no longer admitted. In each pair only the node with the lower ID
-// dials, because simultaneous dials can both fail. Peer may be called before Run.
+func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
+	return &peerManager{config: c, logger: logger, self: self, changed: make(chan struct{}, 1),
+		demand: demand{added: make(chan struct{}, 1)}, idleTimeout: ring.IdleTimeout}
+}
+
+// Peer replaces the set of the cluster's nodes. The node stays connected to up to six of them, and
+// connects to the others on demand. A node that is neither Public nor Private disconnects from
+// peers that are no longer admitted. Of two neighbours only the one with the lower ID dials, because
+// simultaneous dials can both fail. Peer may be called before Run.
 func (n *Node) Peer(infos []peer.AddrInfo) { n.peers.setMembers(infos) }
 
 // Reaches reports whether the node is connected to id. It returns false if the node is not open.
@@ -62,7 +70,20 @@ func (p *peerManager) setMembers(infos []peer.AddrInfo) {
 			p.members[info.ID] = info
 		}
 	}
+	p.chooseNeighbours()
+}
+
+// chooseNeighbours must follow every change of self or members. The caller holds p.mu.
+func (p *peerManager) chooseNeighbours() {
+	p.neighbours = ring.Neighbours(p.self, slices.Collect(maps.Keys(p.members)))
 	notify(p.changed)
+}
+
+// topology returns the other members, and those of them that are neighbours.
+func (p *peerManager) topology() (members map[peer.ID]peer.AddrInfo, neighbours map[peer.ID]bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.members, p.neighbours
 }
 
 func (p *peerManager) memberSet() map[peer.ID]peer.AddrInfo {
@@ -100,50 +121,40 @@ func (p *peerManager) setSelfID(id peer.ID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.self = id
+	p.chooseNeighbours()
 }
 
-// run keeps Kubo's peering service in sync with the member set until ctx ends. It also dials
-// members directly, because the service waits several seconds before its first dial.
+// run keeps the node connected to its neighbours and to the members in demand until ctx ends. It
+// dials neighbours directly too, because Kubo's peering service waits several seconds before its
+// first dial.
 func (p *peerManager) run(ctx context.Context, o *openNode) {
-	have := map[peer.ID]peer.AddrInfo{}
-	var dials sync.WaitGroup
-	defer dials.Wait()
+	links := &memberLinks{peers: p, open: o}
+	defer links.dials.Wait()
 	redial := time.Tick(redialInterval)
 	configured, _ := p.config.peeringPeers() // validated by New
 	for _, info := range configured {
 		exemptFromFilters(o.core.Filters, info)
-		dials.Go(func() { p.dial(ctx, o, info) })
+		links.dials.Go(func() { p.dial(ctx, o, info) })
 	}
+	links.configured = idsOf(configured)
+	links.update()
+	var recheck <-chan time.Time
 	for {
-		want := p.memberSet()
-		for id := range have {
-			if _, ok := want[id]; !ok && !slices.Contains(idsOf(configured), id) {
-				o.core.Peering.RemovePeer(id)
-				o.core.PeerHost.ConnManager().Unprotect(id, peering.ConnmgrTag)
-			}
-		}
-		for id, info := range want {
-			old, known := have[id]
-			if known && slices.EqualFunc(old.Addrs, info.Addrs, multiaddr.Multiaddr.Equal) {
-				continue
-			}
-			exemptFromFilters(o.core.Filters, info)
-			if !shouldDial(o, id) {
-				o.core.PeerHost.ConnManager().Protect(id, peering.ConnmgrTag)
-				continue
-			}
-			o.core.Peering.AddPeer(info)
-			dials.Go(func() { p.redial(ctx, o, info) })
-		}
-		have = want
-		p.closeUnadmitted(o)
+		links.dialMissing(ctx)
 		select {
 		case <-p.changed:
+			links.update()
+		case <-p.demand.added:
 		case <-redial:
-			for id, info := range want {
-				if shouldDial(o, id) && !connected(o, id) {
-					dials.Go(func() { p.redial(ctx, o, info) })
-				}
+			p.closeUnadmitted(o)
+			links.closeIdle()
+			links.dialIfIsolated(ctx)
+			if links.noteWants() {
+				recheck = time.After(searchDelay)
+			}
+		case <-recheck:
+			if links.wantsRemain() {
+				p.demand.add(p.memberIDs())
 			}
 		case <-ctx.Done():
 			return
@@ -180,8 +191,11 @@ func (p *peerManager) dial(ctx context.Context, o *openNode, info peer.AddrInfo)
 }
 
 // connect tries to establish a connection to at least one holder, and returns as soon as there is one.
+// It dials nothing if one is a member that is no neighbour and can be reached through Config.Lend.
 func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.AddrInfo) {
+	members, neighbours := p.topology()
 	var others []peer.AddrInfo
+	lends := false
 	for _, h := range holders {
 		if h.ID == o.core.Identity || h.ID == "" {
 			continue
@@ -189,9 +203,11 @@ func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.A
 		if connected(o, h.ID) {
 			return
 		}
+		_, member := members[h.ID]
+		lends = lends || member && !neighbours[h.ID] && p.config.Lend != nil
 		others = append(others, h)
 	}
-	if len(others) == 0 {
+	if len(others) == 0 || lends {
 		return
 	}
 	var dials sync.WaitGroup
@@ -255,10 +271,10 @@ func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []pe
 	return func() { cancel(); dials.Wait() }
 }
 
-// connectHolder connects to a holder. If the holder is a member that is responsible for dialling,
-// it first waits for that member's dial.
+// connectHolder connects to a holder. If the holder is a neighbour that is responsible for dialling,
+// it first waits for that dial.
 func (p *peerManager) connectHolder(ctx context.Context, o *openNode, h peer.AddrInfo) {
-	if _, peered := p.memberSet()[h.ID]; peered && !shouldDial(o, h.ID) && p.awaitConnection(ctx, o, h.ID) {
+	if _, neighbours := p.topology(); neighbours[h.ID] && !shouldDial(o, h.ID) && p.awaitConnection(ctx, o, h.ID) {
 		return
 	}
 	p.dial(ctx, o, h)
@@ -289,6 +305,10 @@ func (n *Node) ipnsCluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Has: func(id peer.ID) bool {
 		_, ok := n.peers.memberSet()[id]
 		return ok
+	}, Connect: func(ctx context.Context) {
+		if o := n.ops.current(); o != nil {
+			n.peers.connectAll(ctx, o)
+		}
 	}, Begin: func() (context.Context, func(), error) {
 		_, ctx, done, err := n.ops.begin(context.Background(), "IPNS request from another node")
 		return ctx, done, err

@@ -69,7 +69,7 @@ var accessRules = map[string]rule{
 	// Messages from a member to the leader about itself.
 	"Cluster.Decline":   {roles: members, selfOnly: true, doc: "reports that the caller cannot hold a pin, so that it is reallocated"},
 	"Cluster.PutMember": {roles: members, selfOnly: true, doc: "updates the name, addresses and version in the caller's member record"},
-	"Monitor.Report":    {roles: members, selfOnly: true, doc: "delivers a peer's report every two seconds and returns the leader's view of all peers"},
+	"Monitor.Report":    {roles: members, selfOnly: true, doc: "delivers a peer's report every two seconds and returns the changes in the leader's view of all peers"},
 	// Calls between any two members.
 	"Cluster.LocalID":     {roles: members, doc: "returns the peer's identity"},
 	"Cluster.IsMember":    {roles: members, doc: "reports whether a peer is a member"},

@@ -35,8 +35,14 @@ func (c *Statuses) WatchUnfetched(ctx context.Context) {
 	polls := map[peer.ID]*poll{}
 	settled := uint64(0) // the pinset's log index one round ago
 	backoff.Every(ctx, unfetchedInterval, func() {
-		applied, members, held, votes := c.state.Applied(), c.peers.Members(), c.state.Stats().Peers, c.peers.Votes()
-		c.peers.ForgetUnfetched(func(id peer.ID) bool { return !votes || held[id] == 0 && !slices.Contains(members, id) })
+		applied := c.state.Applied()
+		if !c.peers.Votes() {
+			c.peers.ForgetUnfetched(func(peer.ID) bool { return true })
+			polls, settled = nil, applied
+			return
+		}
+		members, held := c.peers.Members(), c.state.Stats().Peers
+		c.peers.ForgetUnfetched(func(id peer.ID) bool { return held[id] == 0 && !slices.Contains(members, id) })
 		before := polls
 		polls = map[peer.ID]*poll{}
 		var wg sync.WaitGroup
@@ -45,7 +51,7 @@ func (c *Statuses) WatchUnfetched(ctx context.Context) {
 			if p == nil {
 				p = &poll{}
 			}
-			if polls[member] = p; votes && !time.Now().Before(p.next) {
+			if polls[member] = p; !time.Now().Before(p.next) {
 				wg.Go(func() { c.pollUnfetched(ctx, member, p, settled) })
 			}
 		}

@@ -16,14 +16,16 @@ import (
 func (c *Health) Alerts() []api.Alert {
 	out := []api.Alert{}
 	selfSeen := false
-	views, seen := c.deps.Monitor.View(), c.deps.Wall()
-	for _, view := range views {
-		if view.Report.Peer == c.cfg.Self {
-			selfSeen = true
-			c.applyLocalState(&view)
+	seen := c.deps.Wall()
+	c.deps.Peers.WithView(func(views []api.PeerView) {
+		for _, view := range views {
+			if view.Report.Peer == c.cfg.Self {
+				selfSeen = true
+				c.applyLocalState(&view)
+			}
+			out = append(out, c.alertsOf(view, seen)...)
 		}
-		out = append(out, c.alertsOf(view, seen)...)
-	}
+	})
 	if !selfSeen { // no view from a leader yet
 		view := api.PeerView{Report: api.PeerReport{Peer: c.cfg.Self, Name: c.cfg.Name}}
 		c.applyLocalState(&view)

@@ -77,6 +77,8 @@ type Deps struct {
 	Conditions func() []api.Condition        // conditions of other components; may be nil
 	Unpins     func() []api.UnpinAccount     // per-user counts of the guard against mass unpinning; leader only
 	Wall       func() time.Time
+	// LeaderChanged returns a channel that is closed when the leader next changes. If it is nil, Log is polled.
+	LeaderChanged func() <-chan struct{}
 }
 
 // Health reports the health of this peer and its view of the others.

@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
-	// leaderCheckInterval is how often a peer checks that it has a leader.
+	// leaderCheckInterval is how often a peer checks for a leader, unless it has one that answers.
 	leaderCheckInterval = 500 * time.Millisecond
 	// noLeaderGrace is how long a peer may have no leader before an alert is raised. An election takes
 	// a second or two.
@@ -56,14 +55,29 @@ func (f *leaderTracker) lostFor() (time.Duration, time.Time) {
 // Run tracks leader loss and leader changes until ctx is cancelled. While Raft replays its log,
 // which can take long after a crash, no members are known and the leader does not count as missing.
 func (c *Health) Run(ctx context.Context) {
-	backoff.Every(ctx, leaderCheckInterval, func() {
+	for ctx.Err() == nil {
+		var leaderChanged <-chan struct{}
+		if c.deps.LeaderChanged != nil {
+			leaderChanged = c.deps.LeaderChanged()
+		}
 		replaying := len(c.deps.Log.Members()) == 0
 		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.deps.Wall())
 		if c.deps.Term != nil {
 			_, changes := c.deps.Term()
 			c.elections.observe(changes, time.Now())
 		}
-	})
+		wait := leaderCheckInterval
+		if _, known := c.deps.Log.Leader(); known && leaderChanged != nil {
+			if age, ever := c.deps.Monitor.Confirmed(); ever {
+				wait = max(wait, maxLeaderSilence-age) // the leader cannot count as silent earlier
+			}
+		}
+		select {
+		case <-time.After(wait):
+		case <-leaderChanged:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""

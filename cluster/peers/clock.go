@@ -32,15 +32,18 @@ func (c *Clock) jump() time.Duration {
 
 // skews returns how far this peer's clock and those of the other reporting peers are ahead of the leader's.
 func (d Deps) skews() (own time.Duration, others []time.Duration) {
-	for _, view := range d.Monitor.View() {
-		switch {
-		case view.Report.Wall.IsZero(), view.State == api.PeerDown, view.State == api.PeerUnknown:
-		case view.Report.Peer == d.Self:
-			own = view.Skew
-		default:
-			others = append(others, view.Skew)
+	d.withView(func(views []api.PeerView) {
+		others = make([]time.Duration, 0, len(views)+1)
+		for _, view := range views {
+			switch {
+			case view.Report.Wall.IsZero(), view.State == api.PeerDown, view.State == api.PeerUnknown:
+			case view.Report.Peer == d.Self:
+				own = view.Skew
+			default:
+				others = append(others, view.Skew)
+			}
 		}
-	}
+	})
 	return own, others
 }
 

@@ -19,6 +19,12 @@ type Monitor interface {
 	View() []api.PeerView
 }
 
+// indexedMonitor is a Monitor that can be read without allocating a copy of all peers.
+type indexedMonitor interface {
+	Lookup(peer.ID) (api.PeerView, bool)
+	WithView(use func([]api.PeerView))
+}
+
 // Raft returns the Raft configuration and the leader.
 type Raft interface {
 	Members() []api.RaftMember
@@ -33,7 +39,7 @@ type Deps struct {
 	Raft      Raft
 	Monitor   Monitor
 	Addresses func() []multiaddr.Multiaddr // this peer's dialable addresses, without /p2p
-	Connected func(peer.ID) bool           // reports whether a peer is connected; optional
+	Connected func(peer.ID) bool           // reports whether a peer is connected or can be on demand; optional
 	Timeout   time.Duration                // limits a call to another peer
 	Wall      func() time.Time             // the wall clock
 	Logger    *slog.Logger
@@ -57,12 +63,26 @@ func (c *Peers) Self() peer.ID { return c.deps.Self }
 
 // View returns the state and last report of a peer, if there is one.
 func (c *Peers) View(id peer.ID) (api.PeerView, bool) {
+	if monitor, ok := c.deps.Monitor.(indexedMonitor); ok {
+		return monitor.Lookup(id)
+	}
 	view := c.deps.Monitor.View()
 	i := slices.IndexFunc(view, func(v api.PeerView) bool { return v.Report.Peer == id })
 	if i < 0 {
 		return api.PeerView{}, false
 	}
 	return view[i], true
+}
+
+// WithView calls use with the state and last report of every peer. use must not keep the slice.
+func (c *Peers) WithView(use func([]api.PeerView)) { c.deps.withView(use) }
+
+func (d Deps) withView(use func([]api.PeerView)) {
+	if monitor, ok := d.Monitor.(indexedMonitor); ok {
+		monitor.WithView(use)
+		return
+	}
+	use(d.Monitor.View())
 }
 
 // Members returns the sorted IDs of all members.
@@ -120,7 +140,7 @@ func (c *Peers) Called(id peer.ID) string {
 	return id.String()
 }
 
-// Sees reports whether this peer is currently in contact with another.
+// Sees reports whether this peer can currently reach another.
 func (c *Peers) Sees(id peer.ID) bool {
 	view, ok := c.View(id)
 	if c.deps.Connected != nil {

@@ -142,8 +142,9 @@ func (l localDestination) Flush() error { return l.sync() }
 func (l localDestination) Close() bool  { return false }
 
 func (d *Daemon) members() []peer.ID {
-	var ids []peer.ID
-	for _, m := range d.log.Members() {
+	members := d.log.Members()
+	ids := slices.Grow([]peer.ID(nil), len(members))
+	for _, m := range members {
 		ids = append(ids, m.ID)
 	}
 	return ids

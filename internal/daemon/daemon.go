@@ -112,12 +112,13 @@ type Daemon struct {
 	rest, proxy, pinsvc, gateway *httpserver.Server
 
 	// These are nil in simulation.
-	auth   *auth.Authenticator
-	host   host.Host
-	gater  *swarm.Gater
-	prober *swarm.Prober
-	disks  *diskmonitor.Monitor
-	spools *spool.Store
+	auth      *auth.Authenticator
+	host      host.Host
+	gater     *swarm.Gater
+	prober    *swarm.Prober
+	addresses *swarm.AddressBook // nil in simulation
+	disks     *diskmonitor.Monitor
+	spools    *spool.Store
 }
 
 // New validates opts and returns a peer; Run starts it.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -46,7 +48,7 @@ func (d *Daemon) openChecker() {
 		Log:       d.log,
 		Rescue:    d.rescue,
 		Applied:   func() uint64 { return d.log.Stats().AppliedIndex },
-		Views:     func() []api.PeerView { return d.monitor.View() }, // the monitor is built later
+		Views:     func(selected func(peer.ID) bool) []api.PeerView { return d.monitor.ViewOf(selected) }, // the monitor is built later
 		ReadIndex: d.readIndex,
 		Logger:    d.loggerFor("replicas"),
 	})

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/pbnjay/memory"
 
@@ -255,24 +254,27 @@ func (d *Daemon) clusterConfig() cluster.Config {
 
 // openMonitor builds the failure detector and the checks that raise local alerts.
 func (d *Daemon) openMonitor() {
+	var undialable func(peer.ID) bool
 	if d.host != nil {
-		d.prober = swarm.NewProber(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets)
-		d.seams.Refuses = d.prober.RefusedFor
+		d.prober = swarm.NewProber(d.host, d.trust, d.opts.Cluster.Secret, d.probeTargets, d.log)
+		d.seams.Refuses, undialable = d.prober.RefusedFor, d.prober.Undialable
 	}
 	d.monitor = monitor.New(monitor.Config{Self: d.ID()}, monitor.Deps{
-		Sender:  d.remote,
-		Leader:  d.log.Leader,
-		Refuses: d.seams.Refuses,
-		Events:  monitor.Events{StateChanged: d.metrics.PeerState},
-		Collect: d.report,
-		Members: d.members,
-		Logger:  d.loggerFor("monitor"),
-		Wall:    d.seams.Wall,
+		Sender:        d.remote,
+		Leader:        d.log.Leader,
+		Refuses:       d.seams.Refuses,
+		Undialable:    undialable,
+		LeaderChanged: d.log.LeaderChanged,
+		Events:        monitor.Events{StateChanged: d.metrics.PeerState},
+		Collect:       d.report,
+		Members:       d.members,
+		Logger:        d.loggerFor("monitor"),
+		Wall:          d.seams.Wall,
 	})
 	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
 	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions)
 	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
-		isolation := &peering.Isolation{Self: d.ID(), View: d.monitor.View, Reaches: d.node.Reaches, Opened: d.node.Ready()}
+		isolation := &peering.Isolation{Self: d.ID(), WithView: d.monitor.WithView, Reaches: d.node.Reaches, Opened: d.node.Ready()}
 		d.alertSources = append(d.alertSources, isolation.Conditions)
 	}
 	if !d.opts.Seams.simulated() {
@@ -307,12 +309,15 @@ func (d *Daemon) openCluster() (err error) {
 		Guard:         &d.gc,
 		Expedite:      d.log.Expedite,
 		Demand:        d.log.Demand,
+		LeaderChanged: d.log.LeaderChanged,
 	}
 	if d.backups != nil {
 		deps.Backup = d.backups.Report
 	}
 	if d.host != nil {
-		deps.Connected = func(id peer.ID) bool { return d.host.Network().Connectedness(id) == network.Connected }
+		d.addresses = swarm.NewAddressBook(d.trust, d.host, d.gater, d.remote,
+			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup})
+		deps.Connected = d.addresses.Reaches
 	}
 	if d.cluster, err = cluster.New(d.clusterConfig(), deps); err != nil {
 		return err

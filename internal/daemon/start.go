@@ -84,7 +84,7 @@ func (d *Daemon) startCore(g *group) error {
 			return err
 		}
 		g.start("address hints", hints.Run)
-		g.start("address book", swarm.NewAddressBook(d.trust, d.host, d.remote).Run)
+		g.start("address book", d.addresses.Run)
 		g.start("prober", d.prober.Run)
 	}
 	g.start("membership lookups", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
@@ -107,7 +107,7 @@ func (d *Daemon) startCore(g *group) error {
 	g.start("declines", d.declines.Run)
 	g.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
 	g.start("cancel departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) })
-	others := join.Others{Known: d.trust.Known, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
+	others := join.Others{Known: d.trust.Contacts, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
 	g.start("membership status", func(ctx context.Context) error { return d.membership.WatchStatus(ctx, d.state, others) })
 	if d.disks != nil {
 		g.start("disks", d.disks.Run)

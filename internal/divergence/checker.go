@@ -21,8 +21,8 @@ import (
 var ErrDiverged = errors.New("this peer's pinset has diverged from the cluster's; the peer saves and replaces it when it starts again")
 
 const (
-	// compareInterval is how often the latest reports are compared. A comparison reads only memory.
-	compareInterval = 250 * time.Millisecond
+	// compareInterval is how often the latest reports are compared. They arrive every two seconds.
+	compareInterval = time.Second
 	// keptReports is how many of its own reports a peer remembers. The reports of the others
 	// arrive through the leader and are up to two intervals old.
 	keptReports = 4
@@ -57,8 +57,8 @@ type Deps struct {
 	Rescue  *Rescue
 	// Applied returns the last log index that was applied, including entries without commands.
 	Applied func() uint64
-	// Views returns the last report of every peer.
-	Views func() []api.PeerView
+	// Views returns the last reports of the selected peers.
+	Views func(selected func(peer.ID) bool) []api.PeerView
 	// ReadIndex returns an index that is at least that of every entry committed before the call.
 	ReadIndex func(context.Context) (uint64, error)
 	Logger    *slog.Logger
@@ -160,7 +160,7 @@ func (c *Checker) offerSnapshot(offered map[peer.ID]uint64) error {
 		clear(offered)
 		return nil
 	}
-	for _, view := range c.deps.Views() {
+	for _, view := range c.deps.Views(func(peer.ID) bool { return true }) {
 		r := view.Report
 		if r.Replica == nil || !r.Replica.Resyncing || offered[r.Peer] == r.Process {
 			continue
@@ -246,7 +246,7 @@ func (c *Checker) voters() voterSet {
 		}
 	}
 	e.self, e.quorum = voters[c.deps.Self], len(voters)/2+1
-	for _, view := range c.deps.Views() {
+	for _, view := range c.deps.Views(func(id peer.ID) bool { return voters[id] }) {
 		r := view.Report
 		absent := view.State == api.PeerDown || view.State == api.PeerUnknown || r.Stopping
 		if voters[r.Peer] && r.Peer != c.deps.Self && !absent && r.Replica != nil &&

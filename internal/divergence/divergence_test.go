@@ -102,7 +102,7 @@ func (f *fake) open(t *testing.T, fs vfs.FS) (*Checker, *Rescue) {
 		t.Fatal(err)
 	}
 	return NewChecker(Deps{Self: "self", Format: 1, Replica: f, Log: f, Rescue: rescue, Logger: logger,
-		Applied: func() uint64 { return 0 }, Views: func() []api.PeerView { return f.views },
+		Applied: func() uint64 { return 0 }, Views: func(func(peer.ID) bool) []api.PeerView { return f.views },
 		ReadIndex: func(context.Context) (uint64, error) { return f.logEnd, nil }}), rescue
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Others holds the functions with which a peer asks the members whether it is still one of them.
 type Others struct {
-	Known     func() ([]api.Member, error)
+	Known     func() ([]api.Member, error) // the members to ask, which include the voters
 	HasLeader func() bool
 	Standing  func(ctx context.Context, to peer.ID) (api.Standing, error)
 }
@@ -74,7 +74,7 @@ func (m *Membership) storeOutside(why *api.Error) {
 	}
 }
 
-// queryStatus queries all known members, and returns why this peer is not a member, or nil. One
+// queryStatus queries the members in others.Known, and returns why this peer is not a member, or nil. One
 // confirmation outweighs any denials, which may come from a split-off minority.
 func (m *Membership) queryStatus(ctx context.Context, pinset Pinset, others Others) (why *api.Error, answered bool) {
 	known, err := others.Known()

@@ -41,7 +41,7 @@ type Runner interface {
 type Neighbour interface {
 	ID() peer.ID
 	Addresses() []multiaddr.Multiaddr
-	// Peer replaces the set of nodes to stay connected to.
+	// Peer replaces the set of the cluster's other nodes, which it keeps or gets connected to as needed.
 	Peer(infos []peer.AddrInfo)
 	Reaches(id peer.ID) bool
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
@@ -35,8 +36,9 @@ type peering struct {
 	failedAt  map[peer.ID]time.Time
 }
 
-// Peer replaces the set of nodes to stay connected to. In each pair the node with the lower ID
-// dials, as with embedded nodes.
+// Peer replaces the set of nodes to stay connected to. That is all of them, because the peer does
+// not see when an external node needs one. Of two neighbours the one with the lower ID dials, as
+// with embedded nodes.
 func (p *peering) Peer(infos []peer.AddrInfo) {
 	p.peersMu.Lock()
 	defer p.peersMu.Unlock()
@@ -66,9 +68,10 @@ func (p *peering) run(ctx context.Context) {
 		p.peersMu.Lock()
 		wanted, self := p.wanted, p.ID()
 		p.peersMu.Unlock()
+		neighbours := neighboursOf(self, wanted)
 		var dials sync.WaitGroup
 		for _, info := range wanted {
-			if self < info.ID && !p.Reaches(info.ID) {
+			if (self < info.ID || self != info.ID && !neighbours[info.ID]) && !p.Reaches(info.ID) {
 				dials.Go(func() { p.dial(ctx, info) })
 			}
 		}
@@ -80,6 +83,15 @@ func (p *peering) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// neighboursOf returns the nodes that stay connected to self even if they are embedded.
+func neighboursOf(self peer.ID, nodes []peer.AddrInfo) map[peer.ID]bool {
+	ids := make([]peer.ID, len(nodes))
+	for i, info := range nodes {
+		ids[i] = info.ID
+	}
+	return ring.Neighbours(self, ids)
 }
 
 func (p *peering) refresh(ctx context.Context) {
@@ -143,7 +155,7 @@ func (p *peering) connectAny(ctx context.Context, holders []peer.AddrInfo) bool 
 // connect waits for it instead.
 func (p *peering) connect(ctx context.Context, h peer.AddrInfo) bool {
 	p.peersMu.Lock()
-	inbound := h.ID < p.ID() && slices.ContainsFunc(p.wanted, func(w peer.AddrInfo) bool { return w.ID == h.ID })
+	inbound := h.ID < p.ID() && neighboursOf(p.ID(), p.wanted)[h.ID]
 	p.peersMu.Unlock()
 	if !inbound {
 		return p.dial(ctx, h)

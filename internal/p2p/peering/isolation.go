@@ -18,10 +18,10 @@ const isolationDelay = 30 * time.Second
 // Isolation detects that this peer's IPFS node cannot reach the nodes of other members. The cluster
 // itself may look healthy meanwhile, because it uses a separate swarm.
 type Isolation struct {
-	Self    peer.ID
-	View    func() []api.PeerView
-	Reaches func(node peer.ID) bool
-	Opened  <-chan struct{} // closed once the node is running
+	Self     peer.ID
+	WithView func(use func([]api.PeerView))
+	Reaches  func(node peer.ID) bool
+	Opened   <-chan struct{} // closed once the node is running
 
 	mu    sync.Mutex
 	since time.Time // start of the isolation; zero if not isolated
@@ -46,13 +46,17 @@ func duplicateNode(self peer.ID, views []api.PeerView) []api.Condition {
 
 // Conditions returns an alert if this peer's IPFS node has reached none of the nodes of the peers
 // that are up for isolationDelay, or has the same ID as one of them.
-func (i *Isolation) Conditions() []api.Condition {
+func (i *Isolation) Conditions() (found []api.Condition) {
 	select {
 	case <-i.Opened:
 	default:
 		return nil // a node that fails to open has its own alert
 	}
-	views := i.View()
+	i.WithView(func(views []api.PeerView) { found = i.check(views) })
+	return found
+}
+
+func (i *Isolation) check(views []api.PeerView) []api.Condition {
 	if duplicate := duplicateNode(i.Self, views); duplicate != nil {
 		return duplicate
 	}

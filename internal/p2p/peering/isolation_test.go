@@ -18,7 +18,7 @@ func TestIsolation(t *testing.T) {
 		reached := map[peer.ID]bool{}
 		opened := make(chan struct{})
 		close(opened)
-		i := &Isolation{Self: "self", Opened: opened, View: func() []api.PeerView { return views }, Reaches: func(id peer.ID) bool { return reached[id] }}
+		i := &Isolation{Self: "self", Opened: opened, WithView: func(use func([]api.PeerView)) { use(views) }, Reaches: func(id peer.ID) bool { return reached[id] }}
 		expect := func(when string, want int) {
 			t.Helper()
 			i.Conditions()
@@ -49,7 +49,7 @@ func TestDuplicateNodeIsNamed(t *testing.T) {
 		{Report: api.PeerReport{Peer: "b", Name: "copy", IPFS: "node"}, State: api.PeerUp}}
 	opened := make(chan struct{})
 	close(opened)
-	i := &Isolation{Self: "self", Opened: opened, View: func() []api.PeerView { return views }, Reaches: func(id peer.ID) bool { return id == "node-a" }}
+	i := &Isolation{Self: "self", Opened: opened, WithView: func(use func([]api.PeerView)) { use(views) }, Reaches: func(id peer.ID) bool { return id == "node-a" }}
 	if got := i.Conditions(); len(got) != 1 || !strings.Contains(got[0].Message, "same ID") || !strings.Contains(got[0].Message, "peer copy") {
 		t.Errorf("%+v", got)
 	}

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -22,7 +23,7 @@ const pollInterval = 2 * time.Second
 
 // Monitor provides the leader's view of the members.
 type Monitor interface {
-	View() []api.PeerView
+	WithView(use func([]api.PeerView))
 	Changed() <-chan struct{}
 }
 
@@ -42,22 +43,21 @@ type Updater struct {
 func (u Updater) Run(ctx context.Context) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	var last string
+	var last memberNodes // nil until the first call of SetPeers
 	nodes, err := loadMemberNodes(u.Dir)
 	if err != nil {
 		u.Logger.Warn("cannot read the saved IPFS nodes of the members; each is admitted once its peer reports", "err", err)
 	}
 	for {
 		changed := u.Monitor.Changed()
-		nodes.update(u.Monitor.View(), u.Members())
+		u.Monitor.WithView(func(views []api.PeerView) { nodes.update(views, u.Members()) })
 		delete(nodes, u.Self)
-		infos := nodes.list()
-		if now := fmt.Sprint(infos); now != last {
-			u.SetPeers(infos)
+		if last == nil || !maps.EqualFunc(nodes, last, sameNode) {
+			u.SetPeers(nodes.list())
 			if err := nodes.save(u.Dir); err != nil {
 				u.Logger.Warn("cannot save the IPFS nodes of the members", "err", err)
 			}
-			last = now
+			last = maps.Clone(nodes)
 		}
 		select {
 		case <-changed:
@@ -108,17 +108,16 @@ func (m memberNodes) save(dir string) error {
 // update applies the latest reports. A member without a report, as after a leader change, keeps its
 // node. While this peer's Raft log is still empty, the leader's view decides who is a member.
 func (m memberNodes) update(views []api.PeerView, members []peer.ID) {
-	reported := map[peer.ID]bool{}
-	for _, view := range views {
-		reported[view.Report.Peer] = true
-		if view.Report.IPFS != "" {
+	for i := range views {
+		view := &views[i]
+		if view.Report.IPFS != "" && !describes(m[view.Report.Peer], &view.Report) {
 			m[view.Report.Peer] = nodeAddrInfo(view.Report)
 		}
 	}
 	for id := range m {
 		gone := !slices.Contains(members, id)
 		if len(members) == 0 {
-			gone = len(views) > 0 && !reported[id]
+			gone = len(views) > 0 && !slices.ContainsFunc(views, func(v api.PeerView) bool { return v.Report.Peer == id })
 		}
 		if gone {
 			delete(m, id)
@@ -152,6 +151,18 @@ func Holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
 		}
 	}
 	return out
+}
+
+func sameNode(a, b peer.AddrInfo) bool {
+	return a.ID == b.ID && slices.EqualFunc(a.Addrs, b.Addrs, multiaddr.Multiaddr.Equal)
+}
+
+// describes reports, without allocating, whether info is the node in a report whose addresses all
+// end in the node's ID.
+func describes(info peer.AddrInfo, r *api.PeerReport) bool {
+	return info.ID == r.IPFS && slices.EqualFunc(info.Addrs, r.IPFSAddresses, func(transport, full multiaddr.Multiaddr) bool {
+		return len(full) > 0 && transport.Equal(full[:len(full)-1])
+	})
 }
 
 func nodeAddrInfo(r api.PeerReport) peer.AddrInfo {

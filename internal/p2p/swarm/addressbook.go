@@ -10,32 +10,57 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // AddressBook copies the members' addresses into the peerstore, so that Raft and RPC can dial by
-// peer ID, and keeps this peer connected to all members. If dialing fails, it requests the address
-// from another member: the stored records are useless when both peers have moved, and only a leader
-// can update them.
+// peer ID. It keeps this peer connected to its contacts, and closes idle connections to other
+// members. If dialing fails, it requests the address from another member: the stored records are
+// useless when both peers have moved, and only a leader can update them.
 type AddressBook struct {
 	self      peer.ID
 	known     func() ([]api.Member, error)
+	contacts  func(known []api.Member) map[peer.ID]bool
+	used      func() map[peer.ID]bool // the members dialed or called since the last call
+	down      func(peer.ID) bool      // the leader has marked the member down
 	add       func(api.Member)
 	forget    func(peer.ID)
 	connected func(peer.ID) bool
+	busy      func(peer.ID) bool // a stream is open
+	hangUp    func(peer.ID)
+	// clearBackoff lets the next call dial. libp2p's backoff lasts up to 5 minutes after a long partition.
+	clearBackoff func(peer.ID)
 	// find tries to connect to a member. It is retried in later rounds.
 	find func(ctx context.Context, missing api.Member, known []api.Member, round int)
 
-	mu      sync.Mutex
-	dialing map[peer.ID]bool
+	mu    sync.Mutex
+	links map[peer.ID]*link
 }
 
-// NewAddressBook returns the AddressBook of a host; Run starts it.
-func NewAddressBook(t *Trust, h host.Host, members locator) *AddressBook {
-	return &AddressBook{self: h.ID(), known: t.Known, dialing: map[peer.ID]bool{},
+// link is the state of the connection to one member.
+type link struct {
+	addrs   []multiaddr.Multiaddr // as last added to the peerstore
+	usedAt  time.Time             // only Run's goroutine uses it
+	contact bool
+	dialing bool
+	failed  bool // the last dial failed
+}
+
+// NewAddressBook returns the AddressBook of a host that was opened with g; Run starts it.
+func NewAddressBook(t *Trust, h host.Host, g *Gater, members locator, c Cluster) *AddressBook {
+	topology := &topology{self: h.ID(), cluster: c}
+	return &AddressBook{self: h.ID(), known: t.Known, used: g.usage.take, links: map[peer.ID]*link{},
+		contacts: func(known []api.Member) map[peer.ID]bool {
+			contacts := topology.contacts(known)
+			t.contacts.Store(&contacts)
+			return contacts
+		},
+		down: func(id peer.ID) bool { view, _ := c.View(id); return view.State == api.PeerDown },
 		add: func(m api.Member) {
 			// The connection manager closes non-members' connections first.
 			h.ConnManager().Protect(m.ID, memberTag)
@@ -43,9 +68,16 @@ func NewAddressBook(t *Trust, h host.Host, members locator) *AddressBook {
 		},
 		forget:    func(id peer.ID) { h.ConnManager().Unprotect(id, memberTag) },
 		connected: func(id peer.ID) bool { return h.Network().Connectedness(id) == network.Connected },
+		busy:      func(id peer.ID) bool { return hasStreams(h, id) },
+		hangUp:    func(id peer.ID) { closeDialed(h, id) },
+		clearBackoff: func(id peer.ID) {
+			if s, ok := h.Network().(*swarm.Swarm); ok {
+				s.Backoff().Clear(id)
+			}
+		},
 		find: func(ctx context.Context, missing api.Member, known []api.Member, round int) {
 			dial, cancel := context.WithTimeout(ctx, dialTimeout)
-			// Bypass libp2p's dial backoff, which lasts up to 5 minutes after a long partition.
+			// A forced dial ignores the backoff.
 			err := h.Connect(network.WithForceDirectDial(dial, "a member is missing"), peer.AddrInfo{ID: missing.ID})
 			cancel()
 			if err != nil { // down or moved
@@ -61,37 +93,37 @@ const (
 	maxDials        = 32
 )
 
+// Reaches reports whether a member is connected, or is dialed only on demand and has not failed.
+func (b *AddressBook) Reaches(id peer.ID) bool {
+	if b.connected(id) {
+		return true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l := b.links[id]
+	return l != nil && !l.contact && !l.failed
+}
+
 // Run runs until ctx is done. It dials concurrently, so that dead members do not delay live ones.
 func (b *AddressBook) Run(ctx context.Context) error {
 	var dials sync.WaitGroup
 	defer dials.Wait()
 	slots := make(chan struct{}, maxDials)
-	noted := map[peer.ID]bool{}
 	for round := 0; ; round++ {
 		known, err := b.known()
 		if err != nil {
 			return err
 		}
-		for id := range noted {
-			if !slices.ContainsFunc(known, func(m api.Member) bool { return m.ID == id }) {
-				b.forget(id)
-				delete(noted, id)
-			}
-		}
-		for _, m := range known {
-			if m.ID == b.self {
-				continue
-			}
-			b.add(m)
-			noted[m.ID] = true
-			if b.connected(m.ID) || !b.startDial(m.ID) {
+		contacts, used := b.contacts(known), b.used()
+		for _, l := range b.update(known) {
+			if !b.maintain(l.member, l.link, contacts[l.member.ID], used[l.member.ID]) {
 				continue
 			}
 			dials.Go(func() {
-				defer b.endDial(m.ID)
+				defer b.endDial(l.member.ID, l.link)
 				select {
 				case slots <- struct{}{}:
-					b.find(ctx, m, known, round)
+					b.find(ctx, *l.member, known, round)
 					<-slots
 				case <-ctx.Done():
 				}
@@ -103,21 +135,71 @@ func (b *AddressBook) Run(ctx context.Context) error {
 	}
 }
 
-// startDial claims a member for dialing, and returns false if a dial is in progress.
-func (b *AddressBook) startDial(id peer.ID) bool {
+type memberLink struct {
+	member *api.Member
+	link   *link
+}
+
+// update makes the links and the peerstore match the other members, and returns their links.
+func (b *AddressBook) update(known []api.Member) []memberLink {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.dialing[id] {
+	out := make([]memberLink, 0, len(known))
+	for i := range known {
+		m := &known[i]
+		if m.ID == b.self {
+			continue
+		}
+		l := b.links[m.ID]
+		if l == nil {
+			l = &link{usedAt: time.Now()}
+		}
+		if b.links[m.ID] == nil || !slices.EqualFunc(l.addrs, m.Addresses, multiaddr.Multiaddr.Equal) {
+			b.add(*m)
+			b.links[m.ID], l.addrs = l, m.Addresses
+		}
+		out = append(out, memberLink{m, l})
+	}
+	if len(b.links) > len(out) {
+		for id := range b.links {
+			if !slices.ContainsFunc(known, func(m api.Member) bool { return m.ID == id }) {
+				b.forget(id)
+				delete(b.links, id)
+			}
+		}
+	}
+	return out
+}
+
+// maintain closes the connection to a member if it is idle. It returns true if the member must be
+// dialed: it is a contact, or a call could not connect and the leader does not know it to be down.
+func (b *AddressBook) maintain(m *api.Member, l *link, contact, used bool) (dial bool) {
+	connected := b.connected(m.ID)
+	if connected && (contact || used || b.busy(m.ID)) {
+		l.usedAt = time.Now()
+	}
+	if connected && time.Since(l.usedAt) >= ring.IdleTimeout {
+		b.hangUp(m.ID)
+	}
+	if !connected {
+		b.clearBackoff(m.ID)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l.contact, l.failed = contact, l.failed && !connected
+	if connected || l.dialing || !contact && (!used && !l.failed || b.down(m.ID)) {
 		return false
 	}
-	b.dialing[id] = true
+	b.add(*m) // in case the peerstore has dropped an address
+	l.dialing = true
 	return true
 }
 
-func (b *AddressBook) endDial(id peer.ID) {
+func (b *AddressBook) endDial(id peer.ID, l *link) {
+	failed := !b.connected(id)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.dialing, id)
+	l.dialing, l.failed = false, failed
 }
 
 // locator queries a member for the addresses of another.

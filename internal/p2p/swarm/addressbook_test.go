@@ -25,7 +25,8 @@ func TestDeadMembersCauseNoDelay(t *testing.T) {
 		known = append(known, api.Member{ID: "alive"})
 		var mu sync.Mutex
 		up, connected, dialled := true, map[peer.ID]bool{}, map[peer.ID]int{}
-		b := &AddressBook{self: "self", dialing: map[peer.ID]bool{}, add: func(api.Member) {}, forget: func(peer.ID) {},
+		b := &AddressBook{self: "self", links: map[peer.ID]*link{}, add: func(api.Member) {}, forget: func(peer.ID) {},
+			contacts: (&topology{self: "self", cluster: ledBy("self")}).contacts, used: new(usage).take, clearBackoff: func(peer.ID) {},
 			known: func() ([]api.Member, error) { return known, nil },
 			connected: func(id peer.ID) bool {
 				mu.Lock()
@@ -77,7 +78,7 @@ func TestDeadMembersCauseNoDelay(t *testing.T) {
 func TestLongPartitionIsForgotten(t *testing.T) {
 	secret := newSecret()
 	a, b := openHost(t, secret), openHost(t, secret)
-	book := NewAddressBook(&Trust{}, a, nil)
+	book := NewAddressBook(&Trust{}, a, NewGater(), nil, Cluster{})
 	book.add(api.Member{ID: b.ID(), Addresses: b.Addrs()})
 	for range 20 { // failed dials
 		a.Network().(*swarm.Swarm).Backoff().AddBackoff(b.ID(), b.Addrs()[0])

@@ -25,6 +25,7 @@ const (
 type Gater struct {
 	trust atomic.Pointer[Trust] // nil until SetTrust
 	conns *iplimit.Set[network.Conn]
+	usage usage // for the AddressBook
 }
 
 // NewGater returns a Gater. It admits every connection until SetTrust tells it who the members are.
@@ -62,8 +63,13 @@ func (g *Gater) InterceptUpgraded(c network.Conn) (bool, control.DisconnectReaso
 	return true, 0
 }
 
-// InterceptPeerDial accepts everything, as do the following methods.
-func (g *Gater) InterceptPeerDial(peer.ID) bool                      { return true }
+// InterceptPeerDial accepts every dial, and records that the peer is needed.
+func (g *Gater) InterceptPeerDial(id peer.ID) bool {
+	g.usage.record(id)
+	return true
+}
+
+// InterceptAddrDial accepts everything, as do the following methods.
 func (g *Gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
 func (g *Gater) InterceptAccept(network.ConnMultiaddrs) bool         { return true }
 func (g *Gater) InterceptSecured(network.Direction, peer.ID, network.ConnMultiaddrs) bool {

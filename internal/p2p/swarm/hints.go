@@ -48,7 +48,7 @@ func NewHints(texts []string, h host.Host, t *Trust, secret []byte, logger *slog
 	return hints, nil
 }
 
-// Run dials the configured addresses while any member is disconnected, until ctx is done. This
+// Run dials the configured addresses while any contact is disconnected, until ctx is done. This
 // finds members when all addresses have changed at once; once there is a leader, each member stores
 // its new ones.
 func (hs *Hints) Run(ctx context.Context) error {
@@ -83,7 +83,7 @@ func forEachParallel[T any](all []T, do func(T)) {
 }
 
 func (hs *Hints) missesMembers() bool {
-	known, err := hs.trust.Known()
+	known, err := hs.trust.Contacts()
 	return err == nil && slices.ContainsFunc(known, func(m api.Member) bool {
 		return m.ID != hs.host.ID() && hs.host.Network().Connectedness(m.ID) != network.Connected
 	})

@@ -3,6 +3,7 @@ package swarm
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 
 	"github.com/libp2p/go-libp2p"
@@ -92,8 +93,12 @@ func Open(c Config) (host.Host, error) {
 }
 
 func newTCP(upgrade transport.Upgrader, resources network.ResourceManager) (*tcp.TcpTransport, error) {
-	return tcp.NewTCPTransport(upgrade, resources, nil)
+	return tcp.NewTCPTransport(upgrade, resources, nil, tcp.WithDialerForAddr(plainDialer))
 }
+
+// plainDialer dials from an ephemeral port. libp2p would use the listening port, so that two peers
+// that dial each other at once get one connection on which both act as the client, and both fail.
+func plainDialer(multiaddr.Multiaddr) (tcp.ContextDialer, error) { return &net.Dialer{}, nil }
 
 // AddressOf returns the IPv4 address or IPv6 /64 from which a peer is connected, or the zero prefix
 // if it is not. h is nil in simulation.

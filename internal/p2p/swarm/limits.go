@@ -18,7 +18,8 @@ import (
 const guestStreams = 4
 
 // guestLimiter enforces guestStreams. A stream counts against the shared limit before its protocol
-// is known, so one non-member could otherwise lock out members.
+// is known, so one non-member could otherwise lock out members. It also records which members
+// open streams.
 type guestLimiter struct {
 	network.ResourceManager
 	guests *Gater
@@ -29,6 +30,7 @@ type guestLimiter struct {
 
 func (f *guestLimiter) OpenStream(p peer.ID, dir network.Direction) (network.StreamManagementScope, error) {
 	if dir == network.DirOutbound || !f.guests.isGuest(p) {
+		f.guests.usage.record(p)
 		return f.ResourceManager.OpenStream(p, dir)
 	}
 	f.mu.Lock()

@@ -29,6 +29,10 @@ type Prober struct {
 	// refuses reports whether the machine at an address refuses the connection.
 	refuses func(context.Context, multiaddr.Multiaddr) bool
 
+	// rest, if not nil, may wait while no probe is needed, until a connection closes or the leader
+	// changes. It returns false if it did not wait.
+	rest func(ctx context.Context, watched []peer.ID) bool
+
 	locating chan struct{} // semaphore for locate
 
 	mu      sync.Mutex
@@ -42,6 +46,7 @@ type target struct {
 	refused time.Duration       // how long probes have been refused
 	due     time.Time           // next probe; zero means every interval
 	probing bool
+	missed  int // consecutive attempts in which locate found no address
 }
 
 const (
@@ -53,16 +58,52 @@ const (
 	// Cache lifetimes of locate's result, since a member may move without visibly disconnecting.
 	locatedTTL   = 10 * time.Minute
 	unlocatedTTL = 30 * time.Second
+	// restLimit is the longest pause of a follower that is connected to the leader.
+	restLimit = 10 * time.Second
 	// unclearRetry is the delay after a probe that was not refused.
 	unclearRetry = 500 * time.Millisecond
 )
 
 // NewProber returns a Prober that checks whether the members listed by watched refuse connections;
 // Run starts it.
-func NewProber(h host.Host, t *Trust, secret []byte, watched func() []peer.ID) *Prober {
+func NewProber(h host.Host, t *Trust, secret []byte, watched func() []peer.ID, raft Leadership) *Prober {
+	closed := make(chan struct{}, 1)
+	h.Network().Notify(&network.NotifyBundle{DisconnectedF: func(network.Network, network.Conn) {
+		select {
+		case closed <- struct{}{}:
+		default:
+		}
+	}})
 	return &Prober{watched: watched, targets: map[peer.ID]*target{}, locating: make(chan struct{}, maxDials), refuses: refuses,
 		connected: func(id peer.ID) bool { return h.Network().Connectedness(id) == network.Connected },
-		locate:    func(ctx context.Context, id peer.ID) multiaddr.Multiaddr { return locate(ctx, h, t, secret, id) }}
+		locate:    func(ctx context.Context, id peer.ID) multiaddr.Multiaddr { return locate(ctx, h, t, secret, id) },
+		rest: func(ctx context.Context, watched []peer.ID) bool {
+			changed := raft.LeaderChanged()
+			if leader, known := raft.Leader(); !known || !slices.Equal(watched, []peer.ID{leader}) {
+				return false // this peer leads and must also notice new members, or the leader has just changed
+			}
+			select {
+			case <-closed:
+			case <-changed:
+			case <-time.After(restLimit):
+			case <-ctx.Done():
+			}
+			return true
+		}}
+}
+
+// Leadership tells a Prober who leads, and when that changes.
+type Leadership interface {
+	Leader() (peer.ID, bool)
+	LeaderChanged() <-chan struct{}
+}
+
+// Undialable reports whether a member was connected while two attempts in a row to dial it failed.
+func (p *Prober) Undialable(id peer.ID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.targets[id]
+	return s != nil && s.missed >= 2
 }
 
 // RefusedFor returns how long a member has refused connections, or 0. Time in which this peer was
@@ -80,14 +121,19 @@ func (p *Prober) RefusedFor(id peer.ID) time.Duration {
 func (p *Prober) Run(ctx context.Context) error {
 	var probes sync.WaitGroup
 	defer probes.Wait()
-	backoff.Every(ctx, probeInterval, func() {
-		for _, id := range p.retain(p.watched()) {
+	for ctx.Err() == nil {
+		watched, all := p.retain(p.watched()), true
+		for _, id := range watched {
 			connected := p.connected(id)
+			all = all && connected
 			if s := p.claim(id, connected); s != nil {
 				probes.Go(func() { p.probe(ctx, id, s, connected) })
 			}
 		}
-	})
+		if !all || p.rest == nil || !p.rest(ctx, watched) {
+			backoff.Sleep(ctx, probeInterval)
+		}
+	}
 	return nil
 }
 
@@ -99,11 +145,13 @@ func (p *Prober) retain(ids []peer.ID) []peer.ID {
 	if len(ids) == 0 {
 		return slices.Collect(maps.Keys(p.targets))
 	}
-	maps.DeleteFunc(p.targets, func(id peer.ID, _ *target) bool { return !slices.Contains(ids, id) })
 	for _, id := range ids {
 		if p.targets[id] == nil {
 			p.targets[id] = &target{}
 		}
+	}
+	if len(p.targets) > len(ids) {
+		maps.DeleteFunc(p.targets, func(id peer.ID, _ *target) bool { return !slices.Contains(ids, id) })
 	}
 	return ids
 }
@@ -149,9 +197,9 @@ func (p *Prober) probe(ctx context.Context, id peer.ID, s *target, connected boo
 	}
 	switch {
 	case connected && at != nil:
-		s.due = time.Now().Add(locatedTTL)
+		s.due, s.missed = time.Now().Add(locatedTTL), 0
 	case connected:
-		s.due = time.Now().Add(unlocatedTTL)
+		s.due, s.missed = time.Now().Add(unlocatedTTL), s.missed+1
 	case !refused:
 		s.due = time.Now().Add(unclearRetry)
 	case s.refused > fastProbeWindow:

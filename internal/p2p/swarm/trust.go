@@ -37,6 +37,7 @@ type Trust struct {
 	members     knownMembers
 	seeds       []api.Member
 	raftMembers atomic.Pointer[func() []peer.ID] // nil until the Raft log is open
+	contacts    atomic.Pointer[map[peer.ID]bool] // set by the AddressBook; nil means all members
 	prefixOf    func(peer.ID) netip.Prefix
 	queue       chan peer.ID
 
@@ -135,11 +136,24 @@ func (t *Trust) Known() ([]api.Member, error) {
 	}
 	t.markSeen(members)
 	for _, seed := range t.seeds {
+		if _, recorded, _ := t.members.Member(seed.ID); recorded {
+			continue // the usual case, which needs no search
+		}
 		if t.listed(seed.ID) && !slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == seed.ID }) {
 			members = append(members, seed)
 		}
 	}
 	return members, nil
+}
+
+// Contacts returns those of Known to which this peer stays connected. They include the voters, so
+// asking them about the membership needs no new connections.
+func (t *Trust) Contacts() ([]api.Member, error) {
+	known, err := t.Known()
+	if contacts := t.contacts.Load(); contacts != nil {
+		known = slices.DeleteFunc(slices.Clone(known), func(m api.Member) bool { return !(*contacts)[m.ID] })
+	}
+	return known, err
 }
 
 func (t *Trust) markSeen(members []api.Member) {
@@ -171,10 +185,14 @@ func (t *Trust) Vouch(ctx context.Context, members voucher) error {
 	}
 }
 
-// lookup queries all members about an unknown peer. One confirmation suffices, except for a former
-// member. A denial is cached briefly.
+// lookup queries the contacts about an unknown peer, and one confirmation suffices. A former member
+// needs a majority of all members. A denial is cached briefly.
 func (t *Trust) lookup(ctx context.Context, members voucher, id peer.ID) {
-	known, err := t.Known()
+	known, err := t.Contacts()
+	former := t.wasSeen(id)
+	if former {
+		known, err = t.Known()
+	}
 	if err != nil {
 		known = nil
 	}
@@ -193,7 +211,7 @@ func (t *Trust) lookup(ctx context.Context, members voucher, id peer.ID) {
 		}()
 	}
 	needed := 1
-	if t.wasSeen(id) {
+	if former {
 		needed = asked/2 + 1
 	}
 	found, denied := false, false

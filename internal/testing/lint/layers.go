@@ -54,7 +54,8 @@ var layers = []layer{
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/dag", "internal/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
-		"internal/dag", "internal/denylist", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer", "internal/readahead")},
+		"internal/dag", "internal/denylist", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
+		"internal/readahead")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/readindex"}, why: whyUseCase},

@@ -42,6 +42,8 @@ type message struct {
 type Cluster struct {
 	// Has reports whether a node belongs to the cluster. The router talks to no others.
 	Has func(peer.ID) bool
+	// Connect, if not nil, tries to connect to all of the cluster's nodes. It bounds its own time.
+	Connect func(context.Context)
 	// Begin registers an incoming request. It fails if the node is closing.
 	Begin  func() (ctx context.Context, done func(), err error)
 	Logger *slog.Logger
@@ -82,7 +84,7 @@ func Option(cluster Cluster) libp2p.RoutingOption {
 	}
 }
 
-// PutValue stores a record on this node and the connected members. Other members get it on lookup,
+// PutValue stores a record on this node and the reachable members. Other members get it on lookup,
 // or when the node republishes it every few hours.
 func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...routing.Option) error {
 	if err := r.put(ctx, key, record); err != nil {
@@ -92,7 +94,7 @@ func (r *Router) PutValue(ctx context.Context, key string, record []byte, _ ...r
 	return nil
 }
 
-// GetValue returns the newest record on this node or any connected member.
+// GetValue returns the newest record on this node or any reachable member.
 func (r *Router) GetValue(ctx context.Context, key string, options ...routing.Option) ([]byte, error) {
 	var records [][]byte
 	local, err := r.records.GetValue(ctx, key, options...)
@@ -158,8 +160,11 @@ func (r *Router) put(ctx context.Context, key string, record []byte) error {
 	return errors.Join(r.published.Put(ctx, at, record), r.published.Sync(ctx, at))
 }
 
-// broadcast sends m to all connected members and returns the records in their responses.
+// broadcast sends m to all reachable members and returns the records in their responses.
 func (r *Router) broadcast(ctx context.Context, m message) (records [][]byte) {
+	if r.cluster.Connect != nil {
+		r.cluster.Connect(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var mu sync.Mutex

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// connectAllTimeout is how long a request to all members waits for new connections.
+const connectAllTimeout = 2 * time.Second
+
+// demand records the nodes that this one has recently needed.
+type demand struct {
+	added chan struct{} // capacity 1
+
+	mu    sync.Mutex
+	needs map[peer.ID]*need
+}
+
+type need struct {
+	at    time.Time     // when the node was last needed
+	tried chan struct{} // closed once the node was found connected or a dial has ended
+}
+
+// add records that the nodes are needed now. It returns a channel for each, which is closed once the
+// node has been tried. Only members are.
+func (d *demand) add(ids []peer.ID) (tried []<-chan struct{}) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.needs == nil {
+		d.needs = map[peer.ID]*need{}
+	}
+	for _, id := range ids {
+		if d.needs[id] == nil {
+			d.needs[id] = &need{tried: make(chan struct{})}
+			notify(d.added)
+		}
+		d.needs[id].at = time.Now()
+		tried = append(tried, d.needs[id].tried)
+	}
+	return tried
+}
+
+// current forgets the nodes that were not needed within timeout and returns the others.
+func (d *demand) current(timeout time.Duration) map[peer.ID]*need {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	maps.DeleteFunc(d.needs, func(_ peer.ID, n *need) bool { return time.Since(n.at) >= timeout })
+	return maps.Clone(d.needs)
+}
+
+func (d *demand) markTried(id peer.ID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := d.needs[id]; n != nil {
+		select {
+		case <-n.tried:
+		default:
+			close(n.tried)
+		}
+	}
+}
+
+// connectAll asks for connections to the members that are not neighbours, and waits for the first
+// attempts. A member that is down therefore delays only the first of a series of requests.
+func (p *peerManager) connectAll(ctx context.Context, o *openNode) {
+	members, neighbours := p.topology()
+	var others []peer.ID
+	for id := range members {
+		if !neighbours[id] && id != o.core.Identity {
+			others = append(others, id)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectAllTimeout)
+	defer cancel()
+	for _, tried := range p.demand.add(others) {
+		select {
+		case <-tried:
+		case <-ctx.Done():
+		}
+	}
+	if context.Cause(ctx) == context.DeadlineExceeded {
+		for _, id := range others {
+			p.demand.markTried(id)
+		}
+	}
+}
