@@ -1,0 +1,174 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+const (
+	manyCopies = 3                // of each pin in TestManyPeers
+	manyLimit  = 30 * time.Minute // for each of its steps
+)
+
+// TestManyPeers joins MANY_PEERS peers and pins MANY_PINS small blocks (default 100,000) with three
+// copies each. It then kills a tenth of the peers, among them a voter, and waits until every pin has
+// three complete copies on the others. It logs times and resource use, and is skipped unless
+// MANY_PEERS is set; try 100.
+func TestManyPeers(t *testing.T) {
+	peers, pins := int(envNumber(t, "MANY_PEERS", 0)), envNumber(t, "MANY_PINS", 100_000)
+	if peers < 5 {
+		t.Skip("set MANY_PEERS to 5 or more")
+	}
+	lap := stopwatch(t)
+	c := newLargeCluster(t, "", peers, nil)
+	lap(fmt.Sprintf("%d peers have joined", peers))
+	c.logTotals("joined")
+
+	source := c.peers[peers-1]
+	source.pinChunks(pins)
+	lap(fmt.Sprintf("%d pins are accepted", pins))
+	copies := manyCopies*pins + 1 // and the file that has the blocks
+	source.waitReplicas(copies)
+	lap("all copies are complete")
+	c.logTotals("filled")
+	before := c.allocations(source)
+
+	lost := c.killTenth(source)
+	source.waitReplicas(copies)
+	lap(fmt.Sprintf("%d peers are lost and their pins repaired", len(lost)))
+	c.logTotals("repaired")
+
+	after, moved := c.allocations(source), 0
+	for id, was := range before {
+		now := after[id]
+		switch affected := slices.ContainsFunc(was, func(p peer.ID) bool { return lost[p] }); {
+		case len(now) != len(was) || slices.ContainsFunc(now, func(p peer.ID) bool { return lost[p] }):
+			t.Fatalf("INV-REPLICAS: %s is held by %v", id, now)
+		case affected:
+			moved++
+		case !slices.Equal(now, was):
+			t.Fatalf("%s was on no lost peer, and moved from %v to %v", id, was, now)
+		}
+	}
+	t.Logf("%d of %d pins have moved", moved, len(before))
+	eventually(t, startTime, "one pinset", func(context.Context) error {
+		want := source.mustService("state", "hash")
+		for _, p := range c.alive() {
+			if got := p.mustService("state", "hash"); got != want {
+				return fmt.Errorf("INV-HASH: %s has %s, and %s has %s", p.name, got, source.name, want)
+			}
+		}
+		return nil
+	})
+	c.noPanic()
+}
+
+// pinChunks adds a file of n 16-byte blocks to this peer alone, and pins each block with this peer's
+// node as its origin.
+func (p *testPeer) pinChunks(n uint64) {
+	p.t.Helper()
+	const seed = 4
+	var content bytes.Buffer
+	for i := range n {
+		_ = binary.Write(&content, binary.BigEndian, [2]uint64{seed, i}) // never fails
+	}
+	params := api.NewAddParams()
+	params.Chunker, params.RawLeaves, params.CidVersion = "size-16", true, 1
+	params.ReplicationFactorMin, params.ReplicationFactorMax, params.UserAllocations = 1, 1, []peer.ID{p.id}
+	if _, err := p.addBytes(p.t.Context(), content.Bytes(), params); err != nil {
+		p.t.Fatal(err)
+	}
+	id, err := p.rest.ID(p.t.Context())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	options := api.PinOptions{ReplicationFactorMin: manyCopies, ReplicationFactorMax: manyCopies, Origins: id.IPFS.Addresses}
+	lines := func(yield func(api.BulkLine) bool) {
+		for i := range n {
+			if !yield(api.BulkLine{Cid: rawCid(p.t, seed, i), Options: options}) {
+				return
+			}
+		}
+	}
+	for result, err := range p.rest.Bulk(p.t.Context(), lines, "") {
+		if err != nil || result.Err != nil {
+			p.t.Fatal(err, result.Err)
+		}
+	}
+}
+
+// waitReplicas waits until, in this peer's overview, want replicas are allocated and all are complete
+// on peers that are up. It logs the progress.
+func (p *testPeer) waitReplicas(want uint64) {
+	p.t.Helper()
+	logged := time.Now()
+	eventually(p.t, manyLimit, fmt.Sprint(want, " complete copies"), func(ctx context.Context) error {
+		pause(ctx, time.Second)
+		overview, err := p.rest.Overview(ctx, api.HistoryNone)
+		if err != nil {
+			return err
+		}
+		if overview.Replicas == (api.ReplicaCounts{Allocated: want, Pinned: want}) {
+			return nil
+		}
+		if time.Since(logged) > 15*time.Second {
+			p.t.Logf("%+v; %s", overview.Replicas, overview.Health.Summary)
+			logged = time.Now()
+		}
+		return fmt.Errorf("%+v", overview.Replicas)
+	})
+}
+
+// killTenth kills a voter that does not lead, and learners other than spared until a tenth of the
+// peers is lost. It returns once spared knows that they are down.
+func (c *testCluster) killTenth(spared *testPeer) (lost map[peer.ID]bool) {
+	c.t.Helper()
+	overview, err := spared.rest.Overview(c.t.Context(), api.HistoryNone)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	lost, left := map[peer.ID]bool{}, map[string]int{"voter": 1, "learner": len(c.peers)/10 - 1}
+	for _, member := range overview.Peers {
+		if member.ID != spared.id && left[member.Role] > 0 {
+			left[member.Role]--
+			lost[member.ID] = true
+			c.peers[slices.IndexFunc(c.peers, func(p *testPeer) bool { return p.id == member.ID })].kill()
+		}
+	}
+	eventually(c.t, startTime, "the lost peers are down", func(ctx context.Context) error {
+		overview, err := spared.rest.Overview(ctx, api.HistoryNone)
+		for _, member := range overview.Peers {
+			if lost[member.ID] && member.State != api.PeerDown {
+				return fmt.Errorf("%s is %s", member.Name, member.State)
+			}
+		}
+		return err
+	})
+	return lost
+}
+
+// logTotals logs the resources that the running peers have used, and the Raft term.
+func (c *testCluster) logTotals(when string) {
+	c.t.Helper()
+	cpu, rss, alive := time.Duration(0), int64(0), c.alive()
+	for _, p := range alive {
+		cpu, rss = cpu+p.cpuTime(), rss+p.rss()
+	}
+	id, err := alive[0].rest.ID(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Logf("%s: %s of CPU in all, %d MiB per peer, %d connections, Raft term %d",
+		when, cpu, rss>>20/int64(len(alive)), c.connections(), id.Term)
+}
