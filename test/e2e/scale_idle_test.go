@@ -39,16 +39,10 @@ func BenchmarkIdle(b *testing.B) {
 }
 
 func (c *testCluster) measureIdle(b *testing.B, leader *testPeer, period time.Duration) {
-	cpuTime := func() (all time.Duration) {
-		for _, p := range c.peers {
-			all += p.cpuTime()
-		}
-		return all
-	}
-	all, leaders, bytes, began := cpuTime(), leader.cpuTime(), loopbackBytes(b), time.Now()
+	all, leaders, bytes, began := c.cpuTime(), leader.cpuTime(), loopbackBytes(b), time.Now()
 	pause(b.Context(), period)
 	seconds := time.Since(began).Seconds()
-	b.ReportMetric((cpuTime()-all).Seconds()/seconds, "cores")
+	b.ReportMetric((c.cpuTime()-all).Seconds()/seconds, "cores")
 	b.ReportMetric((leader.cpuTime()-leaders).Seconds()/seconds, "leader-cores")
 	b.ReportMetric(float64(loopbackBytes(b)-bytes)/1000/seconds, "kB/s")
 	b.ReportMetric(float64(c.connections()), "connections")

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 var (
 	linkCongestion = flag.String("link-congestion", "", "TCP congestion control in BenchmarkSlowLinks, such as cubic or bbr")
 	linkDelay      = flag.Duration("link-delay", 40*time.Millisecond, "delay in each direction between the zones of BenchmarkSlowLinks")
+	linkHeartbeat  = flag.String("link-heartbeat", "1s", "raft.heartbeat_timeout in BenchmarkSlowLinks")
 	linkPhase      = flag.Duration("link-phase", 20*time.Second, "approximate length of each transfer of BenchmarkSlowLinks")
 	linkQuiet      = flag.Duration("link-quiet", 0, "how long BenchmarkSlowLinks continues with a pin every second")
 )
@@ -28,7 +28,7 @@ var (
 func BenchmarkSlowLinks(b *testing.B) {
 	paired(b, func(b *testing.B, program string) {
 		zones := newZones(b, 3, link{delay: *linkDelay, loss: 0.01, rate: 100e6 / 8, congestion: *linkCongestion})
-		c := newZonedCluster(b, program, zones, nil)
+		c := newZonedCluster(b, program, zones, map[string]string{"CLUSTER_RAFT_HEARTBEAT_TIMEOUT": *linkHeartbeat})
 		tcp := zones[0].tcpRate(zones[1], *linkPhase)
 		size := int64(tcp * linkPhase.Seconds())
 		before := c.term()
@@ -43,17 +43,6 @@ func BenchmarkSlowLinks(b *testing.B) {
 		b.ReportMetric(float64(c.term()-before), "elections")
 		b.ReportMetric(0, "ns/op")
 	})
-}
-
-// term returns the leader's Raft term.
-func (c *testCluster) term() (term uint64) {
-	c.t.Helper()
-	eventually(c.t, startTime, "the term", func(ctx context.Context) error {
-		id, err := c.leader().rest.ID(ctx)
-		term = id.Term
-		return err
-	})
-	return term
 }
 
 // medianPinTime pins the empty block under n names in turn.

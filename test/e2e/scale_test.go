@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strconv"
@@ -45,6 +46,14 @@ func (p *testPeer) cpuTime() time.Duration {
 	return time.Duration(procField(p.t, path, ") ", utime)+procField(p.t, path, ") ", stime)) * tick
 }
 
+// cpuTime returns the sum for the running peers.
+func (c *testCluster) cpuTime() (all time.Duration) {
+	for _, p := range c.alive() {
+		all += p.cpuTime()
+	}
+	return all
+}
+
 // rss returns the resident memory of the running process in bytes.
 func (p *testPeer) rss() int64 {
 	return procField(p.t, fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid), "VmRSS:", 0) << 10
@@ -53,4 +62,15 @@ func (p *testPeer) rss() int64 {
 // loopbackBytes returns the bytes sent over loopback by all processes of this network namespace.
 func loopbackBytes(t testing.TB) int64 {
 	return procField(t, "/proc/net/dev", " lo:", 0)
+}
+
+// term returns the leader's Raft term.
+func (c *testCluster) term() (term uint64) {
+	c.t.Helper()
+	eventually(c.t, startTime, "the term", func(ctx context.Context) error {
+		id, err := c.leader().rest.ID(ctx)
+		term = id.Term
+		return err
+	})
+	return term
 }
