@@ -130,3 +130,48 @@ func TestHolderReturns(t *testing.T) {
 		}
 	})
 }
+
+// delayed returns the members as a source whose every answer takes a while.
+func (w *world) delayed(by time.Duration) contract.Reading {
+	return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			select {
+			case <-time.After(by):
+				w.read(ctx, wanted)(yield)
+			case <-ctx.Done():
+				yield(nil, ctx.Err())
+			}
+		}
+	}
+}
+
+// A search among the members fails only when the call to a silent one times out.
+func TestSilentMemberDoesNotHoldUpBitswap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		ctx, began := WithoutStoring(t.Context(), w.delayed(5*time.Second)), time.Now()
+		for i := range 10 {
+			if _, err := w.service.GetBlock(ctx, put(w.outside, fmt.Sprint(i))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("outside content took %s", took)
+		}
+	})
+}
+
+// Once a member has supplied a block, bitswap does not compete with it, however slow it is.
+func TestSlowHolderKeepsTheRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		root, leaf := put(w.held, "root"), put(w.held, "leaf")
+		put(w.outside, "leaf")
+		ctx := WithoutStoring(t.Context(), w.delayed(time.Minute))
+		for _, id := range []cid.Cid{root, leaf} {
+			if _, err := w.service.GetBlock(ctx, id); err != nil || w.stores(t, id) {
+				t.Errorf("error %v, stored %t", err, w.stores(t, id))
+			}
+		}
+	})
+}

@@ -19,6 +19,9 @@ const (
 	// up to maxBackoff. Outside content would otherwise cost a request to every member per block.
 	minBackoff = time.Second
 	maxBackoff = 16 * time.Second
+	// headStart is how long bitswap waits for the members to find a block. Their search ends only when
+	// all have answered, so one silent member would otherwise delay all outside content.
+	headStart = 1500 * time.Millisecond
 	// maxCachedBytes limits the blocks that one read keeps in memory. The cache is for the blocks along
 	// a path, which Kubo reads several times.
 	maxCachedBytes = 4 << 20
@@ -30,6 +33,7 @@ type read struct {
 	transient bool // the members' blocks are not stored
 
 	mu          sync.Mutex
+	supplied    bool // the members' last attempt was complete
 	backoff     time.Duration
 	retryAt     time.Time // when to ask the members again
 	cache       map[cid.Cid]blocks.Block
@@ -42,11 +46,22 @@ func (r *read) untilRetry() time.Duration {
 	return time.Until(r.retryAt)
 }
 
+// afterHeadStart returns a channel that fires when bitswap is to join an attempt that starts now. It is
+// nil while the members supply the read, because a slow link is no reason to store blocks.
+func (r *read) afterHeadStart() <-chan time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.supplied {
+		return nil
+	}
+	return time.After(headStart)
+}
+
 // recordAttempt updates the backoff. Concurrent failures count once.
 func (r *read) recordAttempt(complete bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if complete {
+	if r.supplied = complete; complete {
 		r.backoff, r.retryAt = 0, time.Time{}
 	} else if time.Until(r.retryAt) <= 0 {
 		r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
@@ -122,44 +137,64 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 			deliver(b)
 		}
 	}
-	var outside <-chan blocks.Block
-	for len(missing) > 0 && ctx.Err() == nil {
-		if f.untilRetry() <= 0 {
-			f.askMembers(ctx, slices.Clone(missing), receive)
-			if ctx.Err() != nil {
-				break
-			}
-			if f.recordAttempt(len(missing) == 0); len(missing) == 0 {
-				break
-			}
+	var inside, outside <-chan blocks.Block // inside is nil between attempts
+	var late <-chan time.Time
+	for overdue := false; ctx.Err() == nil && (len(missing) > 0 || inside != nil); {
+		if inside == nil && f.untilRetry() <= 0 {
+			inside, late = f.askMembers(ctx, slices.Clone(missing)), f.afterHeadStart()
 		}
-		if outside == nil {
+		if outside == nil && (inside == nil || overdue) {
 			var err error
 			if outside, err = f.bitswap().GetBlocks(ctx, slices.Clone(missing)); err != nil {
 				return err
 			}
 		}
+		var retry <-chan time.Time
+		if inside == nil {
+			retry = time.After(f.untilRetry())
+		}
 		select {
+		case b, open := <-inside:
+			if late = nil; open {
+				receive(b)
+			} else if inside = nil; ctx.Err() == nil {
+				f.recordAttempt(len(missing) == 0)
+			}
 		case b, open := <-outside:
 			if !open {
 				return ctx.Err()
 			}
-			receive(b)
-		case <-time.After(f.untilRetry()):
+			if receive(b); len(missing) == 0 && inside != nil {
+				f.recordAttempt(false)
+				return nil
+			}
+		case <-late:
+			overdue = true
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
 	return ctx.Err()
 }
 
-func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid, receive func(blocks.Block)) {
-	for b, err := range f.source(ctx, ids) {
-		if err != nil {
-			return
+// askMembers starts one attempt. It closes the channel when that is over or ctx ends.
+func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid) <-chan blocks.Block {
+	out := make(chan blocks.Block)
+	go func() {
+		defer close(out)
+		for b, err := range f.source(ctx, ids) {
+			if err != nil {
+				return
+			}
+			if f.transient && !f.damaged(b.Cid()) {
+				b = transientBlock{b}
+			}
+			select {
+			case out <- b:
+			case <-ctx.Done():
+				return
+			}
 		}
-		if f.transient && !f.damaged(b.Cid()) {
-			b = transientBlock{b}
-		}
-		receive(b)
-	}
+	}()
+	return out
 }
