@@ -25,6 +25,10 @@ type Cluster struct {
 // voters that it knows may have been replaced. An election takes seconds.
 const leaderlessLimit = 30 * time.Second
 
+// voterlessLimit replaces leaderlessLimit while a peer knows no voter, as after joining. The leader
+// dials a new member within seconds, unless it cannot.
+const voterlessLimit = 5 * time.Second
+
 // topology selects a peer's contacts, the members to which it stays connected. See
 // docs/internals/decisions/connections.md.
 type topology struct {
@@ -45,12 +49,13 @@ func (t *topology) contacts(known []api.Member) map[peer.ID]bool {
 		ids[i] = known[i].ID
 	}
 	out := ring.Neighbours(t.self, ids)
+	limit := voterlessLimit
 	for _, m := range t.cluster.Members() {
 		if m.Voter || m.ID == leader {
-			out[m.ID] = true
+			out[m.ID], limit = true, leaderlessLimit
 		}
 	}
-	if own, _ := t.cluster.View(t.self); out[t.self] || own.Undialable || time.Since(t.led) >= leaderlessLimit {
+	if own, _ := t.cluster.View(t.self); out[t.self] || own.Undialable || time.Since(t.led) >= limit {
 		for _, id := range ids {
 			out[id] = true
 		}

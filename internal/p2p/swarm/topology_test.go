@@ -64,6 +64,22 @@ func TestContacts(t *testing.T) {
 	})
 }
 
+// A new member learns the voters from the leader. Behind NAT it has to find the leader itself.
+func TestNewMemberLooksForTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		known, cluster := numbered(100), ledBy("m00")
+		cluster.Members = func() []api.RaftMember { return nil }
+		cluster.Leader = func() (peer.ID, bool) { return "", false }
+		joiner := &topology{self: "m50", cluster: cluster}
+		if got := joiner.contacts(known); len(got) != 2*ring.Reach {
+			t.Errorf("%d contacts before the leader had time to dial", len(got))
+		}
+		if <-time.After(3 * addressInterval); !joiner.contacts(known)["m00"] {
+			t.Error("the leader is no contact")
+		}
+	})
+}
+
 // fakeLinks is the connections of the learner m10 in a cluster of twenty.
 type fakeLinks struct {
 	usage
