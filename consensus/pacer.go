@@ -50,6 +50,8 @@ type lane struct {
 	answered  time.Time     // when it last answered successfully
 	due       time.Time     // earliest time for more entries; in the past while the burst lasts
 	wanted    uint64        // index that is sent without regard to due
+	told      uint64        // commit index that it has acknowledged
+	flushing  uint64        // index for which flush waits
 	demanded  time.Time     // due is ignored until then
 	suspended time.Time     // nothing is held until then
 	changed   chan struct{} // closed by wake; nil without waiters
@@ -117,6 +119,11 @@ func (p *pacer) record(id raft.ServerID, request *raft.AppendEntriesRequest, suc
 	l, now := p.lane(id), time.Now()
 	if succeeded {
 		l.answered = now
+		told := min(request.LeaderCommitIndex, lastProven(request))
+		if l.told < l.flushing && l.flushing <= told {
+			l.wake()
+		}
+		l.told = max(l.told, told)
 	}
 	if l.term = term; !l.paced(request.Term, now) {
 		l.wake()
@@ -224,10 +231,31 @@ func (p *pacer) Expedite(index uint64, ids []peer.ID) {
 	}
 }
 
+// flush sends a paced learner everything that the leader has applied, and waits at most heartbeatPace
+// for it to arrive. A batch may take many messages, and Raft sends a removed peer only one more.
+func (p *pacer) flush(ctx context.Context, id raft.ServerID) {
+	applied, _ := p.watermark.get()
+	until := time.Now().Add(heartbeatPace)
+	p.mu.Lock()
+	l := p.lane(id)
+	l.wanted, l.flushing = max(l.wanted, applied), max(l.flushing, applied)
+	l.reconsider()
+	p.mu.Unlock()
+	for ctx.Err() == nil && time.Now().Before(until) {
+		p.mu.Lock()
+		behind, woken := l.term != 0 && l.paced(l.term, time.Now()) && l.told < applied, l.woken()
+		p.mu.Unlock()
+		if !behind || !p.wait(until, woken, ctx.Done()) {
+			return
+		}
+	}
+}
+
 // suspend stops pacing a learner whose membership is about to change, and waits at most limit for
 // its next answer. Raft would otherwise take a new voter for unreachable, and step down if the
 // quorum needs it. It would also not send a learner the entry that removes it.
 func (p *pacer) suspend(ctx context.Context, id raft.ServerID, limit time.Duration) {
+	p.flush(ctx, id)
 	p.mu.Lock()
 	l := p.lane(id)
 	l.suspended = time.Now().Add(suspendTime)

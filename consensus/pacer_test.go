@@ -231,6 +231,23 @@ func TestDemotedVoterIsPacedAndLearnsOfItsRemoval(t *testing.T) {
 	})
 }
 
+// A peer learns of its removal from the command before it. Raft sends a removed peer only one more message.
+func TestRemovedLearnerGetsItsWholeBatch(t *testing.T) {
+	withLearner(t, 3, time.Millisecond, func(t *testing.T, c *pacedCluster) {
+		index := c.behind()
+		for i := range 6 * maxAppendEntries {
+			index = c.propose(c.leading, fmt.Sprint("burst ", i))
+		}
+		if err := c.leading.log.Remove(t.Context(), c.learner.id); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(suspendTime)
+		if got := c.learner.machine.Applied(); got != index {
+			t.Errorf("the removed learner has applied %d of %d entries", got, index)
+		}
+	})
+}
+
 func TestLearnerFollowsANewLeaderAtOnce(t *testing.T) {
 	withLearner(t, 3, 0, func(t *testing.T, c *pacedCluster) {
 		index := c.behind()
