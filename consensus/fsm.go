@@ -51,6 +51,7 @@ type fsm struct {
 	logger     *slog.Logger
 	onApply    func(index uint64, bytes int) // called after each applied entry; may be nil
 	onSnapshot func(index uint64)            // called when a snapshot up to index is taken; may be nil
+	onMembers  func(index uint64)            // called before a membership entry counts as applied; may be nil
 
 	lastSeen uint64 // last index received from Raft since the start
 	// diverged makes the next restore from a snapshot replace the machine's state, even if the
@@ -84,6 +85,9 @@ func (f *fsm) Apply(entry *raft.Log) any {
 			f.failure.fail(out.err)
 			return out
 		}
+	}
+	if entry.Type == raft.LogConfiguration && f.onMembers != nil {
+		f.onMembers(entry.Index)
 	}
 	f.lastSeen = entry.Index
 	f.applied.advance(entry.Index)

@@ -98,7 +98,8 @@ func (l *leaderLoop) run(base context.Context, notify <-chan bool, stopped <-cha
 // advance WaitApplied.
 func (l *leaderLoop) reachBarrier(ctx context.Context, current *leaderTerm) {
 	for {
-		if _, err := l.barrier(ctx); err == nil {
+		if index, err := l.barrier(ctx); err == nil {
+			l.members.lastChange.advance(index) // the machine has not seen the changes that a snapshot holds
 			current.caughtUp.Store(true)
 			return
 		}

@@ -38,3 +38,9 @@ func (l *Log) Leadership() (term, commit uint64, voters []peer.ID, ok bool) {
 	}
 	return current.number, commit, voters, r.CurrentTerm() == current.number
 }
+
+// MembersIndex returns, once IsLeader is true, an index that covers every applied change of the membership.
+func (l *Log) MembersIndex() uint64 {
+	index, _ := l.membership.lastChange.get()
+	return index
+}

@@ -1,8 +1,13 @@
 package consensus
 
 import (
+	"context"
 	"slices"
 	"testing"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/readindex"
 )
 
 func TestLeadership(t *testing.T) {
@@ -26,5 +31,43 @@ func TestLeadership(t *testing.T) {
 		if later, commit, _, ok := next.log.Leadership(); !ok || later <= term || commit <= index {
 			t.Errorf("the next leader has term %d after %d, commit %d after %d, %t", later, term, commit, index, ok)
 		}
+	})
+}
+
+// directTerms reports the terms of a cluster's peers. A leader needs no other method.
+type directTerms struct {
+	readindex.Remote
+	cluster *testCluster
+}
+
+func (d directTerms) Term(_ context.Context, id peer.ID) (uint64, error) {
+	return d.cluster.peers[slices.Index(testIDs(), id)].log.Term(), nil
+}
+
+// A change of the membership is an acknowledged write that has no commands (INV-LINEAR).
+func TestReadIndexCoversMembershipChanges(t *testing.T) {
+	simulate(t, 2, 1, nil, func(t *testing.T, c *testCluster) {
+		leader := c.leader()
+		c.propose(leader, "a")
+		if err := leader.log.AddLearner(t.Context(), c.peers[1].id); err != nil {
+			t.Fatal(err)
+		}
+		changed := leader.log.Stats().LastIndex
+		check := func(when string) {
+			reader := readindex.New(readindex.Deps{Self: leader.id, Log: leader.log, Remote: directTerms{cluster: c},
+				PinsetIndex: leader.machine.Applied})
+			if index, err := reader.Index(t.Context()); err != nil || index < changed {
+				t.Errorf("%s: read index %d, %v; the membership changed at %d", when, index, err, changed)
+			}
+		}
+		check("after the change")
+
+		leader.log.compactor.snapshot(leader.log.handle.raft.Load(), "a test")
+		if err := c.stop(leader); err != nil {
+			t.Fatal(err)
+		}
+		c.start(leader)
+		c.leader(leader)
+		check("after a restart from a snapshot")
 	})
 }

@@ -18,6 +18,7 @@ type membership struct {
 	logger          *slog.Logger
 	snapshotForJoin func()
 	stopPacing      func(context.Context, peer.ID) // see pacer.suspend
+	lastChange      *watermark                     // see Log.MembersIndex
 	decoded         atomic.Pointer[decodedMembers]
 }
 

@@ -92,7 +92,8 @@ func (l *Log) start(notify chan<- bool, transport raft.Transport) (*raft.Raft, e
 		return nil, err
 	}
 	machine := &fsm{machine: l.machine, store: l.store, logs: l.fenced, applied: l.applied, failure: l.failure, logger: l.logger,
-		onApply: l.compactor.onApply, onSnapshot: l.compactor.onSnapshot, diverged: l.config.Resync}
+		onApply: l.compactor.onApply, onSnapshot: l.compactor.onSnapshot, onMembers: l.membership.lastChange.advance,
+		diverged: l.config.Resync}
 	if !machine.diverged {
 		if err := l.recover(machine); err != nil {
 			return nil, err

@@ -23,8 +23,8 @@ func (c *Client) Term(ctx context.Context, to peer.ID) (uint64, error) {
 }
 
 // ConfirmedIndex is like ReadIndex, but the leader writes nothing, and the index may be below that of
-// committed entries which do not change the pinset. term is this peer's Raft term, read after the
-// reads have begun. A peer of an earlier version returns CodeUnsupported.
+// committed entries which change neither the pinset nor the membership. term is this peer's Raft
+// term, read after the reads have begun. A peer of an earlier version returns CodeUnsupported.
 func (c *Client) ConfirmedIndex(ctx context.Context, to peer.ID, term uint64) (uint64, error) {
 	return call[uint64, uint64](ctx, c, to, serviceReads, "Index", term)
 }

@@ -37,7 +37,7 @@ func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error
 
 // awaitPinset waits until the local pinset contains every write that any peer acknowledged before the
 // call (INV-LINEAR). Unlike Barrier, it writes nothing and does not wait for entries that leave the
-// pinset as it is.
+// pinset and the membership as they are.
 func (c *Agreement) awaitPinset(ctx context.Context) error {
 	if c.deps.Reads == nil {
 		return c.Barrier(ctx)

@@ -15,6 +15,7 @@ type Log interface {
 	Leader() (peer.ID, bool)
 	Term() uint64
 	Leadership() (term, commit uint64, voters []peer.ID, ok bool)
+	MembersIndex() uint64
 	ReadIndex(ctx context.Context) (uint64, error) // commits an empty entry
 	WaitApplied(ctx context.Context, index uint64) error
 }
@@ -58,8 +59,8 @@ func New(deps Deps) *Reader {
 	return r
 }
 
-// Index makes one attempt to get an index that covers every change to the pinset that was committed
-// before the call (INV-LINEAR). Errors: no_leader, unavailable, unknown_outcome.
+// Index makes one attempt to get an index that covers every change to the pinset or the membership
+// that was committed before the call (INV-LINEAR). Errors: no_leader, unavailable, unknown_outcome.
 func (r *Reader) Index(ctx context.Context) (uint64, error) {
 	if leader, _ := r.deps.Log.Leader(); leader != r.deps.Self {
 		return r.forwarded.Get(ctx)
@@ -115,7 +116,7 @@ func (r *Reader) lastChange(ctx context.Context, commit uint64) (uint64, error) 
 	if err := r.deps.Log.WaitApplied(ctx, commit); err != nil {
 		return 0, err
 	}
-	return min(commit, r.deps.PinsetIndex()), nil
+	return min(commit, max(r.deps.PinsetIndex(), r.deps.Log.MembersIndex())), nil
 }
 
 func (r *Reader) askLeader(ctx context.Context) (uint64, error) {

@@ -69,6 +69,7 @@ type fakeLog struct{ *world }
 
 func (fakeLog) Leader() (peer.ID, bool)                   { return "a", true }
 func (fakeLog) Term() uint64                              { return leaderTerm }
+func (fakeLog) MembersIndex() uint64                      { return 1 }
 func (fakeLog) WaitApplied(context.Context, uint64) error { return nil }
 
 func (l fakeLog) Leadership() (term, commit uint64, voters []peer.ID, ok bool) {
