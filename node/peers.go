@@ -42,6 +42,7 @@ type peerManager struct {
 	self       peer.ID                   // "" until the repository exists
 	members    map[peer.ID]peer.AddrInfo // the cluster's other IPFS nodes; the map is replaced, never modified
 	neighbours map[peer.ID]bool          // the members to stay connected to; replaced like members
+	dependents []peer.ID                 // see Node.StayConnected; replaced like members
 }
 
 func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
@@ -54,6 +55,20 @@ func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
 // peers that are no longer admitted. Of two neighbours only the one with the lower ID dials, because
 // simultaneous dials can both fail. Peer may be called before Run.
 func (n *Node) Peer(infos []peer.AddrInfo) { n.peers.setMembers(infos) }
+
+// StayConnected replaces the set of members that the node dials and stays connected to besides its
+// neighbours, because they would not connect on demand. It keeps ids, and may be called before Run.
+func (n *Node) StayConnected(ids []peer.ID) {
+	n.peers.mu.Lock()
+	defer n.peers.mu.Unlock()
+	n.peers.dependents = ids
+}
+
+func (p *peerManager) dependentIDs() []peer.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.dependents
+}
 
 // Reaches reports whether the node is connected to id. It returns false if the node is not open.
 func (n *Node) Reaches(id peer.ID) bool {
@@ -146,6 +161,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 			links.update()
 		case <-p.demand.added:
 		case <-redial:
+			p.demand.add(p.dependentIDs())
 			p.closeUnadmitted(o)
 			links.closeIdle()
 			links.dialIfIsolated(ctx)

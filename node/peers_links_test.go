@@ -74,6 +74,15 @@ func TestSearchConnectsToDistantMembers(t *testing.T) {
 	}
 }
 
+// A node dials a distant member that would not dial it, although it needs nothing from that member.
+func TestStayConnected(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	a, b := distantPair(t, ctx, ring.IdleTimeout)
+	a.StayConnected([]peer.ID{b.ID()})
+	waitConnected(t, ctx, b, a.ID())
+}
+
 func TestNamesReachDistantMembers(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)

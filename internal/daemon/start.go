@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/node"
 )
 
 // startComponents builds and starts the peer. The caller must stop g, even after an error.
@@ -96,14 +97,18 @@ func (d *Daemon) startCore(g *group) error {
 	if d.opts.Config.IPFSRepo != "" { // only a repository named by ipfs.repo can have pre-existing pins to hand over automatically
 		g.start("handover", d.afterNode(func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }))
 	}
-	g.start("peering", peering.Updater{
+	updater := peering.Updater{
 		Self:     d.ID(),
 		Dir:      d.opts.Dir,
 		Monitor:  d.monitor,
 		Members:  d.members,
 		SetPeers: d.node.Peer,
 		Logger:   d.logger,
-	}.Run)
+	}
+	if embedded, ok := d.node.(*node.Node); ok { // an external node stays connected to all
+		updater.StayConnected = embedded.StayConnected
+	}
+	g.start("peering", updater.Run)
 	g.start("declines", d.declines.Run)
 	g.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
 	g.start("cancel departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) })

@@ -37,6 +37,8 @@ type Updater struct {
 	Members  func() []peer.ID
 	SetPeers func([]peer.AddrInfo)
 	Logger   *slog.Logger
+	// StayConnected, if not nil, receives the nodes that would not connect to this peer's on demand.
+	StayConnected func([]peer.ID)
 }
 
 // Run calls SetPeers whenever the members' IPFS nodes or their addresses change, until ctx is done.
@@ -50,7 +52,12 @@ func (u Updater) Run(ctx context.Context) error {
 	}
 	for {
 		changed := u.Monitor.Changed()
-		u.Monitor.WithView(func(views []api.PeerView) { nodes.update(views, u.Members()) })
+		u.Monitor.WithView(func(views []api.PeerView) {
+			nodes.update(views, u.Members())
+			if u.StayConnected != nil && len(views) > 0 {
+				u.StayConnected(dependents(views, u.Self))
+			}
+		})
 		delete(nodes, u.Self)
 		if last == nil || !maps.EqualFunc(nodes, last, sameNode) {
 			u.SetPeers(nodes.list())
@@ -66,6 +73,24 @@ func (u Updater) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// dependents returns the IPFS nodes that rely on being dialed by the node of the peer self: all others
+// if it cannot be dialed, or else those of earlier releases, which dial only higher IDs.
+func dependents(views []api.PeerView, self peer.ID) (nodes []peer.ID) {
+	at := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == self })
+	if at < 0 {
+		return nil
+	}
+	own := &views[at]
+	for i := range views {
+		r := &views[i].Report
+		earlier := r.Workload == nil // an earlier leader drops it from all reports, which only costs connections
+		if i != at && r.IPFS != "" && (own.Undialable || earlier && own.Report.IPFS < r.IPFS) {
+			nodes = append(nodes, r.IPFS)
+		}
+	}
+	return nodes
 }
 
 // memberNodes maps each member to its last reported IPFS node.

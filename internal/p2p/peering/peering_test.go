@@ -46,6 +46,21 @@ func TestMemberNodes(t *testing.T) {
 	}
 }
 
+func TestDependents(t *testing.T) {
+	view := func(member, ipfs peer.ID, workload *api.Workload) api.PeerView {
+		return api.PeerView{Report: api.PeerReport{Peer: member, IPFS: ipfs, Workload: workload}}
+	}
+	current := &api.Workload{}
+	views := []api.PeerView{view("a", "A", nil), view("b", "B", current), view("c", "C", current), view("d", "D", nil), view("e", "", nil)}
+	if got := dependents(views, "b"); !slices.Equal(got, []peer.ID{"D"}) {
+		t.Errorf("A and D run an earlier release, and A dials: got %q", got)
+	}
+	views[1].Undialable = true
+	if got := dependents(views, "b"); !slices.Equal(got, []peer.ID{"A", "C", "D"}) {
+		t.Errorf("behind NAT: got %q", got)
+	}
+}
+
 // Saved nodes survive a restart without a leader, except those of removed members. A missing or
 // corrupt file is ignored and replaced.
 func TestMemberNodesAreRemembered(t *testing.T) {
