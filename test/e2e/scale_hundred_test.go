@@ -31,7 +31,7 @@ func TestManyPeers(t *testing.T) {
 		t.Skip("set MANY_PEERS to 5 or more")
 	}
 	lap := stopwatch(t)
-	c := newLargeCluster(t, "", peers, nil)
+	c := newLargeCluster(t, "", peers)
 	lap(fmt.Sprintf("%d peers have joined", peers))
 	c.logTotals("joined")
 

@@ -25,7 +25,7 @@ func BenchmarkIdle(b *testing.B) {
 				if program != "" && n > 40 {
 					b.Skip("the idle load of this release would exceed two cores")
 				}
-				c := newLargeCluster(b, program, n, nil)
+				c := newLargeCluster(b, program, n)
 				settle := 5 * time.Second
 				if program == "" && n >= 40 {
 					settle += ring.IdleTimeout
@@ -77,8 +77,13 @@ func (c *testCluster) connections() int {
 
 // newLargeCluster is newClusterOf, except that only the first peer lists the members. If all did,
 // each would connect to every other, and the answers would grow with the cube of their number.
-func newLargeCluster(t testing.TB, program string, n int, settings map[string]string) *testCluster {
+// The timeouts are longer, because so many processes on one machine wait for the CPU for seconds.
+func newLargeCluster(t testing.TB, program string, n int) *testCluster {
 	t.Helper()
+	settings := map[string]string{"CLUSTER_REPAIR_BELOW_MIN_GRACE": "30s"}
+	if n > 10 {
+		settings["CLUSTER_RAFT_HEARTBEAT_TIMEOUT"] = "3s"
+	}
 	c := newClusterOf(t, program, 1, settings)
 	for k := 1; k < n; k++ {
 		c.join(fmt.Sprint("peer", k), settings)

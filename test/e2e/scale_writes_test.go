@@ -27,7 +27,7 @@ func BenchmarkSinglePins(b *testing.B) {
 	for _, n := range []int{3, 10, 40} {
 		b.Run(fmt.Sprint("peers=", n), func(b *testing.B) {
 			paired(b, func(b *testing.B, program string) {
-				c := newLargeCluster(b, program, n, nil)
+				c := newLargeCluster(b, program, n)
 				b.Run("inline", func(b *testing.B) { c.measureWrites(b, inlineCid) })
 				b.Run("missing", func(b *testing.B) { c.measureWrites(b, rawCid) })
 			})
