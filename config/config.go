@@ -21,6 +21,7 @@ type Config struct {
 	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
 	Voters          int
 	HoldVersion     bool // do not raise the cluster's Raft log format version, so that peers can be rolled back
+	ConnectAll      bool // stay connected to all members, because some cannot dial this peer
 
 	RESTListen    []string // multiaddrs; empty: disabled
 	RESTLibp2p    []string // multiaddrs for the REST API over libp2p

@@ -316,7 +316,7 @@ func (d *Daemon) openCluster() (err error) {
 	}
 	if d.host != nil {
 		d.addresses = swarm.NewAddressBook(d.trust, d.host, d.gater, d.remote,
-			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup})
+			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup, ConnectAll: d.opts.Config.ConnectAll})
 		deps.Connected = d.addresses.Reaches
 	}
 	if d.cluster, err = cluster.New(d.clusterConfig(), deps); err != nil {

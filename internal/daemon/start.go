@@ -98,12 +98,13 @@ func (d *Daemon) startCore(g *group) error {
 		g.start("handover", d.afterNode(func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }))
 	}
 	updater := peering.Updater{
-		Self:     d.ID(),
-		Dir:      d.opts.Dir,
-		Monitor:  d.monitor,
-		Members:  d.members,
-		SetPeers: d.node.Peer,
-		Logger:   d.logger,
+		Self:       d.ID(),
+		Dir:        d.opts.Dir,
+		Monitor:    d.monitor,
+		Members:    d.members,
+		SetPeers:   d.node.Peer,
+		Logger:     d.logger,
+		ConnectAll: d.opts.Config.ConnectAll,
 	}
 	if embedded, ok := d.node.(*node.Node); ok { // an external node stays connected to all
 		updater.StayConnected = embedded.StayConnected

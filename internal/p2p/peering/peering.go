@@ -39,6 +39,8 @@ type Updater struct {
 	Logger   *slog.Logger
 	// StayConnected, if not nil, receives the nodes that would not connect to this peer's on demand.
 	StayConnected func([]peer.ID)
+	// ConnectAll means that some members cannot dial this peer, although the leader may.
+	ConnectAll bool
 }
 
 // Run calls SetPeers whenever the members' IPFS nodes or their addresses change, until ctx is done.
@@ -55,7 +57,7 @@ func (u Updater) Run(ctx context.Context) error {
 		u.Monitor.WithView(func(views []api.PeerView) {
 			nodes.update(views, u.Members())
 			if u.StayConnected != nil && len(views) > 0 {
-				u.StayConnected(dependents(views, u.Self))
+				u.StayConnected(u.dependents(views))
 			}
 		})
 		delete(nodes, u.Self)
@@ -75,10 +77,10 @@ func (u Updater) Run(ctx context.Context) error {
 	}
 }
 
-// dependents returns the IPFS nodes that rely on being dialed by the node of the peer self: all others
+// dependents returns the IPFS nodes that rely on being dialed by this peer's node: all others
 // if it cannot be dialed, or else those of earlier releases, which dial only higher IDs.
-func dependents(views []api.PeerView, self peer.ID) (nodes []peer.ID) {
-	at := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == self })
+func (u Updater) dependents(views []api.PeerView) (nodes []peer.ID) {
+	at := slices.IndexFunc(views, func(v api.PeerView) bool { return v.Report.Peer == u.Self })
 	if at < 0 {
 		return nil
 	}
@@ -86,7 +88,7 @@ func dependents(views []api.PeerView, self peer.ID) (nodes []peer.ID) {
 	for i := range views {
 		r := &views[i].Report
 		earlier := r.Workload == nil // an earlier leader drops it from all reports, which only costs connections
-		if i != at && r.IPFS != "" && (own.Undialable || earlier && own.Report.IPFS < r.IPFS) {
+		if i != at && r.IPFS != "" && (own.Undialable || u.ConnectAll || earlier && own.Report.IPFS < r.IPFS) {
 			nodes = append(nodes, r.IPFS)
 		}
 	}

@@ -52,11 +52,14 @@ func TestDependents(t *testing.T) {
 	}
 	current := &api.Workload{}
 	views := []api.PeerView{view("a", "A", nil), view("b", "B", current), view("c", "C", current), view("d", "D", nil), view("e", "", nil)}
-	if got := dependents(views, "b"); !slices.Equal(got, []peer.ID{"D"}) {
+	if got := (Updater{Self: "b"}).dependents(views); !slices.Equal(got, []peer.ID{"D"}) {
 		t.Errorf("A and D run an earlier release, and A dials: got %q", got)
 	}
+	if got := (Updater{Self: "b", ConnectAll: true}).dependents(views); !slices.Equal(got, []peer.ID{"A", "C", "D"}) {
+		t.Errorf("with cluster.connect_all: got %q", got)
+	}
 	views[1].Undialable = true
-	if got := dependents(views, "b"); !slices.Equal(got, []peer.ID{"A", "C", "D"}) {
+	if got := (Updater{Self: "b"}).dependents(views); !slices.Equal(got, []peer.ID{"A", "C", "D"}) {
 		t.Errorf("behind NAT: got %q", got)
 	}
 }

@@ -19,6 +19,8 @@ type Cluster struct {
 	Leader  func() (peer.ID, bool)
 	// View returns the leader's view of a member, if there is one.
 	View func(peer.ID) (api.PeerView, bool)
+	// ConnectAll means that some members cannot dial this peer, although the leader may.
+	ConnectAll bool
 }
 
 // leaderlessLimit is how long a peer may have no leader before it connects to all members. The
@@ -55,7 +57,7 @@ func (t *topology) contacts(known []api.Member) map[peer.ID]bool {
 			out[m.ID], limit = true, leaderlessLimit
 		}
 	}
-	if own, _ := t.cluster.View(t.self); out[t.self] || own.Undialable || time.Since(t.led) >= limit {
+	if own, _ := t.cluster.View(t.self); out[t.self] || own.Undialable || t.cluster.ConnectAll || time.Since(t.led) >= limit {
 		for _, id := range ids {
 			out[id] = true
 		}

@@ -61,6 +61,8 @@ func TestContacts(t *testing.T) {
 		expect("without a leader", learner, 99)
 		led = true
 		expect("with a leader again", learner, len(want))
+		learner.cluster.ConnectAll = true
+		expect("with cluster.connect_all", learner, 99)
 	})
 }
 
