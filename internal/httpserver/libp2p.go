@@ -55,6 +55,7 @@ func (l Libp2p) open(limits Limits) (*libp2pListener, error) {
 		// Fail on a port that another process uses, instead of sharing it.
 		libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),
 		libp2p.ResourceManager(resources), libp2p.ConnectionManager(trim), libp2p.UserAgent("holdfast"),
+		libp2p.ForceReachabilityPrivate(), // no AutoNAT client, which can deadlock in Close; see swarm.Open
 		libp2p.Ping(false), libp2p.DisableRelay(), libp2p.DisableMetrics()}
 	if len(l.Secret) > 0 {
 		options = append(options, libp2p.PrivateNetwork(l.Secret))

@@ -52,6 +52,9 @@ func Open(c Config) (host.Host, error) {
 		libp2p.Muxer(muxer.ID, muxer.New()),
 		libp2p.Muxer(transferMuxer, muxer.New()),
 		libp2p.DisableRelay(),
+		// This turns off the AutoNAT client, which no member serves. Closing it deadlocks if peers are
+		// being identified, because libp2p leaves a full subscription to the same event open.
+		libp2p.ForceReachabilityPrivate(),
 		libp2p.UserAgent("holdfast/" + c.Version),
 	}
 	limits, err := swarmLimits(c.Connections, c.Gater)
