@@ -324,7 +324,7 @@ func (d *Daemon) openCluster() (err error) {
 	}
 	d.initGC()
 	d.openFollows()
-	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Info: d.opts.Cluster, Logger: d.logger}
+	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Self: d.ID(), Info: d.opts.Cluster, Logger: d.logger}
 	if err := d.openAdder(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,6 +18,7 @@ import (
 type Issuer struct {
 	Cluster Credentials
 	Pinset  Pinset
+	Self    peer.ID
 	Info    datadir.ClusterInfo // this peer's record of its cluster, including the swarm secret
 	Logger  *slog.Logger
 }
@@ -54,11 +56,21 @@ func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (IssuedToken
 	}
 	info := i.Info
 	info.ID = i.Pinset.ClusterID()
-	token, hash := newToken(info, members, time.Now().Add(ttl))
+	token, hash := newToken(info, tokenMembers(members, i.Self), time.Now().Add(ttl))
 	if err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: token.Expires}); err != nil {
 		return IssuedToken{}, err
 	}
 	return IssuedToken{Token: token.String(), Expires: token.Expires}, nil
+}
+
+// maxTokenMembers keeps a token short enough for a command line. Any one member can admit a peer.
+const maxTokenMembers = 16
+
+// tokenMembers returns up to maxTokenMembers members, among them the issuer, which is known to be up.
+func tokenMembers(members []api.Member, issuer peer.ID) []api.Member {
+	at := slices.IndexFunc(members, func(m api.Member) bool { return m.ID == issuer })
+	start := max(0, at+1-maxTokenMembers)
+	return members[start:min(len(members), start+maxTokenMembers)]
 }
 
 // waitBootstrapped waits until the pinset has a cluster ID, which follows shortly after the first start.

@@ -2,7 +2,9 @@ package join
 
 import (
 	"encoding/base64"
+	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -62,6 +64,19 @@ func TestLocalToken(t *testing.T) {
 	} {
 		if token := (Token{Members: []datadir.Seed{{Addresses: test.addresses}}}); token.Local() != test.local {
 			t.Errorf("%v: local is %v", test.addresses, !test.local)
+		}
+	}
+}
+
+func TestTokenListsFewMembersAndItsIssuer(t *testing.T) {
+	var members []api.Member
+	for n := 1; n <= 40; n++ {
+		members = append(members, api.Member{ID: peer.ID(fmt.Sprint(n))})
+		for _, issuer := range members {
+			listed := tokenMembers(members, issuer.ID)
+			if len(listed) != min(n, maxTokenMembers) || !slices.ContainsFunc(listed, func(m api.Member) bool { return m.ID == issuer.ID }) {
+				t.Fatalf("issuer %q among %d members: %v", string(issuer.ID), n, listed)
+			}
 		}
 	}
 }
