@@ -8,23 +8,30 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 const (
 	manyCopies = 3                // of each pin in TestManyPeers
+	manyBatch  = 10_000           // the most pins that it writes at once
+	manySeed   = 4                // of its CIDs
 	manyLimit  = 30 * time.Minute // for each of its steps
 )
 
-// TestManyPeers joins MANY_PEERS peers and pins MANY_PINS small blocks (default 100,000) with three
-// copies each. It then kills a tenth of the peers, among them a voter, and waits until every pin has
-// three complete copies on the others. It logs times and resource use, and is skipped unless
-// MANY_PEERS is set; try 100.
+// TestManyPeers joins MANY_PEERS peers and makes MANY_PINS pins (default 100,000) with three copies
+// each. It then kills a tenth of the peers, among them a voter, and waits until every pin has three
+// complete copies on the others. It logs times and resource use, and is skipped unless MANY_PEERS is
+// set; try 100.
+//
+// MANY_FETCHED of the pins (default 200) are blocks that the holders fetch. The others contain their
+// block in the CID: fetches between all pairs of 100 peers need more than two cores.
 func TestManyPeers(t *testing.T) {
 	peers, pins := int(envNumber(t, "MANY_PEERS", 0)), envNumber(t, "MANY_PINS", 100_000)
 	if peers < 5 {
@@ -36,16 +43,22 @@ func TestManyPeers(t *testing.T) {
 	c.logTotals("joined")
 
 	source := c.peers[peers-1]
-	source.pinChunks(pins)
-	lap(fmt.Sprintf("%d pins are accepted", pins))
-	copies := manyCopies*pins + 1 // and the file that has the blocks
-	source.waitReplicas(copies)
-	lap("all copies are complete")
+	for _, p := range c.peers[votersAmong(peers) : peers-1] {
+		// Voters and the source of all content need more than an equal share of the machine.
+		if err := syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, 19); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fetched := min(pins, envNumber(t, "MANY_FETCHED", 200))
+	source.pinInBatches(0, fetched, rawCid, source.addChunks(fetched))
+	lap(fmt.Sprintf("all copies of %d blocks are fetched", fetched))
+	source.pinInBatches(fetched, pins, inlineCid, nil)
+	lap(fmt.Sprintf("all copies of %d pins are complete", pins))
 	c.logTotals("filled")
 	before := c.allocations(source)
 
 	lost := c.killTenth(source)
-	source.waitReplicas(copies)
+	source.waitReplicas(pins)
 	lap(fmt.Sprintf("%d peers are lost and their pins repaired", len(lost)))
 	c.logTotals("repaired")
 
@@ -74,14 +87,12 @@ func TestManyPeers(t *testing.T) {
 	c.noPanic()
 }
 
-// pinChunks adds a file of n 16-byte blocks to this peer alone, and pins each block with this peer's
-// node as its origin.
-func (p *testPeer) pinChunks(n uint64) {
+// addChunks adds a file of n 16-byte blocks to this peer alone, and returns its node's addresses.
+func (p *testPeer) addChunks(n uint64) []multiaddr.Multiaddr {
 	p.t.Helper()
-	const seed = 4
 	var content bytes.Buffer
 	for i := range n {
-		_ = binary.Write(&content, binary.BigEndian, [2]uint64{seed, i}) // never fails
+		_ = binary.Write(&content, binary.BigEndian, [2]uint64{manySeed, i}) // never fails
 	}
 	params := api.NewAddParams()
 	params.Chunker, params.RawLeaves, params.CidVersion = "size-16", true, 1
@@ -93,25 +104,35 @@ func (p *testPeer) pinChunks(n uint64) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	options := api.PinOptions{ReplicationFactorMin: manyCopies, ReplicationFactorMax: manyCopies, Origins: id.IPFS.Addresses}
-	lines := func(yield func(api.BulkLine) bool) {
-		for i := range n {
-			if !yield(api.BulkLine{Cid: rawCid(p.t, seed, i), Options: options}) {
-				return
+	return id.IPFS.Addresses
+}
+
+// pinInBatches grows the pinset from done to n pins. It waits for the copies after each of a series
+// of growing batches, so that the peers do not all open their connections at once.
+func (p *testPeer) pinInBatches(done, n uint64, cidOf func(testing.TB, uint64, uint64) api.Cid, origins []multiaddr.Multiaddr) {
+	p.t.Helper()
+	options := api.PinOptions{ReplicationFactorMin: manyCopies, ReplicationFactorMax: manyCopies, Origins: origins}
+	for done < n {
+		end := min(n, done+min(max(done, 25), manyBatch))
+		lines := func(yield func(api.BulkLine) bool) {
+			for i := done; i < end && yield(api.BulkLine{Cid: cidOf(p.t, manySeed, i), Options: options}); i++ {
 			}
 		}
-	}
-	for result, err := range p.rest.Bulk(p.t.Context(), lines, "") {
-		if err != nil || result.Err != nil {
-			p.t.Fatal(err, result.Err)
+		for result, err := range p.rest.Bulk(p.t.Context(), lines, "") {
+			if err != nil || result.Err != nil {
+				p.t.Fatal(err, result.Err)
+			}
 		}
+		p.waitReplicas(end)
+		done = end
 	}
 }
 
-// waitReplicas waits until, in this peer's overview, want replicas are allocated and all are complete
+// waitReplicas waits until, in this peer's overview, the copies of so many pins are all complete
 // on peers that are up. It logs the progress.
-func (p *testPeer) waitReplicas(want uint64) {
+func (p *testPeer) waitReplicas(pins uint64) {
 	p.t.Helper()
+	want := manyCopies*pins + 1 // and the file that has the blocks
 	logged := time.Now()
 	eventually(p.t, manyLimit, fmt.Sprint(want, " complete copies"), func(ctx context.Context) error {
 		pause(ctx, time.Second)

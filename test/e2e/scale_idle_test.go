@@ -80,7 +80,7 @@ func (c *testCluster) connections() int {
 // The timeouts are longer, because so many processes on one machine wait for the CPU for seconds.
 func newLargeCluster(t testing.TB, program string, n int) *testCluster {
 	t.Helper()
-	settings := map[string]string{"CLUSTER_REPAIR_BELOW_MIN_GRACE": "30s"}
+	settings := map[string]string{"CLUSTER_REPAIR_BELOW_MIN_GRACE": "30s", "CLUSTER_REPAIR_PINS_PER_SECOND": "500"}
 	if n > 10 {
 		settings["CLUSTER_RAFT_HEARTBEAT_TIMEOUT"] = "3s"
 	}
