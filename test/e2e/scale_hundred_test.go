@@ -58,7 +58,7 @@ func TestManyPeers(t *testing.T) {
 	before := c.allocations(source)
 
 	lost := c.killTenth(source)
-	source.waitReplicas(pins)
+	source.waitReplicas(pins) // a pin that lost all its holders lists them until repair.below_max_grace is over
 	lap(fmt.Sprintf("%d peers are lost and their pins repaired", len(lost)))
 	c.logTotals("repaired")
 
