@@ -4039,7 +4039,7 @@ paths:
           name: local
           schema:
             type: boolean
-        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence
+        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; in a listing, `filter` takes precedence
           in: query
           name: omit-remote
           schema:
@@ -4302,7 +4302,7 @@ paths:
           name: local
           schema:
             type: boolean
-        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence
+        - description: leave the peers with status `remote` out of `peer_map`, which may then be empty; in a listing, `filter` takes precedence
           in: query
           name: omit-remote
           schema:

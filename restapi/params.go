@@ -82,4 +82,4 @@ var addParams = []route.Param{
 }
 
 var omitRemoteParam = route.Param{Name: "omit-remote", Kind: route.Bool,
-	Description: "leave the peers with status `remote` out of `peer_map`, which may then be empty; `filter` takes precedence"}
+	Description: "leave the peers with status `remote` out of `peer_map`, which may then be empty; in a listing, `filter` takes precedence"}
