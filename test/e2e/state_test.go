@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -77,12 +78,22 @@ var hashFormat = regexp.MustCompile(`^[1-9][0-9]*:[0-9a-f]{64}$`)
 // stateHash returns the pinset hash of a running or stopped peer, without its index.
 func (p *testPeer) stateHash() string {
 	p.t.Helper()
-	var answer struct{ Hash string }
+	hash, _ := p.stateHashAt()
+	return hash
+}
+
+// stateHashAt also returns the log index that the hash is valid for.
+func (p *testPeer) stateHashAt() (hash string, index uint64) {
+	p.t.Helper()
+	var answer struct {
+		Hash  string
+		Index uint64
+	}
 	out := p.mustService("state", "hash", "--enc", "json")
 	if err := json.Unmarshal([]byte(out), &answer); err != nil || !hashFormat.MatchString(answer.Hash) {
 		p.t.Fatalf("%s: hash: %v\n%s", p.name, err, out)
 	}
-	return answer.Hash
+	return answer.Hash, answer.Index
 }
 
 // killedService runs a command and kills it after the given time.
@@ -161,7 +172,22 @@ func TestBackupAndRestore(t *testing.T) {
 
 	exportWhileWriting(t, c, follower)
 
-	hash := follower.stateHash()
+	// The hash covers the events, and the leader may record one at any time.
+	hashes := map[uint64]string{} // by log index
+	hashOf := func(p *testPeer) string {
+		hash, index := p.stateHashAt()
+		if was, seen := hashes[index]; seen && hash != was {
+			t.Errorf("%s has hash %s at index %d, want %s", p.name, hash, index, was)
+		}
+		hashes[index] = hash
+		return hash
+	}
+	eventually(t, startTime, "one hash", func(context.Context) error {
+		if a, b, c := hashOf(c.peers[0]), hashOf(c.peers[1]), hashOf(c.peers[2]); a != b || a != c {
+			return fmt.Errorf("%s, %s and %s", a, b, c)
+		}
+		return nil
+	})
 	follower.mustService("state", "export", "--out", backup)
 	want := exportedPins(t, backup)
 	first, err := os.ReadFile(backup)
@@ -170,9 +196,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	for _, p := range c.peers {
 		p.checkIntact()
-		if got := p.stateHash(); got != hash {
-			t.Errorf("%s has hash %s, want %s", p.name, got, hash)
-		}
+		hashOf(p)
 		if p.running() {
 			if _, err := p.stop(time.Minute); err != nil {
 				t.Errorf("%s: %v", p.name, err)
@@ -181,9 +205,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	for _, p := range c.peers {
 		p.checkIntact()
-		if got := p.stateHash(); got != hash {
-			t.Errorf("%s, stopped, has hash %s, want %s", p.name, got, hash)
-		}
+		hashOf(p)
 		again := filepath.Join(c.base, "again.ndjson")
 		p.mustService("state", "export", "--out", again)
 		if data, err := os.ReadFile(again); err != nil || !bytes.Equal(data, first) {
