@@ -20,8 +20,9 @@ import (
 
 // The releases whose data and clients must keep working; see .ci/build-releases.
 const (
-	firstRelease = "bd7d4ba" // log commands of version 1, blocks in Pebble
-	lastRelease  = "69fcfb8" // log commands of version 7, blocks in pack files
+	firstRelease  = "bd7d4ba"  // log commands of version 1, blocks in Pebble
+	lastRelease   = "69fcfb8"  // log commands of version 7, blocks in pack files
+	claimsRelease = "143d6d8e" // log commands of version 9, claims and events
 )
 
 // releaseProgram returns the path of cluster-service or cluster-ctl of a release.
@@ -38,7 +39,7 @@ func releaseProgram(t testing.TB, release, program string) string {
 // eachRelease runs a parallel subtest for every release.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	t.Parallel()
-	for _, release := range []string{firstRelease, lastRelease} {
+	for _, release := range []string{firstRelease, lastRelease, claimsRelease} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)
@@ -235,7 +236,7 @@ func TestReleaseClients(t *testing.T) {
 				t.Errorf("%v: %v\n%s", args, err, out)
 			}
 		}
-		if pin, err := old.rest.Allocation(t.Context(), id); err != nil || pin.Protect != (release == lastRelease) {
+		if pin, err := old.rest.Allocation(t.Context(), id); err != nil || pin.Protect != (release != firstRelease) {
 			t.Errorf("the pin is now %+v: %v", pin, err)
 		}
 	})

@@ -1,4 +1,4 @@
-// Package release checks that everything the last release offered to programs is still there.
+// Package release checks that everything earlier releases offered to programs is still there.
 //
 // It compares the Go API, commands, flags, settings, environment variables, routes,
 // JSON fields, metrics and alerts. The tests need the build tag e2e, and RELEASES set to

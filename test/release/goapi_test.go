@@ -17,17 +17,23 @@ import (
 const (
 	root   = "../.."
 	module = "github.com/holdfast-ipfs/holdfast"
-	last   = "69fcfb8"
 )
 
-// lastRelease returns a subdirectory of the last release: src or bin.
-func lastRelease(t *testing.T, part string) string {
+// releases returns the directory of each release to compare with. It contains src and bin.
+func releases(t *testing.T) []string {
 	t.Helper()
-	releases := os.Getenv("RELEASES")
-	if releases == "" {
+	dir := os.Getenv("RELEASES")
+	if dir == "" {
 		t.Skip("RELEASES is not set; run 'make release-check'")
 	}
-	return filepath.Join(releases, last, part)
+	return []string{filepath.Join(dir, "69fcfb8"), filepath.Join(dir, "143d6d8e")}
+}
+
+// each runs a subtest for each directory of a release.
+func each(t *testing.T, dirs []string, test func(t *testing.T, release string)) {
+	for _, dir := range dirs {
+		t.Run(filepath.Base(dir), func(t *testing.T) { test(t, dir) })
+	}
 }
 
 // importable loads the types of the packages that other modules can import.
@@ -54,7 +60,11 @@ func importable(t *testing.T, dir string) map[string]*types.Package {
 }
 
 func TestGoAPI(t *testing.T) {
-	before, now := importable(t, lastRelease(t, "src")), importable(t, root)
+	dirs, now := releases(t), importable(t, root)
+	each(t, dirs, func(t *testing.T, release string) { compareAPI(t, importable(t, release+"/src"), now) })
+}
+
+func compareAPI(t *testing.T, before, now map[string]*types.Package) {
 	for path, old := range before {
 		current := now[path]
 		if current == nil {

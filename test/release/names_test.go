@@ -15,12 +15,12 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// requireAll fails for each name of the last release that is missing now.
+// requireAll fails for each name of a release that is missing now.
 func requireAll(t *testing.T, what string, before, now []string) {
 	t.Helper()
 	for _, name := range before {
 		if !slices.Contains(now, name) {
-			t.Errorf("%s: %q of release %s is gone", what, name, last)
+			t.Errorf("%s: %q is gone", what, name)
 		}
 	}
 }
@@ -41,27 +41,31 @@ func matches(t *testing.T, path, pattern string) []string {
 
 // TestNames compares reference pages. Each is generated from the code's own table,
 // and a test of that package fails if the page is out of date.
-func TestNames(t *testing.T) {
+func TestNames(t *testing.T) { each(t, releases(t), comparePages) }
+
+func comparePages(t *testing.T, release string) {
 	for _, page := range []struct{ what, path, pattern string }{
-		{"setting, variable and default", "docs/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
-		{"metric, type and labels", "docs/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
-		{"RPC method", "docs/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
-		{"route of the Pinning Service API", "docs/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
+		{"setting, variable and default", "docs/reference/settings.md", "(?m)^\\| (`[^|]+` \\| `CLUSTER_[^|]+ \\| [^|]+) \\|"},
+		{"metric, type and labels", "docs/reference/metrics.md", "(?m)^\\| (`holdfast_[^|]+ \\| [^|]+ \\| [^|]+) \\|"},
+		{"RPC method", "docs/reference/protocols.md", "(?m)^\\| `([A-Z]\\w+\\.\\w+)` \\|"},
+		{"route of the Pinning Service API", "docs/reference/pinsvc.md", "((?:GET|POST|DELETE) /[\\w/{}]+)"},
 		{"alert", "api/alert.go", `Alert\w+\s+= "(\w+)"`},
 		{"Prometheus alert", "deploy/prometheus/alerts.yml", `- alert: (\w+)`},
 	} {
-		before := matches(t, filepath.Join(lastRelease(t, "src"), page.path), page.pattern)
+		old := page.path
+		if filepath.Base(release) == "69fcfb8" {
+			old = strings.Replace(old, "docs/reference/", "docs/", 1)
+		}
+		before := matches(t, filepath.Join(release, "src", old), page.pattern)
 		if len(before) == 0 {
 			t.Errorf("found no %s in %s", page.what, page.path)
 		}
-		// The reference pages of the last release are directly in docs.
-		current := strings.Replace(page.path, "docs/", "docs/reference/", 1)
-		requireAll(t, page.what, before, matches(t, filepath.Join(root, current), page.pattern))
+		requireAll(t, page.what, before, matches(t, filepath.Join(root, page.path), page.pattern))
 	}
 }
 
 func TestEnvironmentVariables(t *testing.T) {
-	variables := func(dir string) (out []string) {
+	variables := func(t *testing.T, dir string) (out []string) {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
 				out = append(out, matches(t, path, `"((?:CLUSTER|IPFS|HOLDFAST)_[A-Z0-9_]+)"`)...)
@@ -73,11 +77,15 @@ func TestEnvironmentVariables(t *testing.T) {
 		}
 		return out
 	}
-	requireAll(t, "environment variable", variables(lastRelease(t, "src")), variables(root))
+	each(t, releases(t), func(t *testing.T, release string) {
+		requireAll(t, "environment variable", variables(t, release+"/src"), variables(t, root))
+	})
 }
 
 func TestRoutes(t *testing.T) {
-	requireAll(t, "REST API", restNames(t, lastRelease(t, "src")), restNames(t, root))
+	each(t, releases(t), func(t *testing.T, release string) {
+		requireAll(t, "REST API", restNames(t, release+"/src"), restNames(t, root))
+	})
 }
 
 // restNames lists the routes, parameters, status codes and JSON fields of openapi.yaml.
@@ -110,18 +118,21 @@ func restNames(t *testing.T, dir string) []string {
 }
 
 func TestCommandsAndFlags(t *testing.T) {
-	before, now := lastRelease(t, "bin"), t.TempDir()
+	dirs, now := releases(t), t.TempDir()
 	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", now+"/", "./cluster-service", "./cluster-ctl")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, program := range []string{"cluster-service", "cluster-ctl"} {
-		old := helpNames(t, filepath.Join(before, program), nil)
-		if len(old) < 50 {
-			t.Fatalf("only %d names in the help of %s", len(old), program)
-		}
-		requireAll(t, program, old, helpNames(t, filepath.Join(now, program), nil))
+		current := helpNames(t, filepath.Join(now, program), nil)
+		each(t, dirs, func(t *testing.T, release string) {
+			old := helpNames(t, filepath.Join(release, "bin", program), nil)
+			if len(old) < 50 {
+				t.Fatalf("only %d names in the help of %s", len(old), program)
+			}
+			requireAll(t, program, old, current)
+		})
 	}
 }
 
