@@ -45,3 +45,21 @@ func TestOutputReplacesFilesOnly(t *testing.T) {
 		t.Errorf("the pipe had %q, %v", got, err)
 	}
 }
+
+func TestOutputThroughDanglingLinks(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for link, target := range map[string]string{"latest": "today", "today": "monday", "loop": "loop", "unmounted": "disk/monday"} {
+		if err := os.Symlink(target, link); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for link, works := range map[string]bool{"latest": true, "loop": false, "unmounted": false} {
+		err := writeOutput(link, func(out io.Writer) error { _, err := io.WriteString(out, "hello"); return err })
+		if _, replaced := os.Readlink(link); (err == nil) != works || replaced != nil {
+			t.Errorf("%s: %v; the link: %v", link, err, replaced)
+		}
+	}
+	if got, err := os.ReadFile("monday"); err != nil || string(got) != "hello" {
+		t.Errorf("the target has %q, %v", got, err)
+	}
+}

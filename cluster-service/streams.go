@@ -82,8 +82,8 @@ func (s streams) confirm(question string, inputIsPins bool) error {
 func writeOutput(path string, write func(io.Writer) error) error {
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().IsRegular() {
-		if target, err := filepath.EvalSymlinks(path); err == nil {
-			path = target
+		if path, err = linkTarget(path); err != nil {
+			return err
 		}
 		return backup.WriteFile(vfs.Default, path, write)
 	}
@@ -96,4 +96,28 @@ func writeOutput(path string, write func(io.Writer) error) error {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
+}
+
+// linkTarget follows the symlinks of path to a file that need not exist yet.
+func linkTarget(path string) (string, error) {
+	const maxLinks = 40 // as on Linux
+	at := path
+	for range maxLinks {
+		dir, name := filepath.Split(at)
+		dir, err := filepath.EvalSymlinks(dir + ".")
+		if err != nil {
+			return "", fmt.Errorf("write %s: %w", path, err)
+		}
+		at = filepath.Join(dir, name)
+		if info, err := os.Lstat(at); err != nil || info.Mode()&os.ModeSymlink == 0 {
+			return at, nil
+		}
+		if at, err = os.Readlink(at); err != nil {
+			return "", err
+		}
+		if !filepath.IsAbs(at) {
+			at = dir + string(filepath.Separator) + at // Join would drop "link/.." without following the link
+		}
+	}
+	return "", fmt.Errorf("write %s: its symlinks form a loop; name another file", path)
 }
