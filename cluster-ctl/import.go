@@ -41,7 +41,8 @@ func importPinsCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "from-token", EnvVars: []string{"CLUSTER_IMPORT_TOKEN"}, Usage: "access `TOKEN` for the --from URL"},
 			&cli.BoolFlag{Name: "include-failed", Usage: "also import pins that the pinning service reports as failed"},
 			&cli.BoolFlag{Name: "from-node", Usage: "import the pre-existing pins of the contacted peer's IPFS node"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "only list what would be pinned; with --enc json, as input for 'cluster-ctl pin add --from'. " +
+				"Exits with 2 if every pin would fail"},
 			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until every pin of the source has its minimum number of replicas"},
 			waitTimeoutFlag(),
 		}, pinFlags("mode", "max-size")),
@@ -310,6 +311,9 @@ func (r *importRun) preview() error {
 	fmt.Fprintf(r.Err, "%d pins would be stored; %d are already in the cluster\n", count-failed, r.unchanged)
 	if failed > 0 {
 		fmt.Fprintf(r.Err, "%d would fail\n", failed)
+	}
+	if r.readErr == nil && failed > 0 && failed == count+r.unchanged {
+		return api.Errorf(api.CodeInvalid, "no pin of the source can be imported; correct the errors above")
 	}
 	return r.readErr
 }

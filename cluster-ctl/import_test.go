@@ -132,3 +132,11 @@ func TestImportWithMaxDepth(t *testing.T) {
 		t.Errorf("the modes are %s and %s", a, b)
 	}
 }
+
+func TestImportDryRunFailsIfEveryPinWould(t *testing.T) {
+	url := fake.Kubo(t, "secret", []fake.Pin{{Cid: "nonsense"}, {Cid: "more"}})
+	code, _, problems := ctl(t, newFakeCluster(), "import-pins", "--from", url, "--from-token", "secret", "--dry-run")
+	if code != exitPeerError || !strings.Contains(problems, "2 would fail") {
+		t.Errorf("exit code %d\n%s", code, problems)
+	}
+}
