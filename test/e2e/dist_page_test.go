@@ -51,6 +51,9 @@ func TestDistributionPage(t *testing.T) {
 	b.waitText(".detected", "ARM64")
 	b.waitText("h1", "Downloads <b>& tools</b>")
 	evaluateInTab[int](b, `[...document.querySelectorAll('details')].filter(e => e.open = true).length`)
+	for _, name := range []string{"SHA512SUMS", "SHA512SUMS.minisig"} { // the page's commands need exactly these names
+		b.download(fmt.Sprintf("details a[download=%q]", name), name)
+	}
 	b.inspect("releases")
 	b.visitAs(bySubdomain, macAgent, "x86")
 	b.waitText(".action", "There is no download for this device.…")

@@ -18,7 +18,7 @@ func TestPageKeepsTextAndHasRelativeLinks(t *testing.T) {
 	if strings.Contains(page, "<marquee") || strings.Contains(page, "example.com") || strings.Count(page, "&lt;marquee&gt;x") != 8 {
 		t.Errorf("the page is\n%s", page)
 	}
-	for _, link := range regexp.MustCompile(`(?:href|src)="([^"#:]+?)/?"`).FindAllStringSubmatch(page, -1) {
+	for _, link := range regexp.MustCompile(`(?:href|src)="([^"#:]+?)/?["?]`).FindAllStringSubmatch(page, -1) {
 		if _, err := s.Stat(t.Context(), fakeName+"/"+strings.ReplaceAll(link[1], "&#43;", "+")); err != nil {
 			t.Errorf("the link %s: %v", link[1], err)
 		}

@@ -29,6 +29,9 @@ type Verified struct {
 // openFunc opens a file of a release's directory.
 type openFunc func(name string) (io.ReadCloser, error)
 
+// savedSumsFile is the name that browsers give the checksum file when they save it from a plain link.
+const savedSumsFile = sumsFile + ".txt"
+
 // VerifyLocal checks a downloaded file, or the files of a release that are in a directory. The
 // checksum file and its signature must be beside them.
 func VerifyLocal(ctx context.Context, path string, key PublicKey) (v Verified, err error) {
@@ -45,6 +48,9 @@ func VerifyLocal(ctx context.Context, path string, key PublicKey) (v Verified, e
 	}
 	open := func(name string) (io.ReadCloser, error) {
 		file, err := os.Open(filepath.Join(dir, name))
+		if errors.Is(err, os.ErrNotExist) && name == sumsFile {
+			file, err = os.Open(filepath.Join(dir, savedSumsFile))
+		}
 		if errors.Is(err, os.ErrNotExist) {
 			return nil, fmt.Errorf("%s is missing; download it from the release's directory", filepath.Join(dir, name))
 		}
@@ -58,7 +64,7 @@ func VerifyLocal(ctx context.Context, path string, key PublicKey) (v Verified, e
 	for _, name := range names {
 		if _, listed := sums[name]; listed {
 			v.Files = append(v.Files, name)
-		} else if name != sumsFile && name != signatureFile {
+		} else if name != sumsFile && name != savedSumsFile && name != signatureFile {
 			v.Ignored = append(v.Ignored, name)
 		}
 	}

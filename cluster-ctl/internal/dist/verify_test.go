@@ -54,6 +54,15 @@ func TestVerify(t *testing.T) {
 	wantError(t, err, "is not a file of tool v1.0.0")
 }
 
+func TestVerifyAcceptsChecksumsSavedAsText(t *testing.T) {
+	files := releaseFiles(t, testKey(1))
+	files["SHA512SUMS.txt"] = files[sumsFile]
+	delete(files, sumsFile)
+	if v, err := VerifyLocal(t.Context(), writeDir(t, files), testKey(1).public()); err != nil || len(v.Ignored) > 0 {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
+
 func TestVerifyFindsChanges(t *testing.T) {
 	key, forged := testKey(1).public(), releaseFiles(t, testKey(2))
 	for _, test := range []struct {
