@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/listenaddr"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
@@ -40,10 +41,26 @@ func Inspect(ctx context.Context, path string, lookup func(string) (string, bool
 		return Result{}, err
 	}
 	out := Result{Settings: map[string]any{"ipfs.repo": path}, ID: found.ID.String(), Pins: found.Pins}
-	out.setList("ipfs.swarm", found.Listen)
+	out.setList("ipfs.swarm", out.withoutTLS(found.Listen))
 	out.setList("ipfs.announce", found.Announce)
 	out.carryNetwork(found.Network, found.Private)
 	return out, out.carryDenylists(kuboDenylistDirs(path, lookup))
+}
+
+// withoutTLS drops the listen addresses that need Kubo's AutoTLS. If there is no other, they stay and the
+// peer refuses to start: the default would listen on all interfaces.
+func (a *Result) withoutTLS(listen []string) (kept []string) {
+	for _, text := range listen {
+		if err := listenaddr.IPFS(text); errors.Is(err, listenaddr.ErrTLS) {
+			a.Notes = append(a.Notes, "ipfs.swarm: "+err.Error())
+		} else {
+			kept = append(kept, text)
+		}
+	}
+	if len(kept) == 0 {
+		return listen
+	}
+	return kept
 }
 
 func (a *Result) setList(key string, values []string) {

@@ -44,6 +44,9 @@ func (d *Daemon) openListeners(g *group) error {
 		d.logger.Warn(text)
 	}
 	d.alertSources = append(d.alertSources, d.settings.Conditions)
+	if err := checkSwarmTLS(c, d.opts.Dir); err != nil {
+		return err
+	}
 	if err := checkSwarmPorts(c); err != nil {
 		return err
 	}

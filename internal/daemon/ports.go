@@ -3,11 +3,14 @@ package daemon
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/listenaddr"
 )
 
 // checkSwarmPorts returns an error for each swarm address that is in use. libp2p sets SO_REUSEPORT
@@ -54,6 +57,20 @@ func checkFree(text string) error {
 			return err
 		}
 		return l.Close()
+	}
+	return nil
+}
+
+// checkSwarmTLS refuses a TLS address in ipfs.swarm at a peer's first start. A peer that has run before
+// must still start after an upgrade, so it only gets the warning of config.Warnings.
+func checkSwarmTLS(c config.Config, dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, "raft")); err == nil || c.IPFSNode != "" {
+		return nil
+	}
+	for _, text := range c.IPFSSwarm {
+		if err := listenaddr.IPFS(text); errors.Is(err, listenaddr.ErrTLS) {
+			return fmt.Errorf("ipfs.swarm: %w", err)
+		}
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ var layers = []layer{
 	{pkg: "api", why: "the shared types are at the bottom"},
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "allocator", why: "placement is pure"},
-	{pkg: "config", may: []string{"internal/parse/textfile"}, why: "settings are plain values"},
+	{pkg: "config", may: []string{"internal/parse/listenaddr", "internal/parse/textfile"}, why: "settings are plain values"},
 
 	{pkg: "consensus", may: with(storage, "internal/p2p/msgpack"), why: whyComponent},
 	{pkg: "pintracker", may: storage, why: whyComponent},
@@ -89,7 +89,7 @@ var layers = []layer{
 	{pkg: "internal/dashboard", may: []string{"client", "internal/httpx"}, why: "it reaches the cluster only through the REST API"},
 	{pkg: "internal/httpserver", may: []string{"internal/auth", "internal/httpx", "internal/p2p/iplimit"}, why: whyHandler},
 
-	{pkg: "internal/adopt", may: []string{"config", "node", "internal/denylist"}, why: whyFeature},
+	{pkg: "internal/adopt", may: []string{"config", "node", "internal/denylist", "internal/parse"}, why: whyFeature},
 	{pkg: "internal/alertlog", may: storage, why: whyFeature},
 	{pkg: "internal/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
