@@ -39,6 +39,7 @@ bin/cluster-service: go.mod go.sum $(shell find . -name '*.go' ! -name '*_test.g
 install: bin/cluster-service ## programs, manual pages, completion and the systemd unit, below PREFIX (and DESTDIR)
 	install -D -t $(DESTDIR)$(PREFIX)/bin bin/cluster-service bin/cluster-ctl
 	install -d $(addprefix $(DESTDIR)$(PREFIX)/,share/man/man1 share/man/man8 share/bash-completion/completions share/zsh/site-functions share/fish/vendor_completions.d)
+	find docs deploy -type f ! -path 'deploy/debian/*' -exec install -D -m 0644 {} $(DESTDIR)$(PREFIX)/share/doc/holdfast/{} \;
 	bin/cluster-ctl man > $(DESTDIR)$(PREFIX)/share/man/man1/cluster-ctl.1
 	bin/cluster-service man > $(DESTDIR)$(PREFIX)/share/man/man8/cluster-service.8
 	for program in cluster-ctl cluster-service; do \

@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -75,11 +78,23 @@ func (p program) printDevPeers(peers []dev.Peer) {
 	if peers[0].REST != config.New().RESTListen[0] {
 		fmt.Fprintf(p.out, "  export CLUSTER_CTL_HOST=%s\n", peers[0].REST)
 	}
-	fmt.Fprintf(p.out, `  go run ./cluster-ctl peers ls
-  go run ./cluster-ctl add --wait README.md
-  go run ./cluster-ctl pin ls
-  ipfs --api %s pin ls
+	fmt.Fprintf(p.out, `  %[2]s peers ls
+  echo hello | %[2]s add --wait -
+  %[2]s pin ls
+  ipfs --api %[1]s pin ls
 
 ^C stops the peers.
-`, peers[0].Proxy)
+`, peers[0].Proxy, ctlCommand(os.Args[0]))
+}
+
+// ctlCommand returns how to run cluster-ctl for a user who started this program as service.
+func ctlCommand(service string) string {
+	dir, _ := filepath.Split(service)
+	if _, err := exec.LookPath(dir + "cluster-ctl"); err == nil && !strings.ContainsAny(dir, " '\"$") {
+		return dir + "cluster-ctl"
+	}
+	if _, err := os.Stat("cluster-ctl/main.go"); err == nil {
+		return "go run ./cluster-ctl"
+	}
+	return "cluster-ctl"
 }

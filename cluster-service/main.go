@@ -55,7 +55,7 @@ func (p program) app() *cli.App {
 			"To try a local cluster of three peers, run 'cluster-service dev'. For a real cluster, set cluster.listen on every " +
 			"machine to an address that the others can reach (the default is loopback). Run 'init' and 'daemon' on the first " +
 			"machine. For each further peer, run 'token create' on the first machine, then 'join TOKEN' and 'daemon' on the " +
-			"new one.\n\nExit codes: 0 success; 1 error.",
+			"new one.\n\n" + cliutil.ManualHelp + "\n\nExit codes: 0 success; 1 error.",
 		Version:              version.String(),
 		Reader:               p.in,
 		Writer:               p.out,

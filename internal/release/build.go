@@ -97,6 +97,11 @@ func (b *builder) packPlatform(ctx context.Context, p Platform) error {
 			return err
 		}
 	}
+	docs, err := b.docs()
+	if err != nil {
+		return err
+	}
+	manuals = append(manuals, docs...)
 	files := slices.Concat(programs, manuals, []File{
 		licenses, b.source("LICENSE", "LICENSE"), b.source("README.md", "README.md"), b.source("CHANGELOG.md", "CHANGELOG.md")})
 	if p.OS == "linux" {

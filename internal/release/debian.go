@@ -75,7 +75,8 @@ func (b *builder) adaptToDebian(f File) (File, error) {
 	if err != nil {
 		return f, err
 	}
-	isDocument := strings.HasPrefix(f.Name, debianDocs) && f.Name != debianDocs+"copyright"
+	// The manual is in subdirectories. It stays uncompressed, so that its links and the paths in messages work.
+	isDocument := f.Name == debianDocs+filepath.Base(f.Name) && f.Name != debianDocs+"copyright"
 	switch {
 	case f.Name == unitName:
 		content = bytes.ReplaceAll(content, []byte("/usr/local/bin/"), []byte("/usr/bin/"))

@@ -3,6 +3,8 @@ package release
 import (
 	"context"
 	"fmt"
+	"io/fs"
+	"os"
 )
 
 // manuals returns the manual pages and completion scripts, named relative to an installation
@@ -33,6 +35,27 @@ func (b *builder) manuals(ctx context.Context) ([]File, error) {
 				return nil, err
 			}
 			files = append(files, file)
+		}
+	}
+	return files, nil
+}
+
+// docs returns the manual, which messages refer to, and the deployment files that it describes.
+func (b *builder) docs() (files []File, err error) {
+	for _, dir := range []string{"docs", "deploy"} {
+		err := fs.WalkDir(os.DirFS(b.Source), dir, func(path string, entry fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+				return err
+			case path == "deploy/debian":
+				return fs.SkipDir
+			case entry.Type().IsRegular():
+				files = append(files, b.source(debianDocs+path, path))
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	return files, nil

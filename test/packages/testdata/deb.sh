@@ -14,6 +14,8 @@ not systemctl is-enabled holdfast
 [[ $(zcat /usr/share/man/man1/cluster-ctl.1.gz) == *".TH cluster-ctl 1"* ]]
 [[ $(zcat /usr/share/man/man8/cluster-service.8.gz) == *".TH cluster-service 8"* ]]
 [[ $(zcat /usr/share/doc/holdfast/THIRD-PARTY-LICENSES.gz) == *"github.com/hashicorp/raft v"*"Mozilla Public License"* ]]
+pages=$(grep -aohE 'docs/(guides|operations)/[a-z-]+\.md' /usr/bin/cluster-service /usr/bin/cluster-ctl)
+for page in $pages; do test -s "/usr/share/doc/holdfast/$page"; done
 for program in cluster-ctl cluster-service; do
     bash -ec ". /usr/share/bash-completion/completions/$program; complete -p $program"
     test -s /usr/share/zsh/vendor-completions/_$program -a -s /usr/share/fish/vendor_completions.d/$program.fish
