@@ -26,6 +26,16 @@ func healthCommand(p program) *cli.Command {
 		Action: ready,
 		Subcommands: []*cli.Command{
 			{Name: "ready", Usage: "Exit with 0 if the peer can accept writes", Flags: flags, Action: ready},
+			{Name: "serving", Usage: "Exit with 0 if the peer can accept writes, or if it can serve reads and no peer can accept writes",
+				Description: "As a readiness probe, this keeps the gateway reachable while the cluster has no quorum.\n\n" +
+					"Example:\n  cluster-service health serving --peers http://holdfast-peers:9094",
+				Flags: append([]cli.Flag{&cli.StringSliceFlag{Name: "peers",
+					Usage: "`URL` of the other peers' REST API; every address of its host is asked. Can be repeated"}}, flags...),
+				Action: func(c *cli.Context) error {
+					return probe(c, func(ctx context.Context, dir string) error {
+						return admin.CheckServing(ctx, dir, c.StringSlice("peers"))
+					})
+				}},
 			{Name: "alive", Usage: "Exit with 0 if the peer responds, even if it is starting or has no leader", Flags: flags,
 				Action: func(c *cli.Context) error { return probe(c, admin.CheckAlive) }},
 		},

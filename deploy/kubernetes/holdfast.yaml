@@ -15,7 +15,7 @@ spec:
     - { name: cluster, port: 9096 }
     - { name: ipfs, port: 4001 }
 ---
-# The HTTP APIs of whichever peer is ready.
+# The HTTP APIs of the peers that can accept writes or, without a quorum, of those that can serve reads.
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,6 +37,7 @@ metadata:
   labels: { app.kubernetes.io/name: holdfast }
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # or two crashing pods could never be replaced
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
 ---
@@ -137,8 +138,8 @@ spec:
             - { name: pinsvc, containerPort: 9097 }
             - { name: gateway, containerPort: 8080 }
             - { name: ipfs, containerPort: 4001 }
-          # "alive" checks only the process, because a restart cannot bring back a leader. "ready" keeps requests
-          # away from a peer that cannot accept writes.
+          # "alive" checks only the process, because a restart cannot bring back a leader. "serving" keeps requests
+          # away from a peer that cannot accept writes, unless no peer can.
           startupProbe:
             exec: { command: [cluster-service, health, alive] }
             periodSeconds: 5
@@ -146,7 +147,7 @@ spec:
             failureThreshold: 720
             terminationGracePeriodSeconds: 90 # a hung peer must be killed
           readinessProbe:
-            exec: { command: [cluster-service, health, ready] }
+            exec: { command: [cluster-service, health, serving, --peers, "http://holdfast-peers:9094"] }
             periodSeconds: 5
             timeoutSeconds: 5
             successThreshold: 3 # a restarted peer has taken part for 10 s before the budget lets the next one go

@@ -5,9 +5,12 @@
 #
 # It evicts the pods instead of deleting them. The PodDisruptionBudget refuses an eviction
 # while another peer is not ready, so a rollout never takes a second voter away.
+# Pods that are not ready are replaced at once. It fails if no pod is replaced for ROLLOUT_TIMEOUT seconds.
 # It is safe to interrupt and to run again.
 set -eu
 name=holdfast
+timeout=${ROLLOUT_TIMEOUT:-3600} # as long as the startup probe allows
+waited=0 last=
 
 # Without the budget, Kubernetes would accept all evictions at once.
 budget=$(kubectl "$@" get poddisruptionbudget $name -o 'jsonpath={.spec.maxUnavailable}')
@@ -25,7 +28,12 @@ END
         outdated=$(kubectl "$@" get pods -l "app.kubernetes.io/name=$name,controller-revision-hash,controller-revision-hash!=$revision" -o 'jsonpath={.items[*].metadata.name}')
         echo "${updated:-0} of $replicas pods are updated, ${ready:-0} ready"
         if [ -z "$outdated" ] && [ "${updated:-0}" = "$replicas" ] && [ "${ready:-0}" = "$replicas" ]; then
-            exit 0
+            # Pods without a leader count as ready if none has one.
+            answer=$(kubectl "$@" exec $name-0 -- cluster-service health ready 2>&1) && exit 0
+            case $answer in
+            *Forbidden* | *NotFound*) echo "could not check that the cluster has a leader: $answer" >&2 && exit 0 ;;
+            *) echo "$answer" ;;
+            esac
         fi
         for pod in $outdated; do
             if answer=$(printf '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"%s"}}' "$pod" |
@@ -39,5 +47,12 @@ END
             esac
         done
     fi
+    if [ "${updated:-0}" != "$last" ]; then
+        last=${updated:-0} waited=0
+    elif [ "$waited" -ge "$timeout" ]; then
+        echo "no progress for $timeout s: read the logs of the pods that are not ready, correct and apply holdfast.yaml, and run this again" >&2
+        exit 1
+    fi
     sleep 5
+    waited=$((waited + 5))
 done

@@ -170,8 +170,9 @@ func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.
 	}
 	defer response.Body.Close()
 	var refused struct {
-		Message string   `json:"message"`
-		Reason  api.Code `json:"reason"`
+		Message string       `json:"message"`
+		Reason  api.Code     `json:"reason"`
+		Reasons []api.Reason `json:"reasons"` // why the peer is not ready
 	}
 	if err := json.NewDecoder(response.Body).Decode(&refused); err != nil {
 		if response.StatusCode == http.StatusNotFound {
@@ -179,7 +180,11 @@ func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.
 		}
 		return nil, fmt.Errorf("the peer responded with %s", response.Status)
 	}
-	return nil, &api.Error{Code: refused.Reason, Message: refused.Message}
+	refusal := &api.Error{Code: refused.Reason, Message: refused.Message}
+	if len(refused.Reasons) == 1 && refused.Reasons[0].Name == api.AlertNoLeader {
+		refusal.Err = errOnlyLeaderless
+	}
+	return nil, refusal
 }
 
 // Settings are the settings that a running peer uses. Secrets are masked.

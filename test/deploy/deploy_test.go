@@ -129,9 +129,9 @@ func TestKubernetesManifests(t *testing.T) {
 			t.Errorf("the StatefulSet's %s is %v, want %v", path, got, want)
 		}
 	}
-	for probe, want := range map[string]string{"startupProbe": "alive", "livenessProbe": "alive", "readinessProbe": "ready"} {
+	for probe, want := range map[string]string{"startupProbe": "alive", "livenessProbe": "alive", "readinessProbe": "serving"} {
 		command, _ := at(set, container+probe+".exec.command").([]any)
-		if !slices.Equal(command, []any{"cluster-service", "health", want}) {
+		if !slices.Equal(command[:min(3, len(command))], []any{"cluster-service", "health", want}) {
 			t.Errorf("the %s runs %v, and a peer without a leader must be %s by it", probe, command, want)
 		}
 	}

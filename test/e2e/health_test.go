@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,12 @@ func TestWithoutQuorum(t *testing.T) {
 	back, last := others[0], others[1]
 	if err := last.rest.Ready(t.Context()); err != nil {
 		t.Errorf("all is well, and %s says %v", last.name, err)
+	}
+	params := api.NewAddParams()
+	params.ReplicationFactorMin, params.ReplicationFactorMax = 3, 3
+	file, err := last.addBytes(t.Context(), []byte("still served"), params)
+	if err != nil {
+		t.Fatal(err)
 	}
 	leader.kill()
 	back.kill()
@@ -79,8 +86,33 @@ func TestWithoutQuorum(t *testing.T) {
 	if err != nil || len(again) != 1 || !again[0].TriggeredAt.Equal(alert.TriggeredAt) || time.Duration(again[0].ReceivedAt-alert.ReceivedAt).Abs() > 100*time.Millisecond {
 		t.Errorf("the alert was %+v and is %+v, %v", alert, again, err)
 	}
+	servesReads(t, last, leader, file)
 	back.startReady()
 	eventually(t, time.Minute, "all is well again", func(ctx context.Context) error {
 		return errors.Join(last.rest.Ready(ctx), back.rest.Ready(ctx))
 	})
+}
+
+// servesReads checks that a peer without a leader passes the readiness probe only while no other
+// peer is ready, and that its gateway works.
+func servesReads(t *testing.T, p, dead *testPeer, file api.Cid) {
+	t.Helper()
+	local := func(port int) string { return fmt.Sprint("http://127.0.0.1:", port) }
+	ready := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer ready.Close()
+	for other, want := range map[string]int{local(dead.ports.rest): 0, ready.URL: 1, "peers:9094": 1} {
+		if out, err := p.service("health", "serving", "--peers", local(p.ports.rest), "--peers", other); exitCode(err) != want {
+			t.Errorf("health serving beside %s: %v, want exit code %d\n%s", other, err, want, out)
+		}
+	}
+	if _, err := dead.service("health", "serving", "--peers", local(p.ports.rest)); err == nil {
+		t.Error("a dead peer passes the probe")
+	}
+	response, err := http.Get(local(p.ports.gateway) + "/ipfs/" + file.String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if response.Body.Close(); response.StatusCode != http.StatusOK {
+		t.Errorf("the gateway without a leader: %s", response.Status)
+	}
 }
