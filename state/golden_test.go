@@ -34,7 +34,7 @@ type goldenCommand struct {
 // goldenCommands covers every command field, by command version.
 func goldenCommands(t testing.TB) map[string][]goldenCommand {
 	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t),
-		"v8": goldenCommands8(), "v9": goldenCommands9()}
+		"v8": goldenCommands8(), "v9": goldenCommands9(), "v10": goldenCommands10()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {
@@ -206,6 +206,15 @@ func goldenCommands9() []goldenCommand {
 		{"retry-webhook", state.RetryWebhookCommand{Namespace: "a", ID: "one", By: api.Caller{User: "ann"}, At: epoch, RequestID: "retry"}},
 		{"remove-webhook", state.RemoveWebhookCommand{Namespace: "default", ID: "two", By: api.Caller{User: "ann"}, At: epoch, RequestID: "remove"}},
 		{"renew-event-ids", state.RenewEventIDsCommand{Salt: 7}},
+	}
+}
+
+func goldenCommands10() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 10
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-version", state.RaiseVersionCommand{Version: 10}},
 	}
 }
 
