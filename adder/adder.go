@@ -55,6 +55,8 @@ type Deps struct {
 	// Reserved returns the bytes of the caller's quota that are set aside for other uploads. It may be nil.
 	Reserved func(ctx context.Context) uint64
 	Logger   *slog.Logger // may be nil
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 // Config sets the limits of an add. A zero field takes its default.
@@ -86,6 +88,9 @@ func New(deps Deps, config Config) *Adder {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
 	}
+	if deps.Wall == nil {
+		deps.Wall = time.Now
+	}
 	if deps.Block == nil {
 		deps.Block = func(context.Context, cid.Cid) ([]byte, error) { return nil, api.ErrNotFound }
 	}
@@ -114,7 +119,7 @@ func New(deps Deps, config Config) *Adder {
 // (parameters, upload or CAR), too_large, over_quota, no_space, unavailable, not_enough_peers, those
 // of Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
 func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
-	plan, err := newPlan(params)
+	plan, err := newPlan(params, a.deps.Wall)
 	if err != nil {
 		return err
 	}
@@ -168,7 +173,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 // Check returns the error with which an add of about size bytes would be refused for its parameters
 // or its quota. It writes nothing, and ignores conditions that may pass, such as peers being down.
 func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) error {
-	plan, err := newPlan(params)
+	plan, err := newPlan(params, a.deps.Wall)
 	if err != nil || params.OnlyHash {
 		return err
 	}

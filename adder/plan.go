@@ -23,11 +23,12 @@ type plan struct {
 	trickle   bool
 	rawLeaves bool
 	builder   cid.Builder // builds the CIDs of dag-pb nodes
+	wall      func() time.Time
 }
 
 // newPlan validates params. All errors have api.CodeInvalid.
-func newPlan(params api.AddParams) (plan, error) {
-	p := plan{params: params, rawLeaves: params.RawLeaves}
+func newPlan(params api.AddParams, wall func() time.Time) (plan, error) {
+	p := plan{params: params, rawLeaves: params.RawLeaves, wall: wall}
 	if err := params.Validate(); err != nil {
 		return plan{}, err
 	}
@@ -118,7 +119,7 @@ func (p *plan) setBuilder() error {
 func (p *plan) options() api.PinOptions {
 	options := p.params.PinOptions
 	if p.params.ExpireIn > 0 {
-		options.ExpireAt = time.Now().Add(p.params.ExpireIn)
+		options.ExpireAt = p.wall().Add(p.params.ExpireIn)
 	}
 	return options
 }

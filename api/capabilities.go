@@ -4,12 +4,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Capabilities lists the routes of a peer's REST API. A peer ignores unknown query parameters, so
 // clients check here that theirs are supported.
 type Capabilities struct {
-	Routes []RouteCapability `json:"routes"` // in matching order: the first match serves a request
+	Routes []RouteCapability `json:"routes"`        // in matching order: the first match serves a request
+	Time   time.Time         `json:"time,omitzero"` // the time on which the peers agree; absent from older versions
 }
 
 // RouteCapability is one route and the query parameters it supports.

@@ -55,11 +55,11 @@ func writeBench(w io.Writer, r benchResult) {
 const benchTTL = time.Hour
 
 // benchExpiry returns the expiry time of benchmark pins, or zero with --keep.
-func benchExpiry(c *cli.Context) time.Time {
+func (p *program) benchExpiry(c *cli.Context) time.Time {
 	if c.Bool("keep") {
 		return time.Time{}
 	}
-	return time.Now().Add(benchTTL)
+	return p.now(c).Add(benchTTL)
 }
 
 func benchCommand(p *program) *cli.Command {
@@ -103,7 +103,7 @@ func (p *program) benchPins(c *cli.Context) error {
 	for i := range ids {
 		ids[i] = syntheticCid(c.Uint64("seed"), uint64(i))
 	}
-	options := api.PinOptions{Name: "bench", ExpireAt: benchExpiry(c)}
+	options := api.PinOptions{Name: "bench", ExpireAt: p.benchExpiry(c)}
 	result, err := measure("pins accepted", count, clients, func(i int) error {
 		_, err := p.cluster.Pin(c.Context, ids[i], options)
 		return err
@@ -122,7 +122,7 @@ func (p *program) benchBulk(c *cli.Context) error {
 	if count < 1 {
 		return usagef("--count must be at least 1")
 	}
-	options := api.PinOptions{Name: "bench", ExpireAt: benchExpiry(c)}
+	options := api.PinOptions{Name: "bench", ExpireAt: p.benchExpiry(c)}
 	lines := func(unpin bool) iter.Seq[api.BulkLine] {
 		return func(yield func(api.BulkLine) bool) {
 			for i := range count {

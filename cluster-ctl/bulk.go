@@ -9,7 +9,6 @@ import (
 	"io"
 	"iter"
 	"sync/atomic"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -263,7 +262,7 @@ func (p *program) openList(c *cli.Context) (*listFile, error) {
 		}
 		f.ReadCloser, f.name = file, path
 	}
-	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: time.Now()})
+	f.pins = pinlist.NewReader(f, pinlist.Options{Part: c.Bool("part"), Now: p.now(c)})
 	return f, nil
 }
 

@@ -218,7 +218,7 @@ func (p *program) pinOptions(c *cli.Context) (api.PinOptions, error) {
 			}
 		}
 	}
-	o, err := api.ReadPinOptions(q, time.Now())
+	o, err := api.ReadPinOptions(q, p.expiryBase(c))
 	var paramErr *api.ParamError
 	if errors.As(err, &paramErr) {
 		return o, usagef("--%s: %v", paramErr.Param.Flag, paramErr.Err)

@@ -39,7 +39,7 @@ func tokenCreateCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the token"},
 		},
 		Action: func(c *cli.Context) error {
-			token, err := parseNewToken(c)
+			token, err := parseNewToken(c, p.expiryBase(c))
 			if err != nil {
 				return err
 			}
@@ -56,7 +56,7 @@ func tokenCreateCommand(p *program) *cli.Command {
 }
 
 // parseNewToken parses the flags of 'token create'.
-func parseNewToken(c *cli.Context) (token api.Token, err error) {
+func parseNewToken(c *cli.Context, now time.Time) (token api.Token, err error) {
 	token = api.Token{Namespace: c.String("namespace"), Name: c.String("name")}
 	if token.Namespace == "" {
 		return token, usagef("--namespace is required; use '--namespace %s' for the default namespace, "+
@@ -68,7 +68,6 @@ func parseNewToken(c *cli.Context) (token api.Token, err error) {
 	if token.Scopes == 0 {
 		return token, usagef("--scope is required, such as --scope read,pin,unpin,add")
 	}
-	now := time.Now()
 	if c.IsSet("expire-in") {
 		if c.Duration("expire-in") <= 0 {
 			return token, usagef("--expire-in must be positive; omit it for a token that never expires")

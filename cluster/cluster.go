@@ -187,7 +187,7 @@ type Deps struct {
 	Conditions func() []api.Condition        // alerts of this peer's components; optional
 	Guard      collecting.Guard              // delays GC while unfinished pins may need the blocks; optional
 	Logger     *slog.Logger
-	Wall       func() time.Time // wall clock for stored times; nil means time.Now
+	Wall       func() time.Time // this peer's wall clock; nil means time.Now
 	// Expedite asks the leader's log to send the entries up to index to some peers without delay, and
 	// Demand asks for this peer's. Both are optional, and matter only for learners.
 	Expedite func(index uint64, to []peer.ID)
@@ -242,7 +242,9 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
 		Connected: deps.Connected, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
-	others, clock := peers.New(peerDeps), peers.NewClock(peerDeps)
+	others := peers.New(peerDeps)
+	clock := others.NewClock()
+	deps.Wall = clock.Agreed // only the health reports use this peer's own clock
 
 	c := &Cluster{self: cfg.Self, agreement: agreed, deps: &deps}
 	c.buildLocal(cfg, others)
@@ -250,7 +252,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost,
 			NoLevels: cfg.NoLevels, PeerTimeout: cfg.PeerTimeout},
 		health.Deps{State: deps.State, Log: raft, Monitor: deps.Peers, Node: deps.Node, Tracker: deps.Tracker, Remote: deps.Remote,
-			Peers: others, Clock: clock, Term: deps.Term, Collecting: c.Collecting, Backup: deps.Backup, Wall: deps.Wall,
+			Peers: others, Clock: clock, Term: deps.Term, Collecting: c.Collecting, Backup: deps.Backup, Wall: peerDeps.Wall,
 			LeaderChanged: deps.LeaderChanged, Conditions: c.conditions, Unpins: func() []api.UnpinAccount { return c.leader.UnpinAccounts() }})
 	c.buildLeader(cfg, others, clock)
 	return c, nil

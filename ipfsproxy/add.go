@@ -9,7 +9,6 @@ import (
 	"path"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -50,7 +49,7 @@ func (v addEvent) text() string {
 // add builds the DAG with the cluster's adder, so the blocks are on the allocated peers by the time
 // the root's event is sent.
 func (p *proxy) add(ctx context.Context, c *call, a *response) error {
-	params, err := c.addParams(time.Now(), p.importSettings(ctx))
+	params, err := c.addParams(p.deps.Wall(), p.importSettings(ctx))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ipfs/go-cid"
 
@@ -50,7 +49,7 @@ func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	params := api.NewAddParams()
-	if params.PinOptions, err = c.pinOptions(time.Now()); err != nil {
+	if params.PinOptions, err = c.pinOptions(p.deps.Wall()); err != nil {
 		return err
 	}
 	params.Format, params.ManyRoots, params.Near = "car", true, true // Near prefers this peer as a holder, as for add

@@ -61,7 +61,7 @@ func (p *proxy) pinAdd(ctx context.Context, c *call, a *response) error {
 	if err := c.checkOnline(); err != nil {
 		return err
 	}
-	options, err := c.pinOptions(time.Now())
+	options, err := c.pinOptions(p.deps.Wall())
 	if err != nil {
 		return err
 	}

@@ -101,6 +101,8 @@ type Deps struct {
 	// Spools buffers responses that cannot be sent yet. If it is nil, a bounded in-memory store is used.
 	Spools *spool.Store
 	Logger *slog.Logger // nil discards logs
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 // Config configures the proxy.
@@ -127,6 +129,9 @@ type proxy struct {
 func New(deps Deps, config Config) http.Handler {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
+	}
+	if deps.Wall == nil {
+		deps.Wall = time.Now
 	}
 	if deps.WebUI == nil {
 		deps.WebUI = http.NotFoundHandler()

@@ -11,7 +11,7 @@ import (
 )
 
 func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
-	params := q.addParams(time.Now())
+	params := q.addParams(s.now())
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -12,6 +12,9 @@ import (
 // advertised automatically.
 func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
 	var out api.Capabilities
+	if s.config.Wall != nil {
+		out.Time = s.config.Wall().UTC()
+	}
 	for _, o := range s.operations() {
 		names := []string{}
 		for _, p := range o.All() {

@@ -77,7 +77,7 @@ func (s *server) addFollow(w http.ResponseWriter, r *http.Request, q *query) {
 		q.reject("interval", "a whole number of seconds, such as 90s")
 	}
 	spec := api.FollowSpec{Name: followName(r, q), Keep: q.integer("keep", 1), IntervalSeconds: int64(interval / time.Second),
-		Pinset: q.boolean("pinset", false), Options: q.pinOptions(time.Now())}
+		Pinset: q.boolean("pinset", false), Options: q.pinOptions(s.now())}
 	if spec.Keep == 0 {
 		q.reject("keep", "at least 1")
 	}

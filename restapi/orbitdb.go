@@ -5,7 +5,6 @@ import (
 	"iter"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
@@ -59,7 +58,7 @@ var orbitDBOptions = []string{"replication", "replication-min", "replication-max
 
 func (s *server) pinOrbitDB(w http.ResponseWriter, r *http.Request, q *query) {
 	q.rejectUnread(r) // a head in a body or a repeated parameter would be lost unnoticed
-	request := api.OrbitDBRequest{Manifest: manifestOf(r, q), Heads: q.cids("head"), AccessHeads: q.cids("access-head"), Options: q.pinOptions(time.Now())}
+	request := api.OrbitDBRequest{Manifest: manifestOf(r, q), Heads: q.cids("head"), AccessHeads: q.cids("access-head"), Options: q.pinOptions(s.now())}
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -12,7 +11,7 @@ import (
 // pin serves POST /pins/{cid} and its path form. It validates the options before it resolves a
 // path, so that validation errors do not depend on the network.
 func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
-	options, force := q.pinOptions(time.Now()), q.boolean("force", false)
+	options, force := q.pinOptions(s.now()), q.boolean("force", false)
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -53,6 +53,8 @@ type Config struct {
 	Events Events
 	// Auditor, if not nil, records the administrative changes that succeed.
 	Auditor Auditor
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 type server struct {
@@ -80,6 +82,13 @@ func New(service Service, adder Adder, config Config) http.Handler {
 
 	s.register(s.operations())
 	return bodydrain.Handler(http.HandlerFunc(s.serve))
+}
+
+func (s *server) now() time.Time {
+	if s.config.Wall == nil {
+		return time.Now()
+	}
+	return s.config.Wall()
 }
 
 // register adds the operations to the router.

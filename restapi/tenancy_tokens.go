@@ -3,7 +3,6 @@ package restapi
 import (
 	"cmp"
 	"net/http"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
@@ -39,7 +38,7 @@ func (s *server) tokenOperations() []operation {
 
 func (s *server) createToken(w http.ResponseWriter, r *http.Request, q *query) {
 	q.rejectUnread(r)
-	now := time.Now()
+	now := s.now()
 	token := api.Token{Namespace: q.text("namespace"), Name: q.text("name"), ExpiresAt: q.timestamp("expire-at")}
 	var err error
 	token.Scopes, err = api.ParseScopes(q.text("scope"))

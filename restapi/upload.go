@@ -46,6 +46,7 @@ var filenameParam = route.Param{Name: "filename", Kind: route.Text, Description:
 type uploadAPI struct {
 	*responder
 	uploads Uploads
+	now     func() time.Time
 }
 
 // uploadOperations returns the upload routes, or none without Config.Uploads.
@@ -53,7 +54,7 @@ func (s *server) uploadOperations() []operation {
 	if s.config.Uploads == nil {
 		return nil
 	}
-	u := uploadAPI{s.responder, s.config.Uploads}
+	u := uploadAPI{s.responder, s.config.Uploads, s.now}
 	addErrors := withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge)
 	return []operation{
 		op("POST", "/upload-urls", u.createURL, route.Route{
@@ -98,14 +99,17 @@ func (s *server) uploadOperations() []operation {
 
 // ParseAddQuery parses the query string of POST /add, ignoring unknown parameters. Upload URLs and
 // resumable uploads store their options in that form until the content arrives.
-func ParseAddQuery(text string) (api.AddParams, error) {
+func ParseAddQuery(text string) (api.AddParams, error) { return ParseAddQueryAt(text, time.Now()) }
+
+// ParseAddQueryAt is like ParseAddQuery, and reads the expiry relative to now.
+func ParseAddQueryAt(text string, now time.Time) (api.AddParams, error) {
 	values, err := url.ParseQuery(text)
 	if err != nil {
 		return api.AddParams{}, api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
 	}
 	q := &query{values: values, known: newParamSet(addParams)}
 	maps.Copy(q.known, newParamSet(pinParams.Params))
-	params := q.addParams(time.Now())
+	params := q.addParams(now)
 	return params, q.err
 }
 
@@ -114,7 +118,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 	if expiry > maxURLExpiry {
 		q.reject("expiry", "a duration of at most 7 days")
 	}
-	grant := api.UploadGrant{MaxBytes: uint64(q.pinOptions(time.Now()).MaxSize)}
+	grant := api.UploadGrant{MaxBytes: uint64(q.pinOptions(u.now()).MaxSize)}
 	if q.err != nil {
 		u.fail(w, r, q.err)
 		return

@@ -67,6 +67,7 @@ const (
 	PutUpdate PutMode = iota // fail with not_found unless the namespace exists
 	PutCreate                // fail with conflict if it exists
 	PutImport                // create or update it, and store Created and Days
+	PutRewind                // like PutUpdate, and drop the usage after At; see Pinset.UsageAhead
 )
 
 // PutNamespaceCommand creates or changes a namespace other than the default one. It fails with conflict
@@ -190,6 +191,8 @@ func (c PutNamespaceCommand) Encode() []byte {
 	switch c.Mode {
 	case PutCreate:
 		op.By = actor("namespace_create", c.By)
+	case PutRewind:
+		op.By, op.MayCreate = actor(actionRewind, c.By), false
 	case PutImport:
 		op.By, op.Created = actor("namespace_import", c.By), layout.Seconds(c.Created)
 		for _, day := range c.Days {

@@ -46,7 +46,7 @@ func (c *Seats) checkCompatible(req api.JoinRequest) error {
 		return api.Errorf(api.CodeInvalid, "the join token is for cluster %s, but this peer belongs to %s; "+
 			"create a token on a peer of the cluster you want to join", req.ClusterID, id)
 	}
-	if skew := time.Since(req.Time).Abs(); skew > maxSkew {
+	if skew := c.deps.Wall().Sub(req.Time).Abs(); skew > maxSkew {
 		return api.Errorf(api.CodeInvalid, "the clocks of the two peers differ by %s; synchronize both with NTP and try again",
 			skew.Round(time.Second))
 	}

@@ -15,6 +15,7 @@ const clockTolerance = 30 * time.Second
 // Clock compares the wall clock, which may jump, with the monotonic clock and with other peers' clocks.
 type Clock struct {
 	deps         Deps
+	agreed       *agreedClock
 	wallStart    time.Time              // wall-clock time when this peer started
 	start        time.Time              // the same moment on the monotonic clock
 	expiryPaused atomic.Pointer[string] // why expiry is paused; nil if it is not, or this peer is not the leader
@@ -22,7 +23,14 @@ type Clock struct {
 
 // NewClock returns the clock of a peer that starts now.
 func NewClock(deps Deps) *Clock {
-	return &Clock{deps: deps, wallStart: deps.Wall().Round(0), start: time.Now()}
+	return &Clock{deps: deps, agreed: new(agreedClock), wallStart: deps.Wall().Round(0), start: time.Now()}
+}
+
+// NewClock returns a Clock whose agreed time is that of Now.
+func (c *Peers) NewClock() *Clock {
+	clock := NewClock(c.deps)
+	clock.agreed = &c.agreed
+	return clock
 }
 
 // jump returns how far the wall clock was set forward (or back, if negative) since the start.
@@ -36,7 +44,7 @@ func (d Deps) skews() (own time.Duration, others []time.Duration) {
 		others = make([]time.Duration, 0, len(views)+1)
 		for _, view := range views {
 			switch {
-			case view.Report.Wall.IsZero(), view.State == api.PeerDown, view.State == api.PeerUnknown:
+			case !reportsClock(&view):
 			case view.Report.Peer == d.Self:
 				own = view.Skew
 			default:
@@ -94,19 +102,17 @@ func (c *Clock) NoteExpiry(wait string) {
 
 // Agreed returns this peer's wall-clock time, or the median of all peers' clocks if this peer's is
 // far from that.
-func (c *Clock) Agreed() time.Time { return c.deps.agreedTime() }
+func (c *Clock) Agreed() time.Time { return c.agreed.now(&c.deps) }
 
-func (d Deps) agreedTime() time.Time {
-	now := d.Wall()
-	own, others := d.skews()
-	if off := median(append(others, own)) - own; off.Abs() > clockTolerance {
-		return now.Add(off)
-	}
-	return now
+// Alone reports whether no other peer reports a clock to compare with.
+func (c *Clock) Alone() bool {
+	_, others := c.deps.skews()
+	return len(others) == 0
 }
 
 // Conditions returns the alerts about clock skew and paused expiry.
 func (c *Clock) Conditions() []api.Condition {
+	c.Agreed() // this runs for every report, so an idle peer too has an agreement to continue from
 	var found []api.Condition
 	if wait := c.expiryPaused.Load(); wait != nil {
 		found = append(found, api.Condition{Name: api.AlertExpiryWaits, Message: *wait})

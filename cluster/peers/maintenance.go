@@ -10,7 +10,7 @@ import (
 
 // Now returns the time for deadlines such as maintenance: this peer's clock, or the peers' median
 // if it is far off.
-func (c *Peers) Now() time.Time { return c.deps.agreedTime() }
+func (c *Peers) Now() time.Time { return c.agreed.now(&c.deps) }
 
 // Rests returns a member's own maintenance window, or zero if none is active.
 func (c *Peers) Rests(id peer.ID) api.Span {

@@ -48,6 +48,7 @@ type Deps struct {
 // Peers is this peer's view of the cluster's members.
 type Peers struct {
 	deps     Deps
+	agreed   agreedClock
 	timeouts recentTimeouts
 	doubts   atomic.Pointer[[]api.Doubt]
 	suspects atomic.Pointer[[]api.Doubt]

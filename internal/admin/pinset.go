@@ -116,9 +116,10 @@ func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error)
 }
 
 // dumpPinset implements Pinset.Dump.
-func dumpPinset(ctx context.Context, pinset *state.Pinset, namespace string, begin func(uint64) error, each func(backup.Record) error) error {
+func dumpPinset(ctx context.Context, pinset *state.Pinset, namespace string, now time.Time,
+	begin func(uint64) error, each func(backup.Record) error) error {
 	if namespace == "" {
-		return backup.Dump(ctx, pinset, time.Now(), begin, each)
+		return backup.Dump(ctx, pinset, now, begin, each)
 	}
-	return backup.DumpNamespace(ctx, pinset, namespace, time.Now(), begin, each)
+	return backup.DumpNamespace(ctx, pinset, namespace, now, begin, each)
 }

@@ -146,7 +146,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	out := bufio.NewWriterSize(w, 64<<10)
 	lines, pins, begun := restapi.NewPinLines(), 0, false
 	var line []byte
-	err := dumpPinset(r.Context(), s.Pinset(), r.PathValue("name"), func(index uint64) error {
+	err := dumpPinset(r.Context(), s.Pinset(), r.PathValue("name"), s.Cluster().Now(), func(index uint64) error {
 		begun = true
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
 		return nil
@@ -178,7 +178,7 @@ func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
 	err := s.barrier(r.Context())
 	if err == nil {
 		out.Supported = s.Pinset().Version() >= api.NamespacesSince
-		out.Tenants, err = backup.DumpTenants(r.Context(), s.Pinset(), time.Now())
+		out.Tenants, err = backup.DumpTenants(r.Context(), s.Pinset(), s.Cluster().Now())
 	}
 	respond(w, out, err)
 }

@@ -59,7 +59,7 @@ func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(u
 	if err != nil {
 		return nil, err
 	}
-	return append(unappliedNote(found), omittedWebhooksNote(p.state, namespace)...), dumpPinset(ctx, p.state, namespace, begin, each)
+	return append(unappliedNote(found), omittedWebhooksNote(p.state, namespace)...), dumpPinset(ctx, p.state, namespace, time.Now(), begin, each)
 }
 
 // Tenants returns the namespaces and API tokens, for use before an import. If the peer has run

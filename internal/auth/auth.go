@@ -94,7 +94,7 @@ func (p *Policy) Authenticate(r *http.Request) (api.Caller, *Refusal) {
 	case !tokenLike && p.Clients.accepts(r.TLS, now):
 		return administrator(r, r.TLS.VerifiedChains[0][0].Subject.CommonName), nil
 	}
-	if user, ok := p.accessTokenUser(r, now); ok {
+	if user, ok := p.accessTokenUser(r, p.shared.tokens.now()); ok {
 		return administrator(r, user), nil
 	}
 	user, refusal := p.checkPassword(r)

@@ -27,6 +27,16 @@ type Directory interface {
 // are refused as unavailable.
 func (a *Authenticator) SetDirectory(d Directory) { a.tokens.directory.Store(&d) }
 
+// SetClock sets the clock by which tokens and sessions expire. Until it is called, that is the system's.
+func (a *Authenticator) SetClock(wall func() time.Time) { a.tokens.wall.Store(&wall) }
+
+func (t *apiTokens) now() time.Time {
+	if wall := t.wall.Load(); wall != nil {
+		return (*wall)()
+	}
+	return time.Now()
+}
+
 const (
 	// maxStaleness is how long a peer accepts tokens without contact with a leader. It bounds the time
 	// for which a revoked token works on a peer that is cut off.
@@ -39,6 +49,7 @@ const (
 // throttled, which would also hit other clients behind the same address.
 type apiTokens struct {
 	directory atomic.Pointer[Directory]
+	wall      atomic.Pointer[func() time.Time]
 	logger    *slog.Logger
 
 	catchUps atomic.Uint64 // number of catch-ups begun
@@ -72,7 +83,7 @@ func (t *apiTokens) authenticate(r *http.Request, id string, hash [32]byte) (api
 	case token.Upload != nil:
 		err = api.Errorf(api.CodeUnauthorized, "unauthorized: this token works only in its upload URL")
 	default:
-		err = checkExpiry(token)
+		err = checkExpiry(token, t.now())
 	}
 	if err != nil {
 		if err.Code == api.CodeUnauthorized {
@@ -87,8 +98,8 @@ func (t *apiTokens) authenticate(r *http.Request, id string, hash [32]byte) (api
 	return caller, nil
 }
 
-func checkExpiry(token api.StoredToken) *api.Error {
-	if token.ExpiresAt.IsZero() || time.Now().Before(token.ExpiresAt) {
+func checkExpiry(token api.StoredToken, now time.Time) *api.Error {
+	if token.ExpiresAt.IsZero() || now.Before(token.ExpiresAt) {
 		return nil
 	}
 	return api.Errorf(api.CodeUnauthorized, "unauthorized: the API token expired at %s; ask an administrator for a new one",
@@ -157,7 +168,7 @@ func (a *Authenticator) Recheck(id string) *api.Error {
 	case !found:
 		return errUnknownToken
 	}
-	return checkExpiry(token)
+	return checkExpiry(token, a.tokens.now())
 }
 
 // CheckNamespace returns an error with code not_found if there is no such namespace.

@@ -50,7 +50,7 @@ func (p *Policy) Login(r *http.Request, user, secret string) (api.Caller, string
 	if err != nil {
 		return api.Caller{}, "", &Refusal{Err: api.AsError(err)}
 	}
-	plain := append(binary.BigEndian.AppendUint64(nil, uint64(time.Now().Add(sessionTTL).Unix())), secret...)
+	plain := append(binary.BigEndian.AppendUint64(nil, uint64(p.shared.tokens.now().Add(sessionTTL).Unix())), secret...)
 	return caller, base64.RawURLEncoding.EncodeToString(aead.Seal(nil, nil, plain, nil)), nil
 }
 
@@ -58,7 +58,7 @@ func (p *Policy) Login(r *http.Request, user, secret string) (api.Caller, string
 // revoked or expired token and a changed password end it. A session cannot be guessed, so failures
 // are not throttled.
 func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) {
-	now := time.Now()
+	now := p.shared.tokens.now()
 	credential, key, ok := p.openSession(session, now)
 	if !ok || p.shared.ended.contains(key) {
 		return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: the session has ended; log in again")
@@ -75,8 +75,8 @@ func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) 
 // Logout makes this peer refuse a session until the peer restarts.
 func (p *Policy) Logout(r *http.Request, session string) {
 	if caller, refusal := p.Resume(r, session); refusal == nil {
-		_, key, _ := p.openSession(session, time.Now())
-		p.shared.ended.add(key, caller.Principal(), time.Now())
+		_, key, _ := p.openSession(session, p.shared.tokens.now())
+		p.shared.ended.add(key, caller.Principal(), p.shared.tokens.now())
 	}
 }
 

@@ -32,7 +32,7 @@ func (p *Policy) IssueToken(r *http.Request) (api.Caller, api.AccessToken, *Refu
 	if refusal != nil {
 		return api.Caller{}, api.AccessToken{}, refusal
 	}
-	expiry := time.Now().Add(tokenTTL).Truncate(time.Second)
+	expiry := p.shared.tokens.now().Add(tokenTTL).Truncate(time.Second)
 	token, err := p.signToken(user, expiry)
 	if err != nil {
 		return api.Caller{}, api.AccessToken{}, &Refusal{Err: api.AsError(err)}

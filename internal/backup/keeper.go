@@ -43,6 +43,9 @@ type KeeperConfig struct {
 
 // Keeper writes scheduled backups of the pinset and prunes old ones.
 type Keeper struct {
+	// Wall dates the backups and the usage in them. It may be replaced before Run.
+	Wall func() time.Time
+
 	config KeeperConfig
 	source Source
 	fs     vfs.FS
@@ -59,7 +62,7 @@ func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logge
 		return nil, fmt.Errorf("backups need a directory, a positive interval and a positive number to keep; got %q, %s and %d",
 			config.Dir, config.Interval, config.Keep)
 	}
-	return &Keeper{config: config, source: source, fs: fs, logger: logger}, nil
+	return &Keeper{Wall: time.Now, config: config, source: source, fs: fs, logger: logger}, nil
 }
 
 const (
@@ -76,7 +79,7 @@ const (
 func (k *Keeper) Run(ctx context.Context) error {
 	for stale := false; ; {
 		k.setStarted(time.Now())
-		wait, err := k.untilDue(time.Now())
+		wait, err := k.untilDue(k.Wall())
 		if k.source.ClusterID() == "" {
 			wait, err = bootstrapPollInterval, nil // a new cluster or a newly joined peer has nothing to back up
 		} else if err == nil && (wait <= 0 || stale) {
@@ -88,7 +91,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			err = k.Backup(ctx, time.Now())
+			err = k.Backup(ctx, k.Wall())
 		}
 		if err != nil && ctx.Err() == nil {
 			wait = min(k.config.Interval, retryAfter)

@@ -14,6 +14,6 @@ func (d *Daemon) dashboard() *httpserver.Pages {
 	}
 	return &httpserver.Pages{Path: dashboard.Path, New: func(rest http.Handler, sessions *httpserver.Sessions) http.Handler {
 		return dashboard.New(dashboard.Config{API: rest, Sessions: sessions, PeerName: d.opts.Config.PeerName,
-			Version: d.opts.Version.Version, Logger: d.loggerFor("dashboard")})
+			Version: d.opts.Version.Version, Wall: d.now, Logger: d.loggerFor("dashboard")})
 	}}
 }

@@ -176,9 +176,10 @@ func (d *Daemon) openHandlers() {
 	d.events = eventfeed.New(d.state)
 	d.metrics.SetSource(d.snapshot)
 	if d.auth != nil {
+		d.auth.SetClock(d.now)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
-	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.seams.Wall})
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.now})
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
@@ -192,6 +193,7 @@ func (d *Daemon) openHandlers() {
 		Overview: d.overview,
 		Content:  d.contentReader(service),
 		Names:    names.New(d.node.RPC()),
+		Wall:     d.now,
 		Auditor:  d.cluster,
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),
@@ -214,6 +216,7 @@ func (d *Daemon) openHandlers() {
 		Node:         d.node.RPC(),
 		WebUI:        d.node.WebUI(),
 		HoldOff:      d.node.HoldOff,
+		Wall:         d.now,
 		RegisterMFS:  d.files.Register,
 		Replacements: service.Updates(),
 		Spools:       d.spools,

@@ -217,6 +217,9 @@ func (d *Daemon) openBackups() (err error) {
 		schedule.Dir = filepath.Join(d.opts.Dir, schedule.Dir)
 	}
 	d.backups, err = backup.NewKeeper(schedule, d.state, d.seams.FS, d.loggerFor("backup"))
+	if err == nil {
+		d.backups.Wall = d.now
+	}
 	return err
 }
 
@@ -324,7 +327,7 @@ func (d *Daemon) openCluster() (err error) {
 	}
 	d.initGC()
 	d.openFollows()
-	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Self: d.ID(), Info: d.opts.Cluster, Logger: d.logger}
+	d.issuer = join.Issuer{Cluster: d.cluster, Pinset: d.state, Self: d.ID(), Info: d.opts.Cluster, Logger: d.logger, Wall: d.now}
 	if err := d.openAdder(); err != nil {
 		return err
 	}
@@ -355,6 +358,7 @@ func (d *Daemon) openAdder() (err error) {
 		Namespace: d.state.Namespace,
 		Reserved:  func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
 		Logger:    d.loggerFor("adder"),
+		Wall:      d.now,
 	}, adder.Config{})
 	d.uploads, err = upload.Open(upload.Deps{
 		FS:      d.seams.FS,
@@ -362,7 +366,8 @@ func (d *Daemon) openAdder() (err error) {
 		Cluster: d.cluster,
 		Pinset:  d.state,
 		Adder:   measuredAdder{d.adder, d.metrics},
-		Parse:   restapi.ParseAddQuery,
+		Parse:   func(query string) (api.AddParams, error) { return restapi.ParseAddQueryAt(query, d.now()) },
+		Wall:    d.now,
 		Logger:  d.loggerFor("upload"),
 	})
 	return err

@@ -15,8 +15,9 @@ func (d *Daemon) openWebhooks(g *group) error {
 	}
 	logger := d.loggerFor("webhooks")
 	d.webhookSender = webhook.NewSender(webhook.Filter{Allow: allowed}, d.opts.Version.Version, logger)
+	d.webhookSender.Wall = d.now
 	g.atStop("webhook connections", d.webhookSender.Close)
-	d.webhooks = webhook.NewDispatcher(webhook.Deps{Store: d.state, Log: d.log, Sender: d.webhookSender, Logger: logger})
+	d.webhooks = webhook.NewDispatcher(webhook.Deps{Store: d.state, Log: d.log, Sender: d.webhookSender, Wall: d.now, Logger: logger})
 	return nil
 }
 

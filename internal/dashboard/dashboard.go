@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
@@ -34,6 +35,8 @@ type Config struct {
 	PeerName string // name and version of this peer, shown after login
 	Version  string
 	Logger   *slog.Logger
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 type dashboard struct {
@@ -47,6 +50,9 @@ type dashboard struct {
 
 // New returns the handler of the requests below Path.
 func New(config Config) http.Handler {
+	if config.Wall == nil {
+		config.Wall = time.Now
+	}
 	d := &dashboard{Config: config, transport: transport{config.API, config.Logger}, assets: sync.OnceValue(loadAssets),
 		mux: http.NewServeMux(), origins: http.NewCrossOriginProtection()}
 	var err error

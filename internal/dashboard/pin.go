@@ -139,7 +139,7 @@ func (v *request) newPinPage() error {
 func (v *request) newPin() error {
 	ctx, cancel := v.context()
 	defer cancel()
-	options, err := readPinOptions(v.r.PostForm)
+	options, err := readPinOptions(v.r.PostForm, v.Wall())
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (v *request) newPin() error {
 }
 
 // readPinOptions reads the fields of the template "pin-options", which have the names of the API's parameters.
-func readPinOptions(fields url.Values) (api.PinOptions, error) {
+func readPinOptions(fields url.Values, now time.Time) (api.PinOptions, error) {
 	params := url.Values{}
 	for _, name := range []string{"name", "replication-min", "replication-max", "expire-in"} {
 		if text := strings.TrimSpace(fields.Get(name)); text != "" {
@@ -172,5 +172,5 @@ func readPinOptions(fields url.Values) (api.PinOptions, error) {
 			params.Add("meta-"+key, value)
 		}
 	}
-	return api.ReadPinOptions(params, time.Now())
+	return api.ReadPinOptions(params, now)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
@@ -65,7 +64,7 @@ func (v *request) createToken() (err error) {
 		if err != nil {
 			return api.Errorf(api.CodeInvalid, "invalid lifetime: %w", err)
 		}
-		token.ExpiresAt = time.Now().Add(lifetime)
+		token.ExpiresAt = v.Wall().Add(lifetime)
 	}
 	if token, err = v.client.CreateToken(ctx, token); err != nil {
 		return err

@@ -162,7 +162,7 @@ func (u *uploadReader) root() string {
 // addParams returns the parameters for the pin that begins with the next file.
 func (u *uploadReader) addParams() (params api.AddParams, err error) {
 	params = api.NewAddParams()
-	if params.PinOptions, err = readPinOptions(u.fields); err != nil {
+	if params.PinOptions, err = readPinOptions(u.fields, time.Now()); err != nil {
 		return params, err
 	}
 	if !params.ExpireAt.IsZero() {

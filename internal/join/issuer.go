@@ -21,6 +21,8 @@ type Issuer struct {
 	Self    peer.ID
 	Info    datadir.ClusterInfo // this peer's record of its cluster, including the swarm secret
 	Logger  *slog.Logger
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 // Credentials stores join credentials in the cluster.
@@ -54,9 +56,12 @@ func (i Issuer) CreateToken(ctx context.Context, ttl time.Duration) (IssuedToken
 	if err != nil {
 		return IssuedToken{}, err
 	}
+	if i.Wall == nil {
+		i.Wall = time.Now
+	}
 	info := i.Info
 	info.ID = i.Pinset.ClusterID()
-	token, hash := newToken(info, tokenMembers(members, i.Self), time.Now().Add(ttl))
+	token, hash := newToken(info, tokenMembers(members, i.Self), i.Wall().Add(ttl))
 	if err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: token.Expires}); err != nil {
 		return IssuedToken{}, err
 	}

@@ -49,6 +49,8 @@ type Deps struct {
 	// DiskSpace returns the free and total bytes of the disk of Dir. If nil, the system is asked.
 	DiskSpace func() (free, total uint64, err error)
 	Logger    *slog.Logger // may be nil
+	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
+	Wall func() time.Time
 }
 
 // Service serves upload URLs and resumable uploads. It is safe for concurrent use.
@@ -66,6 +68,9 @@ type Service struct {
 func Open(deps Deps) (*Service, error) {
 	if deps.Logger == nil {
 		deps.Logger = slog.New(slog.DiscardHandler)
+	}
+	if deps.Wall == nil {
+		deps.Wall = time.Now
 	}
 	if deps.DiskSpace == nil {
 		deps.DiskSpace = func() (uint64, uint64, error) { return reserve.DiskSpace(deps.Dir) }

@@ -21,7 +21,7 @@ var errNoURL = api.Errorf(api.CodeForbidden, "this upload URL was already used, 
 // CreateURL issues a single-use URL through which its bearer can add content to the caller's
 // namespace. It expires after expiry, or with the caller's token if that is sooner.
 func (s *Service) CreateURL(ctx context.Context, grant api.UploadGrant, expiry time.Duration) (api.UploadURL, error) {
-	caller, now := api.CallerOf(ctx), time.Now().UTC()
+	caller, now := api.CallerOf(ctx), s.deps.Wall().UTC()
 	grant.Parent = caller.Token
 	id, secret, hash := auth.NewToken()
 	token := api.StoredToken{Hash: hash, Upload: &grant, Token: api.Token{ID: id, Namespace: caller.In(),
@@ -118,7 +118,7 @@ func (s *Service) findURL(ctx context.Context, secret string) (api.StoredToken, 
 // liveToken returns a token, or errNoURL if it is absent or has expired.
 func (s *Service) liveToken(id string) (api.StoredToken, error) {
 	token, found, err := s.deps.Pinset.APIToken(id)
-	if err == nil && (!found || !token.ExpiresAt.IsZero() && !time.Now().Before(token.ExpiresAt)) {
+	if err == nil && (!found || !token.ExpiresAt.IsZero() && !s.deps.Wall().Before(token.ExpiresAt)) {
 		err = errNoURL
 	}
 	return token, err

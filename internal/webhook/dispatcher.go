@@ -45,6 +45,7 @@ type Deps struct {
 	Store  Store
 	Log    Log
 	Sender Poster
+	Wall   func() time.Time // for the stored times of attempts; nil means time.Now
 	Logger *slog.Logger
 }
 
@@ -67,7 +68,12 @@ type Dispatcher struct {
 }
 
 // NewDispatcher returns a Dispatcher. It starts nothing.
-func NewDispatcher(deps Deps) *Dispatcher { return &Dispatcher{deps: deps} }
+func NewDispatcher(deps Deps) *Dispatcher {
+	if deps.Wall == nil {
+		deps.Wall = time.Now
+	}
+	return &Dispatcher{deps: deps}
+}
 
 func (d *Dispatcher) running() []*endpoint {
 	if list := d.endpoints.Load(); list != nil {

@@ -66,7 +66,7 @@ func (e *endpoint) run(ctx context.Context) {
 		}
 		var timer <-chan time.Time
 		if !again.IsZero() {
-			timer = time.After(time.Until(again))
+			timer = time.After(again.Sub(e.now()))
 		}
 		select {
 		case <-e.wake:
@@ -80,9 +80,9 @@ func (e *endpoint) next() (*delivery, time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.isCurrent() {
-		return nil, time.Now().Add(readRetry)
+		return nil, e.now().Add(readRetry)
 	}
-	d, again := e.queue.next(time.Now(), e.dispatcher.share())
+	d, again := e.queue.next(e.now(), e.dispatcher.share())
 	if d != nil && e.queue.sending == 1 {
 		e.dispatcher.sending.Add(1)
 	}
@@ -156,7 +156,7 @@ func (e *endpoint) read(after api.EventID) (events []api.Event, until api.EventI
 	}
 	e.dispatcher.gaps.Add(1)
 	e.logger.Warn("events left the event log before they were sent to a webhook", "after", after, "until", from)
-	return append([]api.Event{gapEvent(e.webhook.Webhook, after, from, time.Now())}, events...), until, nil
+	return append([]api.Event{gapEvent(e.webhook.Webhook, after, from, e.now())}, events...), until, nil
 }
 
 func (e *endpoint) send(ctx context.Context, d *delivery) {
@@ -173,7 +173,7 @@ func (e *endpoint) send(ctx context.Context, d *delivery) {
 	defer e.mu.Unlock()
 	before := e.queue.status.State
 	wasOpen := e.queue.pace.open()
-	abandoned := e.queue.finish(d, result, time.Now())
+	abandoned := e.queue.finish(d, result, e.now())
 	if e.queue.sending == 0 {
 		e.dispatcher.sending.Add(-1)
 	}
@@ -200,3 +200,5 @@ func (e *endpoint) progress(skipped bool) (state.WebhookProgress, bool) {
 	p.Namespace, p.ID, p.Revision = e.webhook.Namespace, e.webhook.ID, e.webhook.Revision
 	return p, changed
 }
+
+func (e *endpoint) now() time.Time { return e.dispatcher.deps.Wall() }

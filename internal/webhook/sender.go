@@ -42,6 +42,9 @@ type Result struct {
 
 // Sender signs and posts messages. It is safe for concurrent use.
 type Sender struct {
+	// Wall dates the signatures. It may be replaced before the first request.
+	Wall func() time.Time
+
 	filter    Filter
 	transport *http.Transport
 	userAgent string
@@ -53,7 +56,7 @@ type Sender struct {
 // because the filter would then see only the proxy's address.
 func NewSender(filter Filter, version string, logger *slog.Logger) *Sender {
 	dialer := &net.Dialer{Timeout: connectTimeout, Control: filter.control}
-	return &Sender{filter: filter, userAgent: "holdfast/" + version, logger: logger, transport: &http.Transport{
+	return &Sender{Wall: time.Now, filter: filter, userAgent: "holdfast/" + version, logger: logger, transport: &http.Transport{
 		DialContext:            dialer.DialContext,
 		TLSHandshakeTimeout:    connectTimeout,
 		MaxResponseHeaderBytes: maxResponseBytes,
@@ -89,7 +92,7 @@ func (s *Sender) Send(ctx context.Context, to api.StoredWebhook, id string, body
 	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only so that the connection can be reused
 	result := Result{Status: response.StatusCode, Problem: describeStatus(response.StatusCode)}
 	if result.Status == http.StatusTooManyRequests || result.Status == http.StatusServiceUnavailable {
-		result.RetryAfter = parseRetryAfter(response.Header.Get("Retry-After"), time.Now())
+		result.RetryAfter = parseRetryAfter(response.Header.Get("Retry-After"), s.Wall())
 	}
 	return result
 }
@@ -99,7 +102,7 @@ func (s *Sender) signedRequest(ctx context.Context, to api.StoredWebhook, id str
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now()
+	now := s.Wall()
 	signature, err := signer.Sign(id, now, body)
 	if err != nil {
 		return nil, err

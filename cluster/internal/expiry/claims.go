@@ -50,6 +50,20 @@ func (e *Expirer) housekeep(ctx context.Context) error {
 	if err := e.trimAudit(ctx, now); err != nil {
 		return fmt.Errorf("trim the audit log: %w", err)
 	}
+	return e.resumeUsage(ctx, now)
+}
+
+// resumeUsage rewinds the usage that a wrong clock has counted into the future.
+func (e *Expirer) resumeUsage(ctx context.Context, now time.Time) error {
+	for _, name := range e.State.UsageAhead(now) {
+		if namespace, _ := e.State.Namespace(name); now.Before(namespace.Created) && e.Clock.Alone() {
+			continue // more likely this clock was reset, and the usage is right
+		}
+		if _, err := e.Agreement.Propose(ctx, state.PutNamespaceCommand{Name: name, Mode: state.PutRewind, At: now}); err != nil {
+			return fmt.Errorf("rewind the usage of namespace %s: %w", name, err)
+		}
+		e.Logger.Warn("a wrong clock had counted usage into the future; counting resumes", "namespace", name)
+	}
 	return nil
 }
 
