@@ -73,6 +73,8 @@ type AddedOutput struct {
 	Size        uint64    `json:"size,omitempty"` // cumulative size of the DAG
 	Allocations []peer.ID `json:"allocations,omitempty"`
 	Copies      int       `json:"copies,omitempty"` // for a root, the number of peers known to have a complete copy when the add returned
+	// Warning names, for a root that was already pinned, the requested options that are not in effect.
+	Warning string `json:"warning,omitempty"`
 
 	// The remaining fields are reported only through the Kubo RPC API.
 	Blocks uint64      `json:"-"` // number of blocks in a CAR

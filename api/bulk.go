@@ -81,6 +81,7 @@ type bulkJSON struct {
 	Timestamp   any `json:"timestamp"`
 	Revision    any `json:"revision"`
 	Namespace   any `json:"namespace"` // a line always acts in the caller's namespace
+	Warning     any `json:"warning"`
 	Blocks      any `json:"blocks"`
 	Bytes       any `json:"bytes"`
 	// Set on the first and last pin of an export.
@@ -284,4 +285,6 @@ type BulkResult struct {
 	Pin   Pin `codec:",omitempty"`
 	Index uint64
 	Err   *Error `codec:",omitempty"`
+	// Warning is as in PinResult.
+	Warning string `json:",omitempty" codec:",omitempty"`
 }

@@ -14,6 +14,8 @@ type Explanation struct {
 	// Former lists up to 4 former holders, most recent first. It covers only changes that the queried
 	// peer has seen since it started.
 	Former []FormerHolder `json:"former,omitempty"`
+	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
+	OtherNamespaces []string `json:"other_namespaces,omitempty"`
 }
 
 // FormerHolder is a peer that used to hold a pin.

@@ -33,6 +33,8 @@ type ReplicaCounts struct {
 	Failed    uint64 `json:"failed"`    // the last attempt failed, and will be repeated
 	// Unavailable counts the replicas of peers that are down, removed or without a current report.
 	Unavailable uint64 `json:"unavailable"`
+	// TenantFailed is the part of Failed that only tenants can fix: content that the cluster never had.
+	TenantFailed uint64 `json:"tenant_failed,omitempty"`
 }
 
 // Capacity is the storage of one or more peers.
@@ -88,6 +90,8 @@ type Workload struct {
 	Pinned, Pinning, Queued, Failed uint64        // the peer's replicas by status
 	Total                           Throughput    // since the process started
 	Uptime                          time.Duration // since the first report of the process
+	// TenantFailed is as in ReplicaCounts. It is 0 from older versions.
+	TenantFailed uint64 `json:",omitempty"`
 }
 
 // HistoryRange selects the samples of an Overview.

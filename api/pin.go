@@ -177,4 +177,6 @@ type PinResult struct {
 	Pin   Pin
 	Index uint64
 	Claim *Claim `json:",omitempty"` // the claim record that was written or removed, if any
+	// Warning says what the caller may expect and did not get, such as an option that is not in effect.
+	Warning string `json:",omitempty" codec:",omitempty"`
 }

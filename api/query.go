@@ -73,7 +73,8 @@ func (f PinFilter) SelectsAll() bool {
 }
 
 // ReadPoint is the consistency level of a read. The zero value reads the queried peer's local
-// pinset, including all writes made through that peer.
+// pinset, including all writes made through that peer. The REST API also includes all other
+// acknowledged writes, as long as the peer has a leader.
 type ReadPoint struct {
 	Consistent bool   // include every write acknowledged by any peer before the read
 	Index      uint64 // include every write up to this log index

@@ -27,10 +27,12 @@ type UnpinPreview struct {
 	Pin       Pin  `json:"pin"`       // the pin that would be removed
 	Protected bool `json:"protected"` // whether unpinning requires force
 	// LastCopy is true if no other pin covers the content, so that the next GC would delete it
-	// permanently; null if checking would have taken too long.
+	// permanently; null if that is unknown. The pins of other namespaces count only for administrators.
 	LastCopy *bool `json:"last_copy"`
 	// KeptBy is another pin whose DAG contains the content.
 	KeptBy *Cid `json:"kept_by,omitempty"`
+	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
+	OtherNamespaces []string `json:"other_namespaces,omitempty"`
 
 	Line int    `json:"-"` // line number in the bulk write
 	Cid  Cid    `json:"-"` // the requested CID

@@ -25,6 +25,9 @@ type Verdict struct {
 	Problems []HealthProblem `json:"problems"` // worst first; empty only if the cluster is healthy
 	// Activities is what the cluster is doing on its own or on request. They do not affect Status.
 	Activities []Activity `json:"activities"`
+	// TenantProblems lists the failures that only the owners of other namespaces than the default one can fix,
+	// such as pins over quota. Their status is healthy.
+	TenantProblems []HealthProblem `json:"tenant_problems,omitempty"`
 }
 
 // Healthy reports whether the cluster is known to have no problem.
@@ -32,8 +35,8 @@ func (v Verdict) Healthy() bool { return v.Status == HealthHealthy }
 
 // HealthProblem is one reason why the cluster is not healthy.
 type HealthProblem struct {
-	// Name is the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors and
-	// removed_holders.
+	// Name is the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors,
+	// removed_holders and webhooks.
 	Name     string       `json:"name"`
 	Status   HealthStatus `json:"status"`             // unknown, degraded or critical
 	Peer     peer.ID      `json:"peer,omitempty"`     // absent if the problem concerns the cluster
@@ -51,6 +54,7 @@ const (
 	ProblemNoQuorum       = "no_quorum"       // the leader did not confirm that it has a quorum
 	ProblemPinErrors      = "pin_errors"      // replicas have the status pin_error
 	ProblemRemovedHolders = "removed_holders" // replicas are still allocated to removed peers
+	ProblemWebhooks       = "webhooks"        // webhooks of tenants are failing
 )
 
 // Activity is work in progress, such as a repair or a drain.
