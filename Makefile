@@ -18,7 +18,7 @@ CGO       ?= 0
 
 RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
 
-.PHONY: build dist packages image install compose test slow race e2e torture busy compat bacalhau release-check sim fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e deployment torture busy compat bacalhau release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -65,6 +65,9 @@ race: ## the same with the race detector; packages without tests are not built
 
 e2e: build ## real processes, one package at a time: they share ports and cores
 	go test -tags e2e -count 1 -p 1 -timeout 30m -v ./test/...
+
+deployment: build ## three public peers behind nginx, in network namespaces, until Ctrl-C; needs root
+	BY_HAND=1 E2E_BIN=$(CURDIR)/bin go test -tags e2e -count 1 -timeout 0 -v -run '^TestDeploymentByHand$$' ./test/e2e
 
 compat: ## the Go clients of IPFS Cluster and of Kubo against three peers; they are separate modules
 	cd test/compat/clusterclient && go test -count 1 -timeout 15m .

@@ -17,29 +17,13 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
-// kuboCLI builds the unmodified ipfs command of the Kubo version in go.mod. It uses a copy of
-// go.mod, because the command needs additional modules.
+// kuboCLI returns the path of the unmodified ipfs command.
 func kuboCLI(t testing.TB) string {
 	t.Helper()
-	dir := t.TempDir()
-	for _, name := range []string{"go.mod", "go.sum"} {
-		data, err := os.ReadFile(filepath.Join(repoRoot, name))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), data, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	bin := filepath.Join(dir, "ipfs")
-	build := exec.Command("go", "build", "-mod=mod", "-modfile="+filepath.Join(dir, "go.mod"), "-o", bin, "github.com/ipfs/kubo/cmd/ipfs")
-	build.Dir = repoRoot
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Skipf("the ipfs command cannot be built here: %v\n%s", err, out)
-	}
-	return bin
+	return fixture.KuboProgram(t)
 }
 
 // kuboUser runs ipfs commands.

@@ -1,0 +1,102 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
+)
+
+// deploy starts three public peers behind nginx. env has further settings, as NAME=VALUE.
+func deploy(t testing.TB, env ...string) *fixture.Deployment {
+	t.Helper()
+	return fixture.Start(t, fixture.Options{Bin: filepath.Dir(serviceBin), Dir: workDir(t), Env: env})
+}
+
+// The shipped nginx configuration spreads every API over all peers, and hides the loss of one.
+func TestNginxConfiguration(t *testing.T) {
+	t.Parallel()
+	d := deploy(t)
+	root := d.Alice.Shell(`mkdir site; echo hello >'site/a b%2F?.txt'; cluster-ctl add -r -Q site`)
+	readAll := `file=/ipfs/` + root + `/a%20b%252F%3F.txt
+		for _ in 1 2 3; do
+			curl -fsS "$CLUSTER_URL/content/file$file" | grep hello
+			curl -fsS "$GATEWAY_URL$file" | grep hello
+			curl -fsS -X POST "$PROXY_URL/api/v0/cat?arg=$file" | grep hello
+			curl -fsS "$PINNING_URL/pins" | grep '"count":1'
+		done`
+	d.Alice.Shell(readAll)
+	secret := d.Bob.Shell(`url=$(cluster-ctl upload-url create --max-size 1MiB)
+		curl -q -fsS -o /dev/null -d text "$CLUSTER_URL/upload/${url##*/}"; echo "${url##*/}"`)
+	d.Admin.Shell(`echo kept | ipfs files write --create /note; for _ in 1 2 3; do ipfs files read /note | grep kept; done`)
+	log := d.AccessLog()
+	if strings.Contains(log, secret) {
+		t.Error("the access log has the secret of an upload URL")
+	}
+	for _, p := range d.Peers {
+		for _, port := range []int{9094, 9095, 9097, 8080} {
+			if !strings.Contains(log, fmt.Sprintf(`"%s:%d" "200"`, p.IP, port)) {
+				t.Errorf("port %d of %s served no request", port, p.Name)
+			}
+		}
+	}
+	d.Outside.Shell(`ipfs cat '` + root + `/a b%2F?.txt' | grep hello`)
+
+	lost := d.Peers[2]
+	checkCuts(t, d, lost)
+	lost.CutOff()
+	d.Alice.Shell(`for _ in 1 2 3; do curl -fsS "$CLUSTER_URL/version"; done`)
+	lost.Kill()
+	d.Heal()
+	d.Alice.Shell(readAll)
+}
+
+// checkCuts checks that each fault of the network takes effect, since tests would also pass without it.
+func checkCuts(t *testing.T, d *fixture.Deployment, p *fixture.Peer) {
+	t.Helper()
+	for name, cut := range map[string]func(){
+		"CutOff": d.Bob.CutOff, "CutFrom": func() { p.CutFrom(d.Bob.Machine) }, "CutPort": func() { p.CutPort(9094) },
+	} {
+		cut()
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		if conn, err := d.Bob.Dial(ctx, "tcp", p.IP+":9094"); err == nil {
+			conn.Close()
+			t.Errorf("the peer is reachable after %s", name)
+		}
+		cancel()
+		d.Heal()
+		d.Bob.Run("curl", "-fsS", "http://"+p.IP+":9094/version")
+	}
+}
+
+// TestDeploymentByHand keeps a deployment running until it is interrupted.
+func TestDeploymentByHand(t *testing.T) {
+	if os.Getenv("BY_HAND") == "" {
+		t.Skip("run 'make deployment'")
+	}
+	ctx, stop := signal.NotifyContext(t.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	begun := time.Now()
+	d := deploy(t)
+	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
+		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine} {
+		words := m.Command(ctx, "env", append([]string{"-i"}, m.Env...)...).Args
+		script := "#!/bin/sh\nexec '" + strings.Join(words, "' '") + `' "TERM=$TERM" "${@:-bash}"` + "\n"
+		if err := os.WriteFile(m.Home+".sh", []byte(script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		fmt.Printf("%-12s %s.sh [COMMAND]\n", m.IP, m.Home)
+	}
+	fmt.Printf("%+v\noutside Kubo: %s\nlogin: %s:%s\nready after %.1f s; end it with Ctrl-C or kill %d\n",
+		d.URL, d.Outside.Addr, fixture.AdminUser, fixture.AdminPassword, time.Since(begun).Seconds(), os.Getpid())
+	<-ctx.Done()
+}
