@@ -75,6 +75,8 @@ type UsageReport struct {
 	Usage     NamespaceUsage `json:"usage"`
 	Quota     Quota          `json:"quota"`
 	Days      []DailyUsage   `json:"days"` // oldest first; the last day may be incomplete
+	// ReservedBytes is the part of the quota that unfinished resumable uploads set aside; absent if there are none.
+	ReservedBytes uint64 `json:"reserved_bytes,omitempty"`
 }
 
 // DailyUsage is the storage that a namespace used on one day.

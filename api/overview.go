@@ -20,7 +20,7 @@ type Overview struct {
 	// Repair is the leader's progress with repairs, drains and rebalancing; absent if the leader has not
 	// answered recently. Only administrators get the `blocked` texts, which can name pins.
 	Repair  *Repair  `json:"repair,omitempty"`
-	History []Sample `json:"history"` // oldest first; starts when this peer's process does
+	History []Sample `json:"history"` // oldest first; the leader's record, or without a leader this peer's
 }
 
 // ReplicaCounts counts replicas by status. A pin with three holders counts three times. When the

@@ -3,6 +3,8 @@ package api
 import (
 	"strings"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // UploadURL lets its holder add content once, without other credentials.
@@ -38,3 +40,41 @@ const (
 	HeaderUploadSize   = "X-Cluster-Size"   // see AddedOutput.Size
 	HeaderUploadCopies = "X-Cluster-Copies" // see AddedOutput.Copies
 )
+
+// HeaderIgnoredMetadata lists the keys of Upload-Metadata that have the name of an add option but not a
+// value of it, and so are only stored.
+const HeaderIgnoredMetadata = "X-Cluster-Ignored-Metadata"
+
+// Upload is a resumable upload.
+type Upload struct {
+	ID        string    `json:"id"`
+	Namespace string    `json:"namespace"`
+	Peer      peer.ID   `json:"peer"`               // the peer that stores the bytes received
+	Filename  string    `json:"filename,omitempty"` // absent if the client gave none
+	Size      uint64    `json:"size"`               // length in bytes, all of which is reserved from the quota
+	Offset    uint64    `json:"offset"`             // bytes received
+	ExpiresAt time.Time `json:"expires_at"`         // a day after the last write
+}
+
+// UploadQuery selects resumable uploads in a call between peers.
+type UploadQuery struct {
+	Namespace string // or AllNamespaces
+	UploadID  string // selects one upload, even a finished one; empty selects all unfinished ones
+}
+
+// UploadRequest is a request of the tus protocol that a peer relays to the one that has the upload.
+type UploadRequest struct {
+	Caller Caller
+	ID     string
+	Method string
+	Header map[string][]string
+	Length int64 // of the body; -1 if unknown
+}
+
+// UploadResponse is the response to an UploadRequest.
+type UploadResponse struct {
+	Status int
+	Header map[string][]string
+	Body   []byte
+	Err    *Error // if set, it is sent instead
+}

@@ -29,7 +29,7 @@ func daemonCommand(p program) *cli.Command {
 		Usage: "Run the peer in the foreground",
 		Description: "The HTTP APIs start immediately and return 503 until the peer is ready. SIGTERM or Ctrl-C shuts the peer down " +
 			"gracefully; a second signal exits immediately, which is also safe. SIGHUP reloads http.users, http.allowed_hosts, " +
-			"http.client_ca, the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
+			"http.trusted_proxies, http.client_ca, the TLS certificate files and log.level. Under systemd, use Type=notify, and WatchdogSec= to restart an " +
 			"unresponsive peer.\n\n" +
 			"With --init, an empty data directory is first initialized as a peer of the deployment whose secret is in " +
 			"$CLUSTER_SECRET or in the file $CLUSTER_SECRET_FILE. An existing peer starts only if it was created with that secret; " +

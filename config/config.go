@@ -44,6 +44,8 @@ type Config struct {
 	UploadPause  time.Duration
 	AccessLog    bool // log every HTTP request
 
+	TrustedProxies []string // addresses and ranges of reverse proxies; see ProxyRanges
+
 	AuditRetention time.Duration // how long audit records are kept; 0: for ever
 
 	IPFSNode          string // address of an external node (see NodeURL); "": embedded node

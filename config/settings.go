@@ -43,6 +43,7 @@ var settings = []setting{
 	{"http.client_ca", "PEM file of certificate authorities for mutual TLS. A client with a certificate from one of them needs no password. If http.users is not set, only such clients can use the HTTP APIs.", func(c *Config) any { return &c.ClientCA }},
 	{"http.insecure", "Allow the HTTP APIs to listen on non-loopback addresses without credentials.", func(c *Config) any { return &c.Insecure }},
 	{"http.allowed_hosts", "Additional host names that clients may use for this peer (the Host header), such as peer0:9094.", func(c *Config) any { return &c.AllowedHosts }},
+	{"http.trusted_proxies", "IP addresses or ranges of reverse proxies, such as 10.0.0.5 or 10.1.0.0/16. X-Forwarded-For, X-Forwarded-Proto, X-Forwarded-Host and X-Forwarded-Prefix then count from these and from no other sender, and limits and logs use the client's address. 127.0.0.1 includes Unix sockets.", func(c *Config) any { return &c.TrustedProxies }},
 	{"http.upload_pause", "Abort an upload if the client sends nothing for this long. Raise it for sources that pause.", func(c *Config) any { return &c.UploadPause }},
 	{"http.access_log", "Log one line for each HTTP request, at level info: API, principal, namespace, client address, method, route, status, bytes and duration.", func(c *Config) any { return &c.AccessLog }},
 	{"audit.retention", "How long the audit log keeps its records; 0 keeps them for ever. The leader's value applies.", func(c *Config) any { return &c.AuditRetention }},

@@ -10,11 +10,16 @@ import (
 
 // WebhookRanges returns the address ranges of webhooks.allow. An error names every invalid entry.
 func (c Config) WebhookRanges() ([]netip.Prefix, error) {
+	return parseRanges("webhooks.allow", c.WebhooksAllow)
+}
+
+// parseRanges parses the entries of the setting key.
+func parseRanges(key string, entries []string) ([]netip.Prefix, error) {
 	var ranges []netip.Prefix
 	var p problems
-	for _, text := range c.WebhooksAllow {
+	for _, text := range entries {
 		prefix, err := parseRange(strings.TrimSpace(text))
-		if p.check("webhooks.allow", err); err == nil {
+		if p.check(key, err); err == nil {
 			ranges = append(ranges, prefix)
 		}
 	}

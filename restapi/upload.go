@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
@@ -128,23 +128,9 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	grant.Query = q.values.Encode()
 	created, err := u.uploads.CreateURL(r.Context(), grant, expiry)
-	created.URL = baseURL(r) + created.Path
+	created.URL = forwarded.BaseURL(r) + created.Path
 	w.Header().Set("Cache-Control", "no-store")
 	u.respond(w, r, created, err)
-}
-
-// baseURL returns the scheme and host to which the client sent r. The headers of a reverse proxy are
-// safe to believe, because the result goes only to that client.
-func baseURL(r *http.Request) string {
-	first := func(header string) string {
-		value, _, _ := strings.Cut(r.Header.Get(header), ",")
-		return strings.TrimSpace(value)
-	}
-	scheme := "http"
-	if r.TLS != nil || first("X-Forwarded-Proto") == "https" {
-		scheme = "https"
-	}
-	return scheme + "://" + cmp.Or(first("X-Forwarded-Host"), r.Host)
 }
 
 func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {

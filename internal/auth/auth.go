@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,6 +18,7 @@ type Config struct {
 	Users    map[string]string // user name to password or bcrypt hash
 	Clients  *ClientCAs        // CAs whose certificates are accepted instead of a password; may be nil
 	Hosts    []string          // Host header names accepted when no credentials are configured, besides localhost and IP addresses
+	Proxies  []netip.Prefix    // reverse proxies whose X-Forwarded headers are believed
 	TokenKey []byte            // secret shared by all peers; if empty, access tokens are not accepted
 }
 

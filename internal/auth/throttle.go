@@ -163,7 +163,8 @@ func (f *failures) delay() time.Duration {
 	return min(maxDelay, initialDelay<<(f.count-freeAttempts-1))
 }
 
-// remoteAddress returns the key by which a request is throttled. It ignores X-Forwarded-For.
+// remoteAddress returns the key by which a request is throttled.
+// Behind a trusted proxy, RemoteAddr is already the client's.
 func remoteAddress(r *http.Request) netip.Prefix {
 	addr, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
@@ -73,13 +74,18 @@ func checkHost(policy *auth.Policy, r *http.Request) *api.Error {
 	if policy.Required() || isSafeHost(policy, r) {
 		return nil
 	}
-	return api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", r.Host)
+	host := r.Host
+	if policy.AllowsHost(host) {
+		host = forwarded.ReceivedHost(r)
+	}
+	return api.Errorf(api.CodeForbidden, "host name %q is not allowed; add it to http.allowed_hosts, or use the peer's IP address", host)
 }
 
 // isSafeHost reports whether r cannot be the result of DNS rebinding, in which a web page
 // reaches a peer that requires no credentials through a DNS name of its own.
 func isSafeHost(policy *auth.Policy, r *http.Request) bool {
-	return unreachableByBrowsers(r) || policy.AllowsHost(r.Host)
+	// A page in a browser on a proxy's machine can set X-Forwarded-Host, but not Host.
+	return unreachableByBrowsers(r) || policy.AllowsHost(r.Host) && policy.AllowsHost(forwarded.ReceivedHost(r))
 }
 
 // serveOpen serves a route that needs no credentials. A caller without the metrics scope gets the

@@ -53,8 +53,9 @@ type limitListener struct {
 	limits         Limits
 	idleTimeout    time.Duration // for writes
 	writeRejection func(net.Conn)
-	encrypted      bool   // connections are already encrypted (libp2p) and need no TLS
-	onReject       func() // called for each rejected connection; may be nil
+	encrypted      bool                // connections are already encrypted (libp2p) and need no TLS
+	onReject       func()              // called for each rejected connection; may be nil
+	isProxy        func(net.Addr) bool // selects the addresses that have only the total limit; may be nil
 	rejections     sync.WaitGroup
 
 	mu           sync.Mutex
@@ -94,6 +95,9 @@ func (l *limitListener) Accept() (net.Conn, error) {
 // admit registers a connection, evicting an idle one if needed. It returns nil if there is no slot.
 func (l *limitListener) admit(raw net.Conn) *conn {
 	c := &conn{Conn: raw, listener: l, from: addressOf(raw.RemoteAddr())}
+	if c.from.IsValid() && l.isProxy != nil && l.isProxy(raw.RemoteAddr()) {
+		c.from = netip.Prefix{}
+	}
 	l.mu.Lock()
 	addr := l.byAddr[c.from]
 	if addr == nil {

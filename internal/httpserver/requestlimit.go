@@ -29,7 +29,12 @@ func (a *API) limitRequests(next http.Handler) http.Handler {
 	if a.PerClient <= 0 {
 		return next
 	}
-	s := &clientLimiter{limit: a.PerClient, running: map[netip.Prefix]int{}}
+	return a.limitPerClient(a.PerClient, next)
+}
+
+// limitPerClient is middleware that refuses a request if its client has limit others running.
+func (a *API) limitPerClient(limit int, next http.Handler) http.Handler {
+	s := &clientLimiter{limit: limit, running: map[netip.Prefix]int{}}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		client := clientAddress(r)
 		if !s.acquire(client) {
@@ -115,7 +120,8 @@ func (s *clientLimiter) release(client netip.Prefix) {
 // clientAddress returns the address by which a client is limited. For a request from a loopback,
 // private or Unix socket address, it uses the last entry of X-Forwarded-For, which is the one the
 // proxy saw. The header is not trusted from public addresses. For direct local clients the result
-// is invalid, meaning no limit.
+// is invalid, meaning no limit. If proxies are configured, behindProxies has removed the header of
+// every other sender.
 func clientAddress(r *http.Request) netip.Prefix {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	own := err != nil || from.Addr().Unmap().IsLoopback()

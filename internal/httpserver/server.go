@@ -67,8 +67,7 @@ type API struct {
 	Pages *Pages
 	// Anonymous disables the credential, Host and Origin checks, for an API that is public and read-only.
 	Anonymous bool
-	// PerClient limits the concurrent requests of one client; 0 means no limit. Clients behind a local
-	// or private reverse proxy are identified by X-Forwarded-For.
+	// PerClient limits the concurrent requests of one client; 0 means no limit. See clientAddress.
 	PerClient int
 	// MaxConcurrent limits the concurrent requests of all clients; 0 means no limit. Each request holds
 	// memory for as long as its client takes to read the response.
@@ -111,7 +110,7 @@ func Open(a API, shared Shared) (*Server, error) {
 	}
 	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s)))
 	s.server = &http.Server{
-		Handler:           s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner)),
+		Handler:           s.behindProxies(s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner))),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
@@ -138,6 +137,7 @@ func (s *Server) listen() error {
 	add := func(l net.Listener, encrypted bool) {
 		ll := newLimitListener(l, limits, timeouts.Idle, func(c net.Conn) { s.rejectConn(c, encrypted) })
 		ll.encrypted, ll.onReject = encrypted, func() { a.reportRefused(RefusedConnections) }
+		ll.isProxy = func(from net.Addr) bool { return s.proxies().Trusts(from.String()) }
 		s.listeners = append(s.listeners, ll)
 	}
 	for _, text := range a.Listen {

@@ -43,7 +43,7 @@ func (s *Settings) Attach(guard *auth.Authenticator, certificate *httpserver.Cer
 	s.guard, s.certificate = guard, certificate
 }
 
-// Reload applies the users, allowed hosts, TLS certificate, client CAs and log level; other
+// Reload applies the users, allowed hosts, trusted proxies, TLS certificate, client CAs and log level; other
 // settings need a restart. Invalid settings change nothing and raise an alert until the next reload.
 func (s *Settings) Reload(load func() (config.Config, error)) {
 	s.mu.Lock()
@@ -63,6 +63,7 @@ func (s *Settings) apply(next config.Config) error {
 	merged := old
 	merged.Users, merged.AllowedHosts, merged.LogLevel = next.Users, next.AllowedHosts, next.LogLevel
 	merged.TLSCert, merged.TLSKey, merged.ClientCA = next.TLSCert, next.TLSKey, next.ClientCA
+	merged.TrustedProxies = next.TrustedProxies
 	// Validate against the current listeners, which a reload does not change.
 	if err := errors.Join(merged.Validate()...); err != nil {
 		return err
@@ -106,8 +107,11 @@ func (s *Settings) Conditions() []api.Condition {
 // signed with the cluster secret, so every peer accepts them.
 func Access(c config.Config, secret []byte) (auth.Config, error) {
 	a := auth.Config{Users: c.Users, Hosts: c.AllowedHosts, TokenKey: secret}
+	var err error
+	if a.Proxies, err = c.ProxyRanges(); err != nil {
+		return a, err
+	}
 	if c.ClientCA != "" {
-		var err error
 		if a.Clients, err = auth.LoadClientCAs(c.ClientCA); err != nil {
 			return a, fmt.Errorf("load the certificates in http.client_ca: %w", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
@@ -63,8 +64,7 @@ func describe(h http.Header, r *http.Request, e *entry) {
 		return
 	}
 	if r.Method == http.MethodPost {
-		// A relative location is also right behind a reverse proxy.
-		location := basePath + e.id
+		location := forwarded.Prefix(r) + basePath + e.id
 		if r.URL.Query().Has(route.NamespaceParam) {
 			location += "?" + url.Values{route.NamespaceParam: {e.record.Namespace}}.Encode()
 		}
