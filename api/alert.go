@@ -80,6 +80,8 @@ const (
 	AlertElections   = "elections"     // the leader changes often
 	AlertUnpins      = "unpins"        // a user's unpins exceeded the mass-unpin limit and are refused until confirmed
 
+	AlertExposed       = "exposed"         // the peer serves anyone, while other peers restrict access
+	AlertLink          = "link"            // the peer cannot reach another peer that is up
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 
 	AlertConnections  = "connections" // an HTTP API has reached its connection limit

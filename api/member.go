@@ -96,6 +96,8 @@ type JoinRequest struct {
 	Protocol   string // RPCProtocol of the new peer
 	Time       time.Time
 	IPFS       string // ID of the new peer's IPFS node; empty if it has none yet, and from older versions
+	// Inherits asks for JoinReply.Restrictions, which older versions cannot decode.
+	Inherits bool `json:",omitempty" codec:",omitempty"`
 }
 
 // Validate checks that the request has a peer ID, no empty address, and no oversized field.
@@ -111,6 +113,8 @@ func (r JoinRequest) Validate() error {
 type JoinReply struct {
 	ClusterID string
 	Members   []Member
+	// Restrictions are those that any member has. It is nil unless requested, and from older versions.
+	Restrictions *Restrictions `json:",omitempty" codec:",omitempty"`
 }
 
 // Standing is a peer's membership status, as reported to it by a member.

@@ -14,6 +14,7 @@ const (
 	ReasonNoProviders PinReason = "no_providers" // no reachable peer has the content
 	ReasonNoProgress  PinReason = "no_progress"  // the fetch received some blocks and then stalled
 	ReasonIncomplete  PinReason = "incomplete"   // no reachable peer has the remaining blocks, or the disk lost pinned blocks
+	ReasonUnanswered  PinReason = "unanswered"   // the fetch stalled, and a member that is up has not said whether it has the blocks
 	ReasonBadBlock    PinReason = "bad_block"    // a stored block is missing or does not match its CID
 	ReasonUndecodable PinReason = "undecodable"  // the DAG can never be pinned: its links cannot be decoded or exceed a limit
 	ReasonTooLarge    PinReason = "too_large"    // the pin exceeds its max-size or the peer's size limit per pin
@@ -27,7 +28,7 @@ const (
 // PinReasons returns all pin failure reasons.
 func PinReasons() []PinReason {
 	return []PinReason{ReasonNoProviders, ReasonNoProgress, ReasonIncomplete, ReasonBadBlock, ReasonUndecodable, ReasonTooLarge,
-		ReasonDiskFull, ReasonDenied, ReasonTimeout, ReasonNodeDown, ReasonInternal}
+		ReasonDiskFull, ReasonDenied, ReasonTimeout, ReasonNodeDown, ReasonInternal, ReasonUnanswered}
 }
 
 // ReasonOfSilence returns the reason for a fetch that stalled, given how many blocks of the pin are

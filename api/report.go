@@ -53,6 +53,10 @@ type PeerReport struct {
 	Replica *ReplicaReport `json:",omitempty"`
 	// Workload holds the peer's replica counts and throughput. It is nil from older versions.
 	Workload *Workload `json:",omitempty"`
+	// Restrictions are the peer's limits on access to content. Older versions report none.
+	Restrictions Restrictions `json:",omitzero" codec:",omitempty"`
+	// Introduced lists the addresses of outside IPFS nodes to which users have connected the peer's node.
+	Introduced []string `json:",omitempty" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`
