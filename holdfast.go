@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -23,13 +24,17 @@ type Options struct {
 	Dir string
 	// Join is a token from Peer.CreateToken or `cluster-service token create`. A new peer uses it to
 	// join that cluster; without a token, it bootstraps a new cluster. It is ignored if Dir already
-	// belongs to a cluster.
+	// belongs to a cluster. The new peer is private if the cluster is, unless ipfs.public is set.
 	Join string
 	// Settings override service.json in Dir, with the names and syntax that `cluster-service config
 	// show` prints, such as "restapi.listen": "/ip4/127.0.0.1/tcp/9094". The environment is not read.
 	Settings map[string]string
 	// Logger receives the peer's log. If it is nil, nothing is logged.
 	Logger *slog.Logger
+}
+
+func (o Options) loadSettings() (config.Effective, error) {
+	return datadir.LoadSettings(o.Dir, func(string) (string, bool) { return "", false }, o.Settings)
 }
 
 // Peer is one peer of a cluster. It is safe for concurrent use.
@@ -51,13 +56,14 @@ func New(opts Options) (*Peer, error) {
 	if opts.Dir == "" {
 		return nil, api.Errorf(api.CodeInvalid, "a peer needs a data directory: set Options.Dir")
 	}
-	settings, err := datadir.LoadSettings(opts.Dir, func(string) (string, bool) { return "", false }, opts.Settings)
+	settings, err := opts.loadSettings()
 	if err != nil {
 		return nil, err
 	}
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
+	opts.Settings = maps.Clone(opts.Settings) // read again after a join
 	p := &Peer{opts: opts, config: settings.Config, listener: newPipeListener(), ready: make(chan struct{}), ended: make(chan struct{})}
 	p.client, err = p.listener.client()
 	return p, err
@@ -140,7 +146,24 @@ func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Peer, error) {
 	if err := join.ByToken(ctx, p.opts.Dir, token, identity, p.config, api.Version{Version: version.Version}); err != nil {
 		return datadir.Peer{}, err
 	}
+	if err := p.inherit(); err != nil {
+		return datadir.Peer{}, err
+	}
 	return datadir.Load(p.opts.Dir)
+}
+
+// inherit applies the restrictions of the cluster that the peer has just joined.
+func (p *Peer) inherit() error {
+	settings, err := p.opts.loadSettings()
+	if err != nil {
+		return err
+	}
+	cluster, err := datadir.LoadInherited(p.opts.Dir)
+	for _, text := range join.Notes(cluster, p.config, settings.Config) {
+		p.opts.Logger.Warn(text)
+	}
+	p.config = settings.Config
+	return err
 }
 
 // Ready waits until the peer serves requests. It fails if Run returns first or ctx is done.

@@ -56,7 +56,7 @@ func daemonCommand(p program) *cli.Command {
 			}
 			p.limitMemory(os.DirFS("/"), logger)
 			defer p.tuneGC(1)()
-			dataDir, secret, err := p.openDataDir(c, settings.Config, logger)
+			dataDir, secret, err := p.openDataDir(c, &settings, logger)
 			if err != nil {
 				return err
 			}
@@ -146,8 +146,9 @@ func joinAddresses(c *cli.Context) (all []string) {
 }
 
 // openDataDir loads the data directory, which --init first initializes if it is empty. It also
-// returns the shared secret that admits peers (CLUSTER_SECRET), or nil without --init.
-func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Logger) (datadir.Peer, *join.Secret, error) {
+// returns the shared secret that admits peers (CLUSTER_SECRET), or nil without --init. If the
+// peer joins, it adds what is inherited to settings.
+func (p program) openDataDir(c *cli.Context, settings *config.Effective, logger *slog.Logger) (datadir.Peer, *join.Secret, error) {
 	dir := c.String("dir")
 	if !c.Bool("init") {
 		loaded, err := datadir.Load(dir)
@@ -158,6 +159,15 @@ func (p program) openDataDir(c *cli.Context, cfg config.Config, logger *slog.Log
 		return datadir.Peer{}, nil, err
 	}
 	deployment := join.Deployment{Secret: secret, Founder: c.String("founder"), Join: joinAddresses(c)}
-	entered, err := join.Enter(c.Context, dir, deployment, cfg, apiVersion(), logger)
+	before, _ := datadir.Load(dir) // zero for a new peer; Enter reports other errors
+	entered, err := join.Enter(c.Context, dir, deployment, settings.Config, apiVersion(), logger)
+	if err != nil || entered.Identity.ID == before.Identity.ID {
+		return entered, &secret, err
+	}
+	var notes []string
+	*settings, notes, err = p.settingsAfterJoin(c, settings.Config)
+	for _, text := range notes {
+		logger.Warn(text)
+	}
 	return entered, &secret, err
 }

@@ -90,6 +90,11 @@ func writeSettings(c *cli.Context, migrated map[string]any) error {
 	if _, err := os.Stat(filepath.Join(dir, datadir.ConfigFile)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+	return datadir.WriteSettings(dir, initialSettings(c, migrated))
+}
+
+// initialSettings returns the migrated settings together with those of the flags.
+func initialSettings(c *cli.Context, migrated map[string]any) map[string]any {
 	settings := map[string]any{}
 	maps.Copy(settings, migrated)
 	if name := c.String("peername"); name != "" {
@@ -98,7 +103,7 @@ func writeSettings(c *cli.Context, migrated map[string]any) error {
 	if c.Bool("private") {
 		settings["ipfs.public"] = false // the swarm still listens, for the nodes of other peers
 	}
-	return datadir.WriteSettings(dir, settings)
+	return settings
 }
 
 // dirHint returns the --dir flag to append to a suggested command, if it was set.

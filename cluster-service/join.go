@@ -5,11 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -22,6 +25,7 @@ func joinCommand(p program) *cli.Command {
 		ArgsUsage: "TOKEN",
 		Description: "Get TOKEN by running 'cluster-service token create' on a peer of the cluster; - reads it from standard input. " +
 			"Afterwards start the peer with 'cluster-service daemon'.\n\n" +
+			"If the cluster is private, or its gateways require credentials, the new peer inherits that unless its own settings say otherwise.\n\n" +
 			"Both machines must be able to reach each other's cluster.listen address (port 9096), which is loopback by default. " +
 			"Settings from the environment or --set are not saved, so give them to the daemon too.\n\n" +
 			"Example:\n  export CLUSTER_CLUSTER_LISTEN=/ip4/0.0.0.0/tcp/9096\n  cluster-service join TOKEN",
@@ -60,6 +64,8 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err != nil {
 		return err
 	}
+	_, err = os.Stat(filepath.Join(dir, datadir.ConfigFile))
+	createsSettings := errors.Is(err, os.ErrNotExist)
 	if err := writeSettings(c, migrated.Settings); err != nil {
 		return err
 	}
@@ -73,9 +79,33 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err := join.ByToken(c.Context, dir, token, identity, settings.Config, apiVersion()); err != nil {
 		return err
 	}
+	joined, notes, err := p.settingsAfterJoin(c, settings.Config)
+	if err != nil {
+		notes = append(notes, "correct this before starting the peer: "+err.Error())
+	}
+	for _, text := range notes {
+		fmt.Fprintln(p.err, "note:", text)
+	}
+	if createsSettings && settings.IPFSPublic && !joined.IPFSPublic { // after a rollback, only service.json is read
+		private := initialSettings(c, migrated.Settings)
+		private["ipfs.public"] = false
+		if err := datadir.WriteSettings(dir, private); err != nil {
+			return err
+		}
+	}
 	p.warnSmallDisks(c, settings.Config)
 	fmt.Fprintf(p.out, "peer %s admitted to cluster %s\n\nStart it with: cluster-service daemon%s\n", identity.ID, token.ClusterID, dirHint(c))
 	return nil
+}
+
+// settingsAfterJoin loads the settings with what the peer has inherited, and returns notes about that.
+func (p program) settingsAfterJoin(c *cli.Context, before config.Config) (config.Effective, []string, error) {
+	after, err := p.settings(c)
+	if err != nil {
+		return after, nil, err
+	}
+	cluster, err := datadir.LoadInherited(c.String("dir"))
+	return after, join.Notes(cluster, before, after.Config), err
 }
 
 func tokenCommand(p program) *cli.Command {

@@ -52,6 +52,7 @@ type Config struct {
 	IPFSNodeAuth      secret // user:password or token for the external node
 	IPFSRepo          string // directory of the IPFS repository; see Repository
 	IPFSPublic        bool   // join the public IPFS network
+	AllowMixed        bool   // this peer is meant to be public although others are private
 	IPFSSwarm         []string
 	IPFSAnnounce      []string
 	IPFSAdmit         []string // peer IDs of outside IPFS nodes that may connect to a private peer

@@ -29,7 +29,8 @@ type joinMessage struct {
 	Version    string        `json:"version"`
 	Protocol   string        `json:"protocol"`
 	Time       time.Time     `json:"time"`
-	IPFS       string        `json:"ipfs,omitempty"` // older versions reject a message with this field
+	IPFS       string        `json:"ipfs,omitempty"`     // older versions reject a message with this field
+	Inherits   bool          `json:"inherits,omitempty"` // likewise
 }
 
 type memberMessage struct {
@@ -42,8 +43,9 @@ type memberMessage struct {
 }
 
 type admittedMessage struct {
-	ClusterID string          `json:"cluster"`
-	Members   []memberMessage `json:"members"`
+	ClusterID    string            `json:"cluster"`
+	Members      []memberMessage   `json:"members"`
+	Restrictions *api.Restrictions `json:"restrictions,omitempty"` // only if the request has Inherits
 }
 
 type standingMessage struct {
@@ -53,13 +55,13 @@ type standingMessage struct {
 
 func newJoinMessage(r api.JoinRequest) *joinMessage {
 	return &joinMessage{Credential: r.Credential, ClusterID: r.ClusterID, Member: newMemberMessage(r.Member),
-		Version: r.Version, Protocol: r.Protocol, Time: r.Time, IPFS: r.IPFS}
+		Version: r.Version, Protocol: r.Protocol, Time: r.Time, IPFS: r.IPFS, Inherits: r.Inherits}
 }
 
 func (m *joinMessage) request() (api.JoinRequest, error) {
 	member, err := m.Member.member()
 	r := api.JoinRequest{Credential: m.Credential, ClusterID: m.ClusterID, Member: member,
-		Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS}
+		Version: m.Version, Protocol: m.Protocol, Time: m.Time, IPFS: m.IPFS, Inherits: m.Inherits}
 	if err == nil {
 		err = r.Validate()
 	}
@@ -90,7 +92,7 @@ func newJoinResponse(r Reply[api.JoinReply]) joinResponse {
 	if r.Err != nil {
 		return joinResponse{Error: r.Err}
 	}
-	out := &admittedMessage{ClusterID: r.Value.ClusterID, Members: []memberMessage{}}
+	out := &admittedMessage{ClusterID: r.Value.ClusterID, Members: []memberMessage{}, Restrictions: r.Value.Restrictions}
 	for _, m := range r.Value.Members {
 		out.Members = append(out.Members, newMemberMessage(m))
 	}
@@ -108,7 +110,7 @@ func (a joinResponse) into(out any) error {
 		if a.Join == nil {
 			return errors.New("the join protocol response has neither an error nor the requested result")
 		}
-		out.Value.ClusterID = a.Join.ClusterID
+		out.Value.ClusterID, out.Value.Restrictions = a.Join.ClusterID, a.Join.Restrictions
 		for _, m := range a.Join.Members {
 			member, err := m.member()
 			if err != nil {

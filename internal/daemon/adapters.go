@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/drainwarning"
+	"github.com/holdfast-ipfs/holdfast/internal/join"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -33,7 +34,21 @@ func (h clusterHandler) Whereabouts(_ context.Context, id peer.ID) (api.Member, 
 // joinHandler implements rpc.Joiner.
 type joinHandler struct {
 	rpc.Joiner
-	leaderless func(peer.ID) // records that the caller has no leader, which is why peers call Standing
+	leaderless   func(peer.ID) // records that the caller has no leader, which is why peers call Standing
+	restrictions func() api.Restrictions
+}
+
+func (j joinHandler) Join(ctx context.Context, request api.JoinRequest) (api.JoinReply, error) {
+	reply, err := j.Joiner.Join(ctx, request)
+	if err == nil && request.Inherits {
+		reply.Restrictions = new(j.restrictions())
+	}
+	return reply, err
+}
+
+// access compares this peer's restrictions with those of the other members.
+func (d *Daemon) access() join.Access {
+	return join.Access{Self: d.ID(), Config: d.opts.Config, WithView: d.monitor.WithView}
 }
 
 func (j joinHandler) Standing(ctx context.Context, id peer.ID) (api.Standing, error) {

@@ -67,6 +67,7 @@ func (d *Daemon) readIndex(ctx context.Context) (uint64, error) {
 func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
+	report.Restrictions = d.opts.Config.Restrictions()
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)
 	return report

@@ -275,7 +275,7 @@ func (d *Daemon) openMonitor() {
 		Wall:          d.seams.Wall,
 	})
 	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
-	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions)
+	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions, d.access().Conditions)
 	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
 		isolation := &peering.Isolation{Self: d.ID(), WithView: d.monitor.WithView, Reaches: d.node.Reaches, Opened: d.node.Ready()}
 		d.alertSources = append(d.alertSources, isolation.Conditions)
@@ -334,7 +334,7 @@ func (d *Daemon) openCluster() (err error) {
 	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
 	transport.Transport, err = d.seams.RPC(rpc.Services{
 		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf},
-		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless},
+		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest},
 		Tracker: d.cluster,
 		Monitor: d.monitor,
 		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},

@@ -38,7 +38,8 @@ type Deployment struct {
 
 // Enter prepares dir for a peer of the deployment. A new peer waits until a member admits it, or
 // bootstraps the cluster if it is the Founder. An existing peer is only checked against the secret,
-// unless it left after a scale-down, in which case it rejoins.
+// unless it left after a scale-down, in which case it rejoins. The caller must then load its
+// settings again, because a peer that joins inherits some.
 func Enter(ctx context.Context, dir string, d Deployment, c config.Config, version api.Version, logger *slog.Logger) (datadir.Peer, error) {
 	if err := datadir.EnsureDir(dir); err != nil {
 		return datadir.Peer{}, err
@@ -55,7 +56,7 @@ func enter(ctx context.Context, dir string, d Deployment, c config.Config, versi
 	if err := datadir.CheckComplete(dir); err != nil {
 		return datadir.Peer{}, err
 	}
-	e := candidate{deployment: d, cfg: c, version: version, logger: logger, ids: map[string]peer.ID{}}
+	e := candidate{dir: dir, deployment: d, cfg: c, version: version, logger: logger, ids: map[string]peer.ID{}}
 	info, err := datadir.LoadClusterInfo(dir)
 	if err == nil {
 		if !bytes.Equal(info.Secret, d.Secret.swarmKey()) {
@@ -83,6 +84,7 @@ func enter(ctx context.Context, dir string, d Deployment, c config.Config, versi
 
 // candidate is a new peer that is trying to get into its cluster.
 type candidate struct {
+	dir        string
 	deployment Deployment
 	identity   datadir.Identity
 	cfg        config.Config
@@ -213,11 +215,14 @@ func (e candidate) tryAddr(ctx context.Context, h host.Host, addr multiaddr.Mult
 	if err != nil {
 		return datadir.ClusterInfo{}, err
 	}
-	reply, err := rpc.NewClient(rpc.NewTransport(h)).AskToJoin(ctx, id, request)
+	reply, err := callMember(ctx, rpc.NewClient(rpc.NewTransport(h)), id, request)
 	if err != nil {
 		if waiting, _ := h.Peerstore().SupportsProtocols(id, waitingProtocol); len(waiting) > 0 {
 			return datadir.ClusterInfo{}, errWaiting
 		}
+		return datadir.ClusterInfo{}, err
+	}
+	if err := inherit(ctx, e.dir, h, e.cfg, reply); err != nil {
 		return datadir.ClusterInfo{}, err
 	}
 	return datadir.ClusterInfo{ID: reply.ClusterID, Secret: e.deployment.Secret.swarmKey(), Seeds: reply.Members}, nil

@@ -24,7 +24,8 @@ import (
 )
 
 // ByToken asks the members listed in a join token to admit this peer, and saves the cluster's
-// secret and members in dir. It is idempotent for the same token and identity.
+// secret, members and restrictions in dir; the caller must then load its settings again.
+// It is idempotent for the same token and identity.
 func ByToken(ctx context.Context, dir string, token Token, identity datadir.Identity, c config.Config, version api.Version) error {
 	info := datadir.ClusterInfo{ID: token.ClusterID}
 	var err error
@@ -43,6 +44,9 @@ func ByToken(ctx context.Context, dir string, token Token, identity datadir.Iden
 	request.ClusterID, request.IPFS = token.ClusterID, nodeID(c, dir)
 	reply, err := requestJoin(ctx, h, token, request)
 	if err != nil {
+		return err
+	}
+	if err := inherit(ctx, dir, h, c, reply); err != nil {
 		return err
 	}
 	info.Seeds = reply.Members
@@ -72,7 +76,7 @@ func openSwarm(identity datadir.Identity, secret []byte, c config.Config, versio
 func newJoinRequest(h host.Host, identity datadir.Identity, c config.Config, version api.Version, credential string) (api.JoinRequest, error) {
 	addresses, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: identity.ID, Addrs: h.Addrs()})
 	addresses = addresses[:min(len(addresses), api.MaxMemberAddresses)]
-	return api.JoinRequest{Credential: credential, Version: version.Version, Protocol: api.RPCProtocol, Time: time.Now(),
+	return api.JoinRequest{Credential: credential, Version: version.Version, Protocol: api.RPCProtocol, Time: time.Now(), Inherits: true,
 		Member: api.Member{ID: identity.ID, Name: c.PeerName, Addresses: addresses, CommandVersion: state.CommandVersion}}, err
 }
 
@@ -161,8 +165,12 @@ func callMember(ctx context.Context, client *rpc.Client, member peer.ID, request
 	defer cancel()
 	for {
 		reply, err := client.AskToJoin(ctx, member, request)
+		if api.CodeOf(err) == api.CodeInvalid && request.Inherits {
+			request.Inherits = false // older members reject this field
+			continue
+		}
 		if api.CodeOf(err) == api.CodeInvalid && request.IPFS != "" {
-			request.IPFS = "" // older members reject this field
+			request.IPFS = "" // and still older ones this
 			continue
 		}
 		if api.CodeOf(err) != api.CodeRateLimited || !backoff.Sleep(ctx, minBackoff) {

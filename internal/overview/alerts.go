@@ -40,6 +40,8 @@ var alertKinds = map[string]alertKind{
 	api.AlertStuck:         {summary: "some pins have no copy and cannot be fetched", remedy: "List them with 'cluster-ctl status --filter stuck', and add their content or unpin them."},
 	api.AlertMaintenance:   {summary: "a maintenance window needs attention", remedy: "End or extend it with 'cluster-ctl maintenance', or start the peer."},
 	api.AlertIsolated:      {summary: "the IPFS node of PEER reaches no other peer's node", remedy: "Open the IPFS swarm port, and check ipfs.announce."},
+	api.AlertLink:          {summary: "PEER cannot reach other peers that are up", remedy: "Open the cluster port between those machines, and check cluster.announce."},
+	api.AlertExposed:       {summary: "PEER serves content to anyone, unlike other peers", remedy: "Set ipfs.public and ipfs.gateway_auth as on the other peers, and restart it."},
 	api.AlertDamage:        {summary: "PEER has corrupt blocks", remedy: refetched},
 	api.AlertRead:          {summary: "PEER cannot read its disk", remedy: "Check the peer's disk and its open file limit."},
 	api.AlertGC:            {summary: "garbage collection fails on PEER", remedy: "Remove the cause, and run 'cluster-ctl ipfs gc'."},

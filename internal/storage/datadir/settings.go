@@ -31,7 +31,11 @@ func LoadSettings(dir string, environment func(string) (string, bool), flags map
 		gateway = config.GatewayRestricted
 	}
 	settings.SetGatewayDefault(gateway, marker)
-	return settings, nil
+	inherited, err := LoadInherited(dir)
+	if err == nil {
+		err = settings.Inherit(inherited, filepath.Join(dir, inheritedFile))
+	}
+	return settings, err
 }
 
 // predatesGatewayAuth reports whether no version with ipfs.gateway_auth has created or run the
