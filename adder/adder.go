@@ -212,6 +212,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	cluster, waits := a.deps.Cluster.(writeack.Cluster)
 	for i := range roots {
 		root, pin := &roots[i], pinned[roots[i].Cid.Cid].Pin
+		root.Warning = pinned[root.Cid.Cid].Warning
 		if !waits || s.plan.params.Local {
 			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+

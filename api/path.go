@@ -13,11 +13,13 @@ type Path string
 // /ipfs/, /ipns/ or /ipld/, or a URI such as ipfs://CID. It returns a CID if no resolution is
 // needed, and a Path otherwise. Errors have code invalid.
 //
+// The requestid of a Pinning Service API request stands for its CID.
+//
 // As in Kubo, ".", ".." and repeated slashes are cleaned, and all other characters, including
 // percent signs, are literal.
 func ParsePath(text string) (Cid, Path, error) {
 	if !strings.ContainsAny(text, "/:") { // fast path for a bare CID
-		id, err := DecodeCid(text)
+		id, err := decodeRoot(text)
 		return id, "", err
 	}
 	full := uriToPath(text)
@@ -42,7 +44,7 @@ func ParsePath(text string) (Cid, Path, error) {
 	case space == "ipns":
 		return Cid{}, Path(full), nil
 	}
-	root, err := DecodeCid(parts[1])
+	root, err := decodeRoot(parts[1])
 	if err != nil || len(parts) == 2 {
 		return root, "", err
 	}

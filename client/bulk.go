@@ -34,6 +34,17 @@ func (r BulkResult) Pin() (api.Pin, error) {
 	return pin, err
 }
 
+// Warning returns what a successful line did not achieve, or ""; see api.PinResult.
+func (r BulkResult) Warning() string {
+	var line struct {
+		Warning string `json:"warning"`
+	}
+	if bytes.Contains(r.JSON, []byte(`"warning":`)) {
+		_ = json.Unmarshal(r.JSON, &line) // Pin reports a malformed line
+	}
+	return line.Warning
+}
+
 // Preview decodes a successful result of PreviewUnpins.
 func (r BulkResult) Preview() (api.UnpinPreview, error) {
 	var preview api.UnpinPreview

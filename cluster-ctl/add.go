@@ -201,6 +201,7 @@ func (a *addRun) output(out api.AddedOutput) error {
 		return nil
 	}
 	a.last = out
+	a.warn(out.Warning)
 	if a.quieter {
 		return nil
 	}

@@ -152,6 +152,12 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 	} else {
 		b.failed++
 	}
+	if warning := result.Warning(); warning != "" {
+		_ = bar.Aside(func() error { // cannot fail
+			b.warn(fmt.Sprintf("line %d: %s", result.Line, warning))
+			return nil
+		})
+	}
 	if b.JSON {
 		data := result.JSON
 		if result.Err != nil {

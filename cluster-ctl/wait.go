@@ -86,7 +86,15 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 	if err != nil {
 		return err
 	}
+	p.warn(result.Warning)
 	return p.afterChange(c.Context, result.Pin, wait)
+}
+
+// warn prints a peer's warning, if there is one, to stderr.
+func (p *program) warn(text string) {
+	if text != "" {
+		p.Notef("warning: %s", show.Sentence(text))
+	}
 }
 
 // afterChange waits as w says after a pin or unpin, and prints the pin or its status.

@@ -402,6 +402,9 @@ func (c *Cluster) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error) 
 	return c.agreement.ReadAt(ctx, at)
 }
 
+// Refresh brings this peer's pinset up to date if it has a leader, and reports whether it did.
+func (c *Cluster) Refresh(ctx context.Context) bool { return c.agreement.Refresh(ctx) }
+
 // Barrier returns once this peer's pinset contains everything that was
 // acknowledged, by any peer, before the call. Errors: no_leader, unavailable.
 func (c *Cluster) Barrier(ctx context.Context) error { return c.agreement.Barrier(ctx) }

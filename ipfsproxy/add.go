@@ -36,6 +36,7 @@ type addEvent struct {
 	Mode       string `json:",omitempty"`
 	Mtime      int64  `json:",omitempty"`
 	MtimeNsecs int    `json:",omitempty"`
+	Warning    string `json:",omitempty" xml:",omitempty"` // not in Kubo; see api.AddedOutput
 }
 
 // text is our own format: Kubo has no text encoder for add events.
@@ -66,7 +67,7 @@ func (p *proxy) add(ctx context.Context, c *call, a *response) error {
 		if silent {
 			return nil
 		}
-		event := addEvent{Name: out.Name}
+		event := addEvent{Name: out.Name, Warning: out.Warning}
 		if out.Cid.Defined() {
 			event.Hash, event.Size = enc.encode(out.Cid.Cid), strconv.FormatUint(out.Size, 10)
 		} else {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // maxPinName is Kubo's limit on a pin name, in bytes.
@@ -90,6 +91,7 @@ func (p *proxy) pinAdd(ctx context.Context, c *call, a *response) error {
 		if err != nil {
 			return err
 		}
+		httproute.Warn(a.w.Header(), change.warning)
 		changes = append(changes, change)
 		out.Pins = append(out.Pins, enc.encode(found.Cid))
 	}
@@ -123,7 +125,7 @@ func (p *proxy) pin(ctx context.Context, c api.Cid, options api.PinOptions) (pin
 		return pinChange{}, errors.New("'to' cid was already recursively pinned")
 	}
 	result, err := p.deps.Service.Pin(ctx, api.PinRequest{Cid: c, Options: options, Keep: true})
-	return pinChange{pin: result.Pin, before: before}, err
+	return pinChange{pin: result.Pin, before: before, warning: result.Warning}, err
 }
 
 // errNotPinned has Kubo's text, which clients match.

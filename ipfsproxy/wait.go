@@ -31,7 +31,10 @@ func (f pinProgress) plus(blocks, bytes uint64) pinProgress {
 
 // pinChange is a pin that a request wrote and the pin it replaced, whose Cid is undefined if there was
 // none.
-type pinChange struct{ pin, before api.Pin }
+type pinChange struct {
+	pin, before api.Pin
+	warning     string // see api.PinResult
+}
 
 // await waits until each pin has enough complete copies (INV-COPIES), just as Kubo waits for the
 // blocks. Unless patient is set, it gives up when no block arrives for a while (see

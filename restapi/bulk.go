@@ -57,6 +57,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	}
 	out.trailer = func(h http.Header) { h.Set(headerIndex, strconv.FormatUint(index, 10)) }
 	if dry {
+		s.refresh(w, r)
 		err = sendAll(out, cancel, s.service.PreviewUnpins(ctx, s.dryRunLines(ctx, lines)), (*encoder).unpinPreview)
 	} else {
 		err = sendAll(out, cancel, s.service.Bulk(ctx, lines), func(e *encoder, result api.BulkResult) {
@@ -121,6 +122,11 @@ type bulkError struct {
 func (e *encoder) bulkResult(r api.BulkResult) {
 	if r.Err == nil {
 		e.pin(r.Pin)
+		if r.Warning != "" {
+			e.buf = append(e.buf[:len(e.buf)-1], `,"warning":`...)
+			e.text(r.Warning)
+			e.raw("}")
+		}
 		return
 	}
 	e.value(bulkError{errorBody{Code: r.Err.Code.HTTPStatus(), Message: r.Err.Message, Reason: r.Err.Code, Confirm: r.Err.Confirm}, r.Line,

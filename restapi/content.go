@@ -29,7 +29,7 @@ func (s *server) contentOperations() []operation {
 	get := func(name string, serve contentHandler, r route.Route) operation {
 		r.Scope, r.Reach = api.ScopeRead, route.AnyNamespace
 		r.Errors = []api.Code{api.CodeNotFound, api.CodeGone}
-		return op("GET", "/content/"+name+"/{space:ipfs|ipns}/{path:.+}", s.withContentPath(serve), r)
+		return op("GET", "/content/"+name+"/{space:ipfs|ipns}/{path:.+}", s.refreshed(s.withContentPath(serve)), r)
 	}
 	download := func(name string, serve contentHandler, summary string) operation {
 		return get(name, serve, route.Route{Summary: summary, Responses: []any{""}, Media: mediaBytes,

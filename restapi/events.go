@@ -29,7 +29,7 @@ func (s *server) eventOperations() []operation {
 	if s.config.Events == nil {
 		return nil
 	}
-	return []operation{op("GET", "/events", s.events, route.Route{
+	return []operation{op("GET", "/events", s.refreshed(s.events), route.Route{
 		Scope: api.ScopeRead, OrScope: api.ScopeMetrics, Reach: route.AnyNamespace,
 		Summary: "Streams events as server-sent events, starting with the next one. The header `Last-Event-ID` resumes a stream " +
 			"through any peer, and takes precedence over `after`. Pin and quota events need the scope `read`, alert events `metrics`, " +

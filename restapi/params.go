@@ -44,8 +44,8 @@ var sizeParam = route.Param{Name: "size", Kind: route.Bool,
 
 // readParams are accepted by every route that reads the pinset.
 var readParams = route.Set{Name: "consistency parameters", Params: []route.Param{
-	{Name: "consistent", Kind: route.Bool, Description: "include every write that was acknowledged before this request"},
-	{Name: "wait-index", Kind: route.Count, Description: "wait until this log index, the `X-Cluster-Index` of a write, is applied"},
+	{Name: "consistent", Kind: route.Bool, Description: "include every write that was acknowledged before this request, or fail; by default a peer without a leader answers from its own pinset"},
+	{Name: "wait-index", Kind: route.Count, Description: "wait until this log index, the `X-Cluster-Index` of a write, is applied, instead of asking the leader"},
 }}
 
 var forcePinParam = route.Param{Name: "force", Kind: route.Bool,

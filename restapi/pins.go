@@ -51,6 +51,7 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	if dry {
+		s.refresh(w, r)
 		s.previewUnpin(w, r, c)
 		return
 	}

@@ -83,7 +83,7 @@ func (s *server) storageOperations() []operation {
 				{Name: "for", Kind: route.Duration, Description: "length of the pause, such as `2h`, at most `720h`; default: `24h`"},
 			},
 			Responses: []any{[]api.Scrub{}}, Errors: scrubErrors}),
-		op("GET", "/pins/{cid}/proof", s.prove, route.Route{
+		op("GET", "/pins/{cid}/proof", s.refreshed(s.prove), route.Route{
 			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Challenges the holders of a pin and returns their signed storage proofs with the sampled blocks. " +
 				"Verify the result offline with `cluster-ctl proof verify`.",
@@ -91,7 +91,7 @@ func (s *server) storageOperations() []operation {
 				{Name: "nonce", Kind: route.Text, Description: "unpredictable string of 8 to 256 bytes that selects the blocks; default: random"},
 			},
 			Responses: []any{api.Proof{}}, Errors: []api.Code{api.CodeNotFound, api.CodeUnavailable}}),
-		op("GET", "/usage", s.usage, route.Route{
+		op("GET", "/usage", s.refreshed(s.usage), route.Route{
 			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; " +
 				"with one, the peers are queried for each pin.",

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
@@ -68,6 +69,7 @@ func (a *responder) respondWrite(w http.ResponseWriter, r *http.Request, result 
 		return
 	}
 	w.Header().Set(headerIndex, strconv.FormatUint(result.Index, 10))
+	route.Warn(w.Header(), result.Warning)
 	a.writePin(w, r, result.Pin)
 }
 

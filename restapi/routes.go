@@ -215,11 +215,11 @@ func (s *server) pinOperations() []operation {
 			Summary: "Resolves a path and pins the resulting CID.",
 			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
 			Errors: withCodes(allocateErrors, api.CodeNotFound, api.CodeProtected)}),
-		op("POST", "/pins/{cid}/recover", s.recoverOne, route.Route{
+		op("POST", "/pins/{cid}/recover", s.refreshed(s.recoverOne), route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Retries a pin now.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
-		op("POST", "/pins/{cid}/sync", s.recoverOne, route.Route{
+		op("POST", "/pins/{cid}/sync", s.refreshed(s.recoverOne), route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Former IPFS Cluster name of `POST /pins/{cid}/recover`.",
 			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
@@ -314,6 +314,9 @@ func (s *server) withReadPoint(o operation) operation {
 				return
 			}
 		}
+		if at == (api.ReadPoint{}) {
+			s.refresh(w, r)
+		}
 		index, err := s.service.ReadAt(r.Context(), at)
 		if err != nil {
 			s.fail(w, r, err)
@@ -323,4 +326,20 @@ func (s *server) withReadPoint(o operation) operation {
 		handle(w, r, q)
 	}
 	return o
+}
+
+// refreshed makes a handler that has no consistency parameters see the writes made through other peers.
+func (s *server) refreshed(serve handler) handler {
+	return func(w http.ResponseWriter, r *http.Request, q *query) {
+		s.refresh(w, r)
+		serve(w, r, q)
+	}
+}
+
+// refresh waits for the writes that a client behind a load balancer has made through other peers (INV-MINE).
+// Without a leader it warns instead.
+func (s *server) refresh(w http.ResponseWriter, r *http.Request) {
+	if s.config.Refresh != nil && !s.config.Refresh(r.Context()) {
+		route.Warn(w.Header(), "this peer could not catch up with a leader, so the response may lack recent writes")
+	}
 }

@@ -1,6 +1,7 @@
 package restapi
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -53,6 +54,9 @@ type Config struct {
 	Events Events
 	// Auditor, if not nil, records the administrative changes that succeed.
 	Auditor Auditor
+	// Refresh, if not nil, is called before a read that names no consistency. It brings the pinset up to date
+	// if it can, and reports whether it did.
+	Refresh func(context.Context) bool
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time
 }

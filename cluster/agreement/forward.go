@@ -108,6 +108,15 @@ const leaderPollInterval = 100 * time.Millisecond
 // forward calls the leader and cancels the call when another peer becomes leader. A call to a dead
 // or partitioned machine would otherwise take long to fail.
 func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there func(context.Context, peer.ID) (T, error)) (T, error) {
+	replaced := func() bool {
+		now, known := c.deps.Log.Leader()
+		return known && now != leader
+	}
+	return callUntil(ctx, replaced, func(ctx context.Context) (T, error) { return there(ctx, leader) })
+}
+
+// callUntil runs call, and cancels it once futile returns true.
+func callUntil[T any](ctx context.Context, futile func() bool, call func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	// Most calls end before the first check, and so start no goroutine.
@@ -115,7 +124,7 @@ func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there fun
 	watch := time.AfterFunc(leaderPollInterval, func() {
 		defer close(watched)
 		for again := true; again; again = backoff.Sleep(ctx, leaderPollInterval) {
-			if now, known := c.deps.Log.Leader(); known && now != leader {
+			if futile() {
 				cancel()
 			}
 		}
@@ -126,5 +135,5 @@ func forward[T any](ctx context.Context, c *Agreement, leader peer.ID, there fun
 			<-watched
 		}
 	}()
-	return there(ctx, leader)
+	return call(ctx)
 }

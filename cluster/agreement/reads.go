@@ -35,15 +35,46 @@ func (c *Agreement) ReadAt(ctx context.Context, at api.ReadPoint) (uint64, error
 	return c.deps.State.Applied(), nil
 }
 
+// refreshTimeout bounds how long Refresh waits for a leader that this peer knows and that does not answer.
+const refreshTimeout = 2 * time.Second
+
+// Refresh is a consistent read for callers that prefer a stale pinset to an error (INV-MINE). It does not wait
+// for an election, and reports whether the local pinset has every write that was acknowledged before the call.
+func (c *Agreement) Refresh(ctx context.Context) bool {
+	leaderless := func() bool {
+		_, known := c.deps.Log.Leader()
+		return !known
+	}
+	if leaderless() {
+		return false
+	}
+	_, err := callUntil(ctx, leaderless, func(ctx context.Context) (uint64, error) {
+		asking, cancel := context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+		index, err := c.pinsetIndex(asking)
+		if err != nil || index <= c.deps.State.Applied() {
+			return index, err
+		}
+		applying, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		return index, c.deps.Log.WaitApplied(applying, index)
+	})
+	return err == nil
+}
+
+// pinsetIndex returns an index that covers every acknowledged change of the pinset or the membership.
+func (c *Agreement) pinsetIndex(ctx context.Context) (uint64, error) {
+	if c.deps.Reads == nil {
+		return c.ReadIndex(ctx)
+	}
+	return c.indexFromLeader(ctx, c.deps.Reads.Index, func(ctx context.Context, _ peer.ID) (uint64, error) { return c.deps.Reads.Index(ctx) })
+}
+
 // awaitPinset waits until the local pinset contains every write that any peer acknowledged before the
 // call (INV-LINEAR). Unlike Barrier, it writes nothing and does not wait for entries that leave the
 // pinset and the membership as they are.
 func (c *Agreement) awaitPinset(ctx context.Context) error {
-	if c.deps.Reads == nil {
-		return c.Barrier(ctx)
-	}
-	remote := func(ctx context.Context, _ peer.ID) (uint64, error) { return c.deps.Reads.Index(ctx) }
-	index, err := c.indexFromLeader(ctx, c.deps.Reads.Index, remote)
+	index, err := c.pinsetIndex(ctx)
 	if err != nil {
 		return err
 	}

@@ -70,6 +70,8 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 	for i := range lines {
 		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
+		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
+			result.Warning = pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin})
 		}
 	}
 	return d.results, nil
@@ -238,9 +240,9 @@ func (d *bulkDecision) decideClaim(ctx context.Context, line *api.BulkLine, set 
 	if err != nil {
 		return nil, err
 	}
-	claim := cmd.Put[0]
+	claim := cmd.Put[len(cmd.Put)-1]
 	old, exists := set.Find(claim.Namespace, claim.ID.Key)
-	if exists && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
+	if exists && len(cmd.Put) == 1 && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
 		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) {
 		return nil, agreement.ErrNothingToDo
 	}

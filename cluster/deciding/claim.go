@@ -37,7 +37,7 @@ func (c *Decider) auditable(action string, by api.Caller) (string, api.Caller) {
 }
 
 // planClaim returns the command that stores the caller's claim (its request to pin the CID), as its
-// only Put, and the pin that satisfies all claims on that CID.
+// last Put, and the pin that satisfies all claims on that CID.
 func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.ClaimCommand, error) {
 	namespace, err := c.admitOptions(req.By, req.Options, req.Revision == 0)
 	if err != nil {
@@ -74,7 +74,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
-	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
+	cmd := set.Change(withAdopters(set, claim), nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
 	merged := *cmd.Pin
 	merged.UserAllocations = prefer

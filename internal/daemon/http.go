@@ -195,6 +195,7 @@ func (d *Daemon) openHandlers() {
 		Names:    names.New(d.node.RPC()),
 		Wall:     d.now,
 		Auditor:  d.cluster,
+		Refresh:  d.cluster.Refresh,
 		Logger:   d.loggerFor("restapi"),
 		Stopping: d.rest.Stopping(),
 		Spools:   d.spools,

@@ -5,11 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 
 	"github.com/gorilla/mux"
 )
@@ -50,6 +52,7 @@ func (s *server) createClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	route.Warn(w.Header(), result.Warning)
 	if result.Claim == nil { // this retries a request first made before the cluster was upgraded to support claims
 		s.respond(w, r, http.StatusAccepted, s.statusOf(r.Context(), result.Pin))
 		return
@@ -97,7 +100,23 @@ func (s *server) removeClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
+	route.Warn(w.Header(), s.stillPinned(r.Context(), claim.ID))
 	w.WriteHeader(http.StatusAccepted)
+}
+
+// stillPinned says why the CID of a request that was removed or replaced stays pinned in the caller's
+// namespace. It returns "" if nothing else is known to keep it.
+func (s *server) stillPinned(ctx context.Context, gone api.ClaimID) string {
+	claims, err := s.claims.ClaimsOn(ctx, gone.Cid)
+	claims = slices.DeleteFunc(claims, func(c api.Claim) bool { return c.ID == gone || isReplaced(c) })
+	switch {
+	case err != nil || len(claims) == 0:
+		return ""
+	case slices.ContainsFunc(claims, func(c api.Claim) bool { return c.Options.Protect }):
+		return fmt.Sprintf("%s stays pinned because it is protected; 'cluster-ctl pin rm --force' unpins it", gone.Cid)
+	}
+	return fmt.Sprintf("%s stays pinned for other requests or uploads (%d, such as the requestid %s); "+
+		"delete those too, or use 'cluster-ctl pin rm'", gone.Cid, len(claims), claims[0].ID)
 }
 
 // replaceClaim serves a replace request: it writes the new claim and marks the old one as replaced.
@@ -149,6 +168,10 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, api.Errorf(e.Code, "pin request %s was created, but the request that it replaces, %s, was not removed: %s", nextID, old.ID, e.Message))
 		return
 	}
+	if old.ID.Cid != nextID.Cid {
+		route.Warn(w.Header(), s.stillPinned(ctx, old.ID))
+	}
+	route.Warn(w.Header(), result.Warning)
 	s.respond(w, r, http.StatusAccepted, s.acceptedStatus(ctx, *result.Claim))
 }
 

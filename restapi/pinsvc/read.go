@@ -51,7 +51,7 @@ func parseList(r *http.Request) (api.PinSearch, error) {
 		return q, api.Errorf(api.CodeInvalid, "parameter name: longer than %d characters", maxName)
 	}
 	for _, text := range splitLists(values["cid"]) {
-		c, err := api.DecodeCid(text)
+		c, err := api.ParseCid(text)
 		if err != nil {
 			return q, api.Errorf(api.CodeInvalid, "parameter cid: %w", err)
 		}

@@ -1,0 +1,96 @@
+package deciding
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+)
+
+// withAdopters returns the Pinning Service API requests that take options from a primary claim of their
+// namespace, followed by that claim. A request takes only the replication and priority that it left to the
+// cluster, and only from a claim that keeps all of the content indefinitely, as the request does.
+func withAdopters(set claims.Set, primary api.Claim) (put []api.Claim) {
+	from := primary.Options
+	if primary.ID.Key != "" || !from.ExpireAt.IsZero() || from.Mode != api.ModeRecursive {
+		return []api.Claim{primary}
+	}
+	for _, old := range set.Of(primary.Namespace) {
+		request := old
+		if request.Inherited.Replication && !primary.Inherited.Replication {
+			lo, hi := &request.Options.ReplicationFactorMin, &request.Options.ReplicationFactorMax
+			*lo, *hi = fewer(*lo, from.ReplicationFactorMin), fewer(*hi, from.ReplicationFactorMax)
+		}
+		if request.Options.Priority == "" && from.Priority == api.PriorityLow {
+			request.Options.Priority = from.Priority
+		}
+		if request.ID.IsRequest() && !sameClaim(old, request) {
+			put = append(put, request)
+		}
+	}
+	return append(put, primary)
+}
+
+// fewer returns the replication factor that means fewer replicas.
+func fewer(a, b int) int {
+	if a == api.Everywhere || b == api.Everywhere {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// pinWarning names the requested options that the resulting pin of the caller's namespace does not have,
+// with the cause and the remedy. It returns "" if there is none.
+func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
+	kept := overridden(asked, &result.Pin.PinOptions)
+	if len(kept) == 0 {
+		return ""
+	}
+	cause := "this request never makes an existing pin keep less; use 'cluster-ctl pin add' to replace its options"
+	switch {
+	case asked.PinUpdate.Defined():
+		cause = "pin-update takes them from the other pin; pin it again without pin-update"
+	case result.Pin.Claimed && (result.Claim == nil || len(overridden(asked, &result.Claim.Options)) < len(kept)):
+		cause = "another pin request of this namespace needs more; they apply once it is deleted. " +
+			"The Pinning Service API lists the requests, and 'cluster-ctl pin rm' removes all"
+	}
+	return fmt.Sprintf("%s keeps %s. The requested values are not in effect, because %s", result.Pin.Cid, strings.Join(kept, ", "), cause)
+}
+
+// overridden describes the options of got that differ from those that asked sets.
+func overridden(asked, got *api.PinOptions) (out []string) {
+	switch {
+	case asked.ExpireAt.IsZero():
+	case got.ExpireAt.IsZero():
+		out = append(out, "no expiry")
+	case got.ExpireAt.Sub(asked.ExpireAt) > expirySlack:
+		out = append(out, "the expiry "+got.ExpireAt.UTC().Format(time.RFC3339))
+	}
+	if lo, hi := asked.ReplicationFactorMin, asked.ReplicationFactorMax; lo != 0 && lo != got.ReplicationFactorMin || hi != 0 && hi != got.ReplicationFactorMax {
+		out = append(out, fmt.Sprintf("the replication factors %d and %d", got.ReplicationFactorMin, got.ReplicationFactorMax))
+	}
+	if asked.Mode != "" && asked.Mode != got.Mode && !asked.Mode.Covers(got.Mode) {
+		out = append(out, "the mode "+string(got.Mode))
+	}
+	if asked.MaxSize != 0 && asked.MaxSize != got.MaxSize {
+		out = append(out, "a larger or no max-size")
+	}
+	if asked.Priority != "" && asked.Priority != got.Priority && (asked.Priority != api.PriorityNormal || got.Priority != "") {
+		out = append(out, "a higher priority")
+	}
+	if lacksAny(got.Require, asked.Require) || lacksAny(got.Avoid, asked.Avoid) || lacksAny(got.SpreadBy, asked.SpreadBy) {
+		out = append(out, "other placement constraints")
+	}
+	return out
+}
+
+// expirySlack is how much later than requested an expiry may be without a warning. A relative expiry is
+// converted by the clocks of different peers.
+const expirySlack = time.Second
+
+func lacksAny(have, wanted []string) bool {
+	return slices.ContainsFunc(wanted, func(tag string) bool { return !slices.Contains(have, tag) })
+}
