@@ -151,6 +151,12 @@ type PinInfoShort struct {
 	// UnprovenSince is when the peer first failed a storage proof for a pin that it reports as pinned,
 	// which makes the leader create another replica; nil if no proof is failing.
 	UnprovenSince *time.Time `json:"unproven_since,omitempty"`
+
+	// Shallow lists the peer's copies for the claims that are not recursive, shallowest first. Like Shared,
+	// it is sent only between peers, because it reveals the claims of other namespaces.
+	Shallow []ShallowCopy `json:"-" codec:",omitempty"`
+	// Shared reports that the peer has held the pin for several namespaces at once.
+	Shared bool `json:"-" codec:",omitempty"`
 }
 
 // Trusted returns the status as repair sees it: a replica that failed a storage proof counts as
