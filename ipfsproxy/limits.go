@@ -6,13 +6,15 @@ import (
 	"errors"
 	"io"
 	"mime"
-	"mime/multipart"
 	"net/http"
 	"strings"
 	"sync/atomic"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 const (
@@ -39,19 +41,22 @@ var (
 type blockWriter struct {
 	maxPart  int64 // max bytes per uploaded file; 0 if the node enforces the limit while reading
 	tooLarge error
+	decodes  bool // the node decodes each block
+	archives bool // the files are CARs
 }
 
 var blockWriters = map[string]blockWriter{
-	"block/put":             {maxBlockSize, errBigBlock},
-	"dag/put":               {maxDagInput, errBigDagInput},
-	"dag/import":            {},
+	"block/put":             {maxPart: maxBlockSize, tooLarge: errBigBlock},
+	"dag/put":               {maxPart: maxDagInput, tooLarge: errBigDagInput, decodes: true},
+	"dag/import":            {decodes: true, archives: true},
 	"object/patch/add-link": {},
 	"object/patch/rm-link":  {},
 }
 
 // limitBlocks is middleware that enforces maxBlockSize on requests normalized by kuborpc. The node
 // checks a block only after reading it (block put: after storing it), so uploads are cut off at the limit.
-func limitBlocks(node http.Handler) http.Handler {
+// It also charges the blocks to their namespace.
+func limitBlocks(node http.Handler, unpinned *share.Unpinned) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command, writes := blockWriters[strings.TrimPrefix(r.URL.Path, kuborpc.Root+"/")]
 		if !writes {
@@ -60,104 +65,30 @@ func limitBlocks(node http.Handler) http.Handler {
 		}
 		r = r.Clone(r.Context())
 		query := r.URL.Query()
-		out := &blockLimitWriter{ResponseWriter: w, tooLarge: command.tooLarge, text: query.Get("encoding") == "text"}
+		out := &blockLimitWriter{ResponseWriter: w, text: query.Get("encoding") == "text"}
 		if query.Has(allowBigBlock) {
 			out.allowBig, _ = kuborpc.ParseBool(query.Get(allowBigBlock)) // an invalid value counts as false
 			query.Del(allowBigBlock)
 			r.URL.RawQuery = query.Encode()
 			r.RequestURI = r.URL.RequestURI()
 		}
-		if _, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); command.maxPart > 0 && params["boundary"] != "" {
-			r.Body = newPartLimiter(r.Body, params["boundary"], command, &out.cutOff)
+		if _, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); (command.maxPart > 0 || command.archives) && params["boundary"] != "" {
+			account := newBlockAccount(r.Context(), command, query, unpinned)
+			admit := func(c cid.Cid, data []byte) error { return account.admit(r.Context(), c, data) }
+			r.Body = newPartLimiter(r.Body, params["boundary"], command, admit, func(err error) { out.cutOff.Store(&err) })
 		}
 		node.ServeHTTP(out, r)
 		out.finish()
 	})
 }
 
-// partLimiter passes a multipart body on unchanged, and fails in the first part that is too large.
-type partLimiter struct {
-	io.Closer
-	command blockWriter
-	cutOff  *atomic.Bool
-	parts   *multipart.Reader
-	part    *multipart.Part // nil between parts
-	size    int64           // bytes of part read so far
-	checked bytes.Buffer    // consumed by the parser, not yet returned by Read
-	parsed  bool            // the parser has finished
-	body    *stickyReader
-}
-
-func newPartLimiter(body io.ReadCloser, boundary string, command blockWriter, cutOff *atomic.Bool) *partLimiter {
-	l := &partLimiter{Closer: body, command: command, cutOff: cutOff, body: &stickyReader{from: body}}
-	l.parts = multipart.NewReader(io.TeeReader(l.body, &l.checked), boundary)
-	return l
-}
-
-// checkStep is how many bytes of a multipart part are read between size checks.
-const checkStep = 32 << 10
-
-func (l *partLimiter) Read(p []byte) (int, error) {
-	for !l.parsed && (l.checked.Len() == 0 || l.body.err != nil) {
-		l.advance()
-	}
-	if l.checked.Len() == 0 {
-		return l.body.Read(p)
-	}
-	n, _ := l.checked.Read(p) // cannot fail: the buffer is not empty
-	if l.checked.Len() > 0 {
-		return n, nil
-	}
-	return n, l.body.err // Kubo closes the connection unless EOF comes with the last bytes
-}
-
-// advance parses the next piece of the body. It does not report parse errors: the node hits the
-// same error and reports it.
-func (l *partLimiter) advance() {
-	var err error
-	if l.part == nil {
-		l.size = 0
-		if l.part, err = l.parts.NextPart(); err != nil {
-			l.parsed = true
-			return
-		}
-	}
-	step := int64(checkStep)
-	if left := l.command.maxPart - l.size; left < 2*step {
-		step = left + 1 // the parser reads ahead, and the node must not see the end of a part that is too large
-	}
-	n, err := io.CopyN(io.Discard, l.part, step)
-	switch l.size += n; {
-	case l.size > l.command.maxPart:
-		l.cutOff.Store(true)
-		l.checked.Reset()
-		l.parsed, l.body.err = true, l.command.tooLarge
-	case err != nil: // end of the part; if the body failed, the next NextPart fails too
-		l.part = nil
-	}
-}
-
-// stickyReader repeats the first error of a reader.
-type stickyReader struct {
-	from io.Reader
-	err  error
-}
-
-func (s *stickyReader) Read(p []byte) (n int, err error) {
-	if s.err == nil {
-		n, s.err = s.from.Read(p)
-	}
-	return n, s.err
-}
-
 // blockLimitWriter relays the node's response but replaces its error for an oversized block, which
 // either recommends --allow-big-block or mentions only the truncated upload.
 type blockLimitWriter struct {
 	http.ResponseWriter
-	tooLarge error       // the error to report if the upload was cut off
-	cutOff   atomic.Bool // the upload exceeded the limit
-	text     bool        // encoding=text
-	allowBig bool        // the client passed --allow-big-block
+	cutOff   atomic.Pointer[error] // why the upload was cut off
+	text     bool                  // encoding=text
+	allowBig bool                  // the client passed --allow-big-block
 	status   int
 	errBody  bytes.Buffer // error body, buffered until finish
 }
@@ -196,8 +127,8 @@ func (a *blockLimitWriter) Flush() {
 func (a *blockLimitWriter) finish() {
 	var refusal error
 	switch {
-	case a.cutOff.Load():
-		refusal = a.tooLarge
+	case a.cutOff.Load() != nil:
+		refusal = *a.cutOff.Load()
 	case strings.Contains(a.Header().Get(streamErrorTrailer)+a.errBody.String(), "pass --"+allowBigBlock):
 		refusal = errBigBlock
 	}
@@ -229,6 +160,10 @@ func (a *blockLimitWriter) refuse(err error) {
 	_ = json.NewEncoder(a.ResponseWriter).Encode(errorBody{Message: err.Error(), Code: code, Type: "error"}) // the client may have disconnected
 }
 
+// bufferedBodyFactor is the memory for a body that is read in full, such as a list of CIDs with their pins,
+// as a multiple of its size.
+const bufferedBodyFactor = 14
+
 // limitBody applies the command's body limit to r. It returns an error if the declared length is
 // over the limit; a body of unknown length fails when it is read past the limit.
 func limitBody(r *http.Request, call kuborpc.Call) error {
@@ -240,6 +175,7 @@ func limitBody(r *http.Request, call kuborpc.Call) error {
 	if r.ContentLength > limit {
 		return tooLarge
 	}
+	share.Of(r.Context()).ChargeBody(bufferedBodyFactor, 0)
 	r.Body = &limitedBody{ReadCloser: r.Body, left: limit, tooLarge: tooLarge}
 	return nil
 }

@@ -120,7 +120,8 @@ func FuzzPartLimiter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body string) {
 		var cutOff atomic.Bool
 		from := io.NopCloser(iotest.OneByteReader(strings.NewReader(body)))
-		got, err := io.ReadAll(newPartLimiter(from, "cut", blockWriter{8, errBigBlock}, &cutOff))
+		got, err := io.ReadAll(newPartLimiter(from, "cut", blockWriter{maxPart: 8, tooLarge: errBigBlock},
+			func(cid.Cid, []byte) error { return nil }, func(error) { cutOff.Store(true) }))
 		if cutOff.Load() != (err == errBigBlock) || !strings.HasPrefix(body, string(got)) || !cutOff.Load() && string(got) != body {
 			t.Errorf("%q became %q, %v", body, got, err)
 		}

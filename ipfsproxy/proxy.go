@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
@@ -98,6 +99,8 @@ type Deps struct {
 	RegisterMFS func(ctx context.Context) error
 	// Namespace looks up a namespace, for its quota. If it is nil, the proxy applies no quotas.
 	Namespace func(name string) (api.Namespace, bool)
+	// Unpinned limits the blocks that are stored without a pin. It may be nil.
+	Unpinned *share.Unpinned
 	// Spools buffers responses that cannot be sent yet. If it is nil, a bounded in-memory store is used.
 	Spools *spool.Store
 	Logger *slog.Logger // nil discards logs
@@ -143,7 +146,7 @@ func New(deps Deps, config Config) http.Handler {
 	if deps.HoldOff == nil {
 		deps.HoldOff = func(context.Context) (func(), error) { return func() {}, nil }
 	}
-	deps.Node = limitBlocks(deps.Node)
+	deps.Node = limitBlocks(deps.Node, deps.Unpinned)
 	return bodydrain.Handler(&proxy{deps: deps, self: config.Self, quickPins: config.QuickPins, admissions: make(map[clientKey]admission)})
 }
 

@@ -63,7 +63,7 @@ func (p *proxy) storeAndPin(ctx context.Context, c *call) (*recorder, []pinChang
 		return nil, nil, err
 	}
 	defer release()
-	r := c.request.Clone(ctx)
+	r := c.request.Clone(context.WithValue(ctx, pinsBlocksKey{}, true))
 	c.values.Set("pin", "false")
 	c.values.Del("encoding")
 	c.values.Del("enc")

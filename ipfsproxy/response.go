@@ -86,7 +86,7 @@ func (a *response) begin(chunked bool) {
 	if chunked {
 		a.w.Header().Set("X-Chunked-Output", "1")
 	}
-	a.queue = a.spools.New()
+	a.queue = a.spools.New(a.w.r.Context())
 	a.out = a.queue
 }
 

@@ -39,7 +39,7 @@ const maxResultBuffer = 64 << 10
 func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Store) *responseWriter {
 	o := &responseWriter{ResponseWriter: w, r: r, body: trackBody(r)}
 	if r.ProtoMajor == 1 && r.ProtoMinor == 0 {
-		o.buffer, o.limit = spools.New(), maxHTTP10Buffer
+		o.buffer, o.limit = spools.New(o.r.Context()), maxHTTP10Buffer
 	}
 	return o
 }
@@ -49,7 +49,7 @@ func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Sto
 func (o *responseWriter) expect(call kuborpc.Call, spools *spool.Store) {
 	o.call = call
 	if o.buffer == nil && call.Output() == kuborpc.Result {
-		o.buffer, o.limit = spools.New(), maxResultBuffer
+		o.buffer, o.limit = spools.New(o.r.Context()), maxResultBuffer
 	}
 }
 

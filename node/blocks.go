@@ -129,6 +129,8 @@ func (n *Node) Resolve(ctx context.Context, to api.Path) (cid.Cid, error) {
 		return cid.Undef, err
 	}
 	defer done()
+	ctx, release := dag.MeterReads(ctx, dag.KeepsPath)
+	defer release()
 	resolved, _, err := o.api.ResolvePath(ctx, p)
 	switch {
 	case ctx.Err() != nil:

@@ -112,7 +112,10 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 	}
 	ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 	defer end()
-	ctx = n.withMembers(ctx, !storesNothing[call.Name])
+	if ctx, err = meterCommand(n.withMembers(ctx, !storesNothing[call.Name]), call); err != nil {
+		rpcError(w, api.CodeOf(err).HTTPStatus(), err.Error())
+		return
+	}
 	if call.Name == "files/rm" {
 		defer o.space.AllowCleanup()()
 	}

@@ -22,6 +22,6 @@ func init() {
 	core.RegisterFXOptionFunc(func(info core.FXNodeInfo) ([]fx.Option, error) {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
-			fx.Decorate(checkBlocks, readFromMembers)), nil
+			fx.Decorate(decorateBlocks, readFromMembers)), nil
 	})
 }

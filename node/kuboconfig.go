@@ -63,7 +63,8 @@ func (c Config) overlay(k *kubo.Config) {
 	// from being rewritten.
 	k.Datastore.BlockKeyCacheSize = *kubo.NewOptionalInteger(0)
 	k.Datastore.BloomFilterSize = 0
-	k.Datastore.WriteThrough = kubo.True // checking for a block first costs more than writing most blocks
+	k.Datastore.WriteThrough = kubo.True                      // checking for a block first costs more than writing most blocks
+	k.Import.BatchMaxSize = *kubo.NewOptionalInteger(8 << 20) // as in dag put; dag import would keep 100 MiB of blocks, decoded
 	k.Datastore.StorageGCWatermark = int64(c.GCWatermark)
 	k.Experimental.FilestoreEnabled, k.Experimental.UrlstoreEnabled = false, false
 	k.Version.SwarmCheckEnabled = kubo.False

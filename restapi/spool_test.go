@@ -51,7 +51,7 @@ func tempStore(t *testing.T, limits spool.Limits) *spool.Store {
 func TestSpoolLimitErrors(t *testing.T) {
 	full := spool.New(func() (spool.File, error) { return nil, syscall.ENOSPC }, spool.Limits{})
 	other := tempStore(t, spool.Limits{Memory: 1, Files: 2 << 20, Each: 2 << 20})
-	waits := other.New()
+	waits := other.New(t.Context())
 	if _, err := waits.Write(make([]byte, 1<<20)); err != nil {
 		t.Fatal(err)
 	}

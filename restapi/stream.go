@@ -108,7 +108,7 @@ func (o *streamWriter) begin() {
 		o.setHeaders()
 		var spilled *spool.Spool
 		if o.spill {
-			spilled = o.a.spools.New()
+			spilled = o.a.spools.New(o.r.Context())
 		}
 		o.lines = newLineSender(o.w, spilled)
 	}
@@ -131,7 +131,7 @@ func writeItem[T any](o *streamWriter, value T, encode func(*encoder, T)) error 
 	}
 	if o.hold {
 		if o.buffered == nil {
-			o.buffered = o.a.spools.New()
+			o.buffered = o.a.spools.New(o.r.Context())
 		}
 		_, err := o.buffered.Write(e.buf)
 		return err

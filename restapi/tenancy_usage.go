@@ -96,7 +96,7 @@ func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.
 // respondCSV buffers the table and sends it with a Content-Length. CSV has no end mark, and a
 // truncated table must not pass for a complete one.
 func (s *server) respondCSV(w http.ResponseWriter, r *http.Request, reports iter.Seq2[api.UsageReport, error]) {
-	table := s.spools.New()
+	table := s.spools.New(r.Context())
 	defer table.Close()
 	if err := api.WriteUsageCSV(table, reports); err != nil {
 		s.fail(w, r, err)

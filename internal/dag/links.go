@@ -67,6 +67,13 @@ func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 		links, below, err := protobufLinks(c, data)
 		return links, size + below, err
 	}
+	if scannable(c.Type()) {
+		s, err := scan(c.Type(), data)
+		if err != nil {
+			return nil, 0, api.Errorf(api.CodeInvalid, "decode block %s: %w", c, err)
+		}
+		return s.links, size, nil
+	}
 	decode, err := decoder(c)
 	if err != nil {
 		return nil, 0, err

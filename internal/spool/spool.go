@@ -1,8 +1,12 @@
 package spool
 
 import (
+	"context"
 	"io"
 	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Spool is a FIFO byte buffer that overflows from memory to a file. Writes never wait for the
@@ -10,6 +14,7 @@ import (
 // of the store's budget.
 type Spool struct {
 	store *Store
+	lease *share.Lease // the size of file
 
 	mu       sync.Mutex
 	changed  sync.Cond
@@ -21,9 +26,9 @@ type Spool struct {
 	err      error // sticky error
 }
 
-// New returns an empty spool.
-func (s *Store) New() *Spool {
-	q := &Spool{store: s}
+// New returns an empty spool for the caller in ctx.
+func (s *Store) New(ctx context.Context) *Spool {
+	q := &Spool{store: s, lease: s.files.Lease(api.CallerOf(ctx).In())}
 	q.changed.L = &q.mu
 	return q
 }
@@ -50,7 +55,7 @@ func (q *Spool) Write(p []byte) (int, error) {
 // writeFile appends p to the file. The caller holds mu.
 func (q *Spool) writeFile(p []byte) error {
 	n := int64(len(p))
-	if err := q.store.reserveFile(q.to, n); err != nil {
+	if err := q.store.reserveFile(q.lease, q.to, n); err != nil {
 		return err
 	}
 	err := q.open()
@@ -58,7 +63,7 @@ func (q *Spool) writeFile(p []byte) error {
 		_, err = q.file.WriteAt(p, q.to)
 	}
 	if err != nil { // a partial write is beyond q.to and is ignored
-		q.store.release(0, n)
+		q.lease.Shrink(n)
 		q.err = diskError(err)
 		return q.err
 	}
@@ -123,13 +128,13 @@ func (q *Spool) WriteTo(w io.Writer) (int64, error) {
 
 // releaseMemory drops the data in memory and releases its reservation. The caller holds mu.
 func (q *Spool) releaseMemory() {
-	q.store.release(q.reserved, 0)
+	q.store.release(q.reserved)
 	q.memory, q.reserved = nil, 0
 }
 
 // releaseFile releases the reservation of an emptied file. The caller holds mu.
 func (q *Spool) releaseFile() {
-	q.store.release(0, q.to)
+	q.lease.Shrink(q.to)
 	q.from, q.to = 0, 0
 }
 

@@ -43,7 +43,7 @@ func write(t *testing.T, q *Spool, n int) {
 // Data is read in order, through memory and file, whichever side is faster.
 func TestOrder(t *testing.T) {
 	for _, s := range []*Store{open(t, Limits{Small: 1000}), InMemory()} {
-		q := s.New()
+		q := s.New(t.Context())
 		var want bytes.Buffer
 		for i := range 20_000 {
 			fmt.Fprintf(&want, "%d\n", i)
@@ -73,7 +73,7 @@ func TestBudget(t *testing.T) {
 	s := open(t, small)
 	var spools []*Spool
 	for range 3 {
-		q := s.New()
+		q := s.New(t.Context())
 		write(t, q, 60)  // in memory, except for the second spool
 		write(t, q, 200) // in a file
 		spools = append(spools, q)
@@ -121,7 +121,7 @@ func TestLeftovers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := s.New()
+	q := s.New(t.Context())
 	write(t, q, 300)
 	used(t, s, 0, 300)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
@@ -186,7 +186,7 @@ func TestDiskFails(t *testing.T) {
 			file, err := createIn(dir)
 			return broken{file, test.writing, test.reading}, errors.Join(err, test.creating)
 		}, small)
-		q := s.New()
+		q := s.New(t.Context())
 		write(t, q, 60)
 		_, err := q.Write(make([]byte, 100))
 		if test.reading == nil {

@@ -12,11 +12,12 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits bounds the size of spools, in bytes. Zero fields take their default.
 type Limits struct {
-	Files  int64 // all files together; default 1 GiB
+	Files  int64 // the files of one namespace; default 1 GiB
 	Each   int64 // the file of one spool; default a quarter of Files
 	Memory int64 // memory of all spools; default 64 MiB
 	Small  int64 // memory of one spool before it overflows to a file; default 1 MiB
@@ -43,10 +44,10 @@ type File interface {
 type Store struct {
 	limits Limits
 	create func() (File, error) // creates a file that is deleted on Close; nil for memory only
+	files  *share.Pool
 
 	mu     sync.Mutex
 	memory int64 // bytes reserved in memory
-	files  int64 // bytes reserved in files
 }
 
 // Open returns a store that keeps its files in dir. It creates dir and deletes anything in it, such
@@ -70,7 +71,8 @@ func Open(dir string, limits Limits) (*Store, error) {
 
 // New returns a store that gets its files from create. Closing such a file must delete it.
 func New(create func() (File, error), limits Limits) *Store {
-	return &Store{limits: limits.withDefaults(), create: create}
+	limits = limits.withDefaults()
+	return &Store{limits: limits, create: create, files: share.NewBytes("buffer for responses that clients have not read", limits.Files)}
 }
 
 // InMemory returns a store that uses no files.
@@ -97,7 +99,7 @@ func (n removeOnClose) Close() error { return errors.Join(n.File.Close(), os.Rem
 func (s *Store) Used() (memory, files int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.memory, s.files
+	return s.memory, s.files.Used()
 }
 
 func (s *Store) reserveMemory(n int64) bool {
@@ -111,8 +113,8 @@ func (s *Store) reserveMemory(n int64) bool {
 }
 
 // reserveFile reserves n more bytes for a file of the given size. The error has code too_large if
-// this file exceeds its own limit, and unavailable otherwise.
-func (s *Store) reserveFile(size, n int64) error {
+// this file exceeds its own limit, and is otherwise that of the lease.
+func (s *Store) reserveFile(lease *share.Lease, size, n int64) error {
 	if s.create == nil {
 		return api.Errorf(api.CodeUnavailable, "too many responses are buffered in memory for clients that are not reading; "+
 			"try again later, or read the response while sending")
@@ -121,21 +123,13 @@ func (s *Store) reserveFile(size, n int64) error {
 		return api.Errorf(api.CodeTooLarge, "the response exceeds the %s buffer limit for a client that is not reading; "+
 			"read the response while sending, or make a smaller request", humanize.IBytes(uint64(s.limits.Each)))
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.files+n > s.limits.Files {
-		return api.Errorf(api.CodeUnavailable, "this peer's response buffer of %s is full of responses that clients have not read; "+
-			"try again later, or read the response while sending", humanize.IBytes(uint64(s.limits.Files)))
-	}
-	s.files += n
-	return nil
+	return lease.Grow(n)
 }
 
-func (s *Store) release(memory, files int64) {
+func (s *Store) release(memory int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.memory -= memory
-	s.files -= files
 }
 
 // diskError wraps a file error with an API error code.

@@ -36,6 +36,15 @@ func Handler(next http.Handler) http.Handler {
 	})
 }
 
+// Wrap replaces the body of r, if it has one. A Handler further in still leaves the draining to the outer one.
+func Wrap(r *http.Request, wrap func(io.ReadCloser) io.ReadCloser) {
+	if _, drained := r.Body.(*body); drained {
+		r.Body = &body{ReadCloser: wrap(r.Body)}
+	} else if r.Body != nil && r.Body != http.NoBody {
+		r.Body = wrap(r.Body)
+	}
+}
+
 // body records whether reading a request body has started and whether it reached EOF.
 type body struct {
 	io.ReadCloser

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/routing"
 
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 )
@@ -76,9 +78,10 @@ func acceptConnect(next http.Handler) http.Handler {
 
 // request is the per-request state, carried in the context.
 type request struct {
-	read   Reading // may be nil
-	cancel context.CancelCauseFunc
-	denial atomic.Pointer[denylist.Denial]
+	read    Reading // may be nil
+	browser bool    // it accepts HTML
+	cancel  context.CancelCauseFunc
+	denial  atomic.Pointer[denylist.Denial]
 
 	mu          sync.Mutex
 	missingErr  error // why a block was unavailable, or nil
@@ -97,6 +100,8 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
 	response, req := &recorder.Writer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
+	req.browser = strings.Contains(r.Header.Get("Accept"), "text/html")
+	ctx, _ = dag.MeterReads(ctx, dag.KeepsPath)
 	h.ServeHTTP(&errorWriter{ResponseWriter: response, req: req}, r.WithContext(context.WithValue(ctx, requestKey{}, req)))
 	if (ctx.Err() != nil || req.missing() != nil) && !isComplete(r, response) {
 		panic(http.ErrAbortHandler)

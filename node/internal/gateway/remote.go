@@ -13,6 +13,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -145,5 +146,5 @@ func (remoteExchange) Close() error                                           { 
 // readOnlyStore discards writes, so that gateway clients cannot fill the disk with remote blocks.
 type readOnlyStore struct{ blockstore.Blockstore }
 
-func (readOnlyStore) Put(context.Context, blocks.Block) error       { return nil }
+func (readOnlyStore) Put(ctx context.Context, b blocks.Block) error { return dag.CountRead(ctx, b) }
 func (readOnlyStore) PutMany(context.Context, []blocks.Block) error { return nil }

@@ -10,6 +10,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -48,7 +49,7 @@ type store struct{ blockstore.Blockstore }
 
 func (s store) Put(ctx context.Context, b blocks.Block) error {
 	if _, skip := b.(transientBlock); skip {
-		return nil
+		return dag.CountRead(ctx, b)
 	}
 	return s.Blockstore.Put(ctx, b)
 }

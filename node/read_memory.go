@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/boxo/blockstore"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/ipfs/kubo/repo"
+
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+)
+
+// meteredBlocks charges the blocks that Kubo reads for a request to that request's memory.
+type meteredBlocks struct{ blockstore.Blockstore }
+
+// decorateBlocks adds the denylists and the memory accounting to Kubo's blockstore.
+func decorateBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
+	return meteredBlocks{checkBlocks(r, base)}
+}
+
+func (s meteredBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if request := share.Of(ctx); request != nil && request.Refusal() != nil {
+		return nil, request.Refusal() // Kubo would go on to read the other blocks of a batch
+	}
+	b, err := s.Blockstore.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return b, dag.CountRead(ctx, b)
+}
+
+// Put counts a fetched block, which does not pass through Get.
+func (s meteredBlocks) Put(ctx context.Context, b blocks.Block) error {
+	if err := dag.CountRead(ctx, b); err != nil {
+		return err
+	}
+	return s.Blockstore.Put(ctx, b)
+}
+
+// firstBlockMemory is what a read holds from its start, because a block is counted only once it is in memory.
+const firstBlockMemory = 2 << 20
+
+// meterCommand returns the context in which the reads of an RPC command count until its request ends.
+func meterCommand(ctx context.Context, call kuborpc.Call) (context.Context, error) {
+	if !storesNothing[call.Name] && call.Name != "refs" {
+		return ctx, nil
+	}
+	hasPath := func(arg string) bool { return strings.Contains(strings.TrimPrefix(arg, "/ipfs/"), "/") }
+	retention := dag.KeepsPath
+	if call.Name == "refs" {
+		retention = dag.KeepsSiblings
+	} else if strings.HasPrefix(call.Name, "block/") && len(call.Args) > 0 && !slices.ContainsFunc(call.Args, hasPath) {
+		retention = dag.KeepsNothing
+	}
+	ctx, _ = dag.MeterReads(ctx, retention)
+	return ctx, share.Of(ctx).Hold(ctx, firstBlockMemory)
+}
