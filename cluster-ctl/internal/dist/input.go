@@ -40,6 +40,11 @@ func ReadDir(ctx context.Context, dir string) ([]Input, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.Contains(dir, "..") { // filepath.Join would remove "link/.." as text
+		if dir, err = filepath.EvalSymlinks(dir); err != nil {
+			return nil, err
+		}
+	}
 	d := inputDir{path: dir, files: map[string]node{}, releases: map[string]*Input{}}
 	// The archives come first, because they name the products, and the checksums last.
 	for _, step := range []func(name string) error{d.addArchive, d.addOther, d.checkSums} {

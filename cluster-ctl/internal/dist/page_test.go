@@ -38,3 +38,20 @@ func TestChangesOf(t *testing.T) {
 		t.Errorf("a long changelog gives %d bytes", len(long))
 	}
 }
+
+func TestChangelogStyles(t *testing.T) {
+	for _, c := range []struct{ before, section, after string }{
+		{"Changelog\n=========\n\nUnreleased\n----------\n\n- Not shipped yet\n", "v1.0.0\n------\n\n- First release", ""},
+		{"1.1.0\n=====\nnew\n", "1.0.0 / 2030-01-31\n===\n\nFixed\n-----\n- a\n---\n- b", "0.9.0\n=====\nold"},
+		{"1.1.0\n~~~~~\nnew\n", "1.0.0\n~~~~~\na", "0.9.0\n~~~~~\nold"},
+		{"## 2.0.0\n### Upgrading from 1.0.0", "## Tool V1.0.0\n~~~\n# a comment\n~~~\n### Go 1.22\n1.5 (or later) is needed", "## 0.9.0"},
+		{"## [1.0.1](https://example.com/1.0.0/1.0.1)", "# [1.0.0](https://example.com) (2030-01-31)\n### Fixes", "## [0.9.1](https://example.com) (2030-01-01)"},
+		{"# Changes\n**v1.1.0**\n- new", "**v1.0.0**\n- a", "**v0.9.0**\n- old"},
+		{"Version 1.1.0 (2030-02-01)\n * new", "Version 1.0.0 (2030-01-31)\n2.5 times as fast", "Version 0.9.0:\n * old"},
+		{"tool (1.1.0) stable; urgency=low", "tool (1.0.0) stable; urgency=low\n  * a", "tool (0.9.0) stable; urgency=low"},
+	} {
+		if got := changesOf(c.before+"\n"+c.section+"\n\n"+c.after, "v1.0.0"); got != c.section {
+			t.Errorf("got %q, want %q", got, c.section)
+		}
+	}
+}
