@@ -31,6 +31,7 @@ func getCommand(p *program) *cli.Command {
 				Usage: "save as `TARGET`; a single file goes inside an existing directory, and - writes an archive to stdout"},
 			&cli.StringFlag{Name: "format", Value: "files", Usage: "`FORMAT` to save: files, tar, or car for the blocks of any DAG"},
 			&cli.BoolFlag{Name: "force", Usage: "overwrite existing files; other files in an existing directory are kept"},
+			&cli.BoolFlag{Name: "preserve-permissions", Usage: "set the stored permissions regardless of the umask, also on existing directories, as 'ipfs get' does"},
 		},
 		Action: p.get,
 	}
@@ -43,7 +44,7 @@ func (p *program) get(c *cli.Context) error {
 	}
 	format := api.ArchiveFormat(c.String("format"))
 	archive := format == api.ArchiveTar || format == api.ArchiveCAR
-	target := extract.Target{Path: c.String("output"), Name: defaultName(c, path), Overwrite: c.Bool("force")}
+	target := extract.Target{Path: c.String("output"), Name: defaultName(c, path), Overwrite: c.Bool("force"), IgnoreUmask: c.Bool("preserve-permissions")}
 	switch {
 	case !archive && format != "files":
 		return usagef("unknown format %q; use files, tar or car", format)

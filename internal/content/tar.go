@@ -73,10 +73,10 @@ func (t *tarWriter) writeHeader(o object, header *tar.Header) error {
 	if o.info != nil && o.info.Mode().Perm() != 0 {
 		header.Mode = int64(o.info.Mode().Perm())
 	}
-	if o.info != nil && !o.info.ModTime().IsZero() {
-		header.ModTime = o.info.ModTime()
-	}
 	header.ModTime = header.ModTime.Truncate(time.Second) // the writer would round, perhaps into the future
+	if o.info != nil && !o.info.ModTime().IsZero() {
+		header.ModTime, header.Format = o.info.ModTime(), tar.FormatPAX // only PAX has fractions of a second
+	}
 	return t.out.WriteHeader(header)
 }
 

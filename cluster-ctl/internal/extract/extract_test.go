@@ -222,3 +222,15 @@ func FuzzTar(f *testing.F) {
 		}
 	})
 }
+
+func TestExistingDirectoryKeepsItsPermissions(t *testing.T) {
+	dir := t.TempDir()
+	check(t, os.Chmod(dir, 0o700))
+	_, err := Tar(t.Context(), bytes.NewReader(archive("r/", "r/f=1")), Target{Path: dir})
+	check(t, err)
+	info, err := os.Stat(dir)
+	check(t, err)
+	if info.Mode().Perm() != 0o700 || info.ModTime().Unix() != 0 {
+		t.Errorf("%s, %s", info.Mode(), info.ModTime())
+	}
+}

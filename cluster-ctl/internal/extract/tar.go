@@ -69,6 +69,8 @@ type tree struct {
 	top    string // the archive's name for stagedName
 	dir    string // the directory that was created last; empty if there is none
 	result Result
+	exact  bool        // see Target.IgnoreUmask
+	dirs   []directory // each before those inside it
 }
 
 // nameOf returns where to create an entry below the top-level one. Its parent must be t.dir or a
@@ -98,11 +100,17 @@ func (t *tree) add(name string, header *tar.Header, content io.Reader) (err erro
 	switch header.Typeflag {
 	case tar.TypeDir:
 		t.dir, err = name, t.root.Mkdir(name, permissions|0o700) // the owner must be able to fill and remove it
+		t.dirs = append(t.dirs, directory{name, permissions, header.ModTime})
 	case tar.TypeSymlink:
-		err = t.root.Symlink(header.Linkname, name)
+		if err = t.root.Symlink(header.Linkname, name); err == nil {
+			setLinkTime(t.root, name, header.ModTime)
+		}
 	case tar.TypeReg:
 		if err = t.addFile(name, permissions, content); err == nil {
 			err = t.root.Chtimes(name, header.ModTime, header.ModTime)
+		}
+		if err == nil && t.exact {
+			err = t.root.Chmod(name, permissions)
 		}
 	default:
 		return fmt.Errorf("refusing the entry %q: it is not a file, directory or symlink", header.Name)

@@ -21,6 +21,8 @@ type Target struct {
 	Name string // one path segment
 	// Overwrite allows replacing files, and merging into a directory that is not empty.
 	Overwrite bool
+	// IgnoreUmask sets permissions exactly as the archive states them.
+	IgnoreUmask bool
 }
 
 // Result describes a saved download.
@@ -88,20 +90,25 @@ func save(ctx context.Context, to Target, isDir bool, fill func(*tree) error) (_
 		return Result{}, err
 	}
 	defer root.Close()
-	m := &move{root: root, dir: at.dir, overwrite: to.Overwrite, temporary: ".holdfast-" + rand.Text()[:10] + ".partial"}
+	m := &move{root: root, dir: at.dir, overwrite: to.Overwrite, merged: map[string]bool{}, temporary: ".holdfast-" + rand.Text()[:10] + ".partial"}
 	if err := m.checkTarget(at.name, isDir); err != nil {
 		return Result{}, err
 	}
 	if err := root.Mkdir(m.temporary, 0o700); err != nil {
 		return Result{}, fmt.Errorf("cannot write to %s: %w", at.dir, err)
 	}
-	defer func() { err = errors.Join(err, m.cleanUp()) }()
+	t := &tree{exact: to.IgnoreUmask, result: Result{Path: at.String()}}
+	defer func() {
+		if err = errors.Join(err, m.cleanUp()); err == nil {
+			err = m.restoreDirectories(t, at.name)
+		}
+	}()
 	staging, err := root.OpenRoot(m.temporary)
 	if err != nil {
 		return Result{}, err
 	}
 	defer staging.Close()
-	t := &tree{root: staging, result: Result{Path: at.String()}}
+	t.root = staging
 	if err := cmp.Or(fill(t), ctx.Err()); err != nil {
 		return Result{}, err
 	}
@@ -115,7 +122,8 @@ type move struct {
 	overwrite bool
 	temporary string
 	done      []rename
-	stranded  bool // a replaced file is still in the temporary directory
+	merged    map[string]bool // the directories that existed before
+	stranded  bool            // a replaced file is still in the temporary directory
 }
 
 type rename struct{ from, to string }
@@ -178,6 +186,7 @@ func (m *move) merge(from, to string, isDir bool) error {
 		return err
 	}
 	if old != nil && isDir {
+		m.merged[to] = true
 		return m.mergeEntries(from, to)
 	}
 	if old != nil {
