@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"os"
+	"slices"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -141,10 +142,15 @@ func (t *traversal) walkShard(ctx context.Context, shard object, depth int, visi
 func (s *store) entries(ctx context.Context, dir object, page api.Page) iter.Seq2[api.Entry, error] {
 	return func(yield func(api.Entry, error) bool) {
 		t, skip, listed := &traversal{store: s}, page.Offset, 0
+		readsAhead := true
 		for links, err := range t.links(ctx, dir) {
 			if err != nil {
 				yield(api.Entry{}, err)
 				return
+			}
+			if readsAhead && slices.ContainsFunc(links, describesFile) { // reading ahead would fetch those files
+				s.newSession, readsAhead = s.deps.Peers, false
+				s.peers.Store(nil)
 			}
 			skipped := min(skip, len(links))
 			links, skip = links[skipped:], skip-skipped
@@ -159,16 +165,28 @@ func (s *store) entries(ctx context.Context, dir object, page api.Page) iter.Seq
 	}
 }
 
+// describesFile reports whether a link says all that a listing shows: a raw block is a file of the
+// link's size. Some tools omit that size.
+func describesFile(link *ipld.Link) bool { return link.Cid.Type() == cid.Raw && link.Size > 0 }
+
 // describe yields the entry of each link, and reports whether to continue. An entry that cannot be
 // read for a lasting reason is api.EntryUnknown, so that it does not hide the others.
 func (t *traversal) describe(ctx context.Context, links []*ipld.Link, yield func(api.Entry, error) bool) bool {
-	at := 0
-	for child, err := range t.children(ctx, links) {
+	next, stop := iter.Pull2(t.children(ctx, slices.DeleteFunc(slices.Clone(links), describesFile)))
+	defer stop()
+	for _, link := range links {
+		child := object{Entry: api.Entry{Name: link.Name, Cid: api.NewCid(link.Cid), Type: api.EntryFile, Size: link.Size}}
+		var err error
+		if describesFile(link) {
+			err = t.check(ctx, link.Cid)
+		} else {
+			child, err, _ = next()
+		}
 		switch api.CodeOf(err) {
 		case api.CodeNotFound, api.CodeGone, api.CodeForbidden:
-			child.Entry, err = api.Entry{Name: links[at].Name, Cid: api.NewCid(links[at].Cid), Type: api.EntryUnknown}, nil
+			child.Entry, err = api.Entry{Name: link.Name, Cid: api.NewCid(link.Cid), Type: api.EntryUnknown}, nil
 		}
-		if at++; !yield(child.Entry, err) || err != nil {
+		if !yield(child.Entry, err) || err != nil {
 			return false
 		}
 	}
