@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -39,10 +42,35 @@ func (d *Deps) lookupDNSLink(ctx context.Context, name string) (api.Path, error)
 		d.Logger.Debug("DNSLink lookup failed", "name", host, "err", err)
 		return "", api.Errorf(api.CodeUnavailable, "the DNS lookup of %s failed or timed out", host)
 	}
-	for _, text := range slices.Sorted(slices.Values(texts)) { // the order in a response varies
-		if link, ok := strings.CutPrefix(text, "dnslink="); ok && (strings.HasPrefix(link, "/ipfs/") || strings.HasPrefix(link, "/ipns/")) {
-			return api.Path(strings.TrimSpace(link)), nil
+	link, err := parseDNSLink(ctx, name, texts)
+	switch {
+	case errors.Is(err, namesys.ErrMultipleDNSLinkRecords):
+		return "", api.Errorf(api.CodeInvalid, "%s has several valid DNSLink records; its owner must remove all but one", host)
+	case err != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, "dnslink=") }):
+		return "", api.Errorf(api.CodeInvalid, "the DNSLink record of %s is not a valid path; its owner must write dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)
+	case err != nil:
+		return "", api.Errorf(api.CodeNotFound, "%s has no TXT record of the form dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)
+	}
+	return link, nil
+}
+
+// parseDNSLink chooses among the TXT records of a name with boxo's resolver, so that a follow pins what
+// gateways serve.
+func parseDNSLink(ctx context.Context, name string, texts []string) (api.Path, error) {
+	from, err := path.NewPath(name)
+	if err != nil {
+		return "", err
+	}
+	var records []string
+	for _, text := range texts {
+		if text = strings.TrimSpace(text); !slices.Contains(records, text) {
+			records = append(records, text)
 		}
 	}
-	return "", api.Errorf(api.CodeNotFound, "%s has no TXT record of the form dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)
+	resolver := namesys.NewDNSResolver(func(context.Context, string) ([]string, error) { return records, nil })
+	result, err := resolver.Resolve(context.WithoutCancel(ctx), from, namesys.ResolveWithDepth(1))
+	if err != nil && !errors.Is(err, namesys.ErrResolveRecursion) { // the caller resolves the next name
+		return "", err
+	}
+	return api.Path(result.Path.String()), nil
 }

@@ -173,17 +173,34 @@ func TestDNSLink(t *testing.T) {
 		}
 		w.publish(4, pathOf("older"))
 		for text, want := range map[string]string{
-			"dnslink=" + w.name:                         "sequence 4",
-			"dnslink=" + name:                           "more than 4 names",
-			"dnslink=/ipns/localhost":                   "invalid name",
-			"dnslink=/ipfs/nonsense":                    "not a valid",
-			"dnslink=/ipfs/" + strings.Repeat("a", 600): "more than 512",
-			"secret=1":                                  "no TXT record",
+			"dnslink=" + w.name:       "sequence 4",
+			"dnslink=" + name:         "more than 4 names",
+			"dnslink=/ipns/localhost": "invalid name",
+			"dnslink=/ipfs/nonsense":  "not a valid",
+			"dnslink=" + pathOf("b") + "/" + strings.Repeat("a", 600): "more than 512",
+			"secret=1": "no TXT record",
 		} {
 			link(text)
 			if f := w.after(nextCheck, name, api.FollowFailing, "b"); !strings.Contains(f.LastError, want) || strings.Contains(f.LastError, "secret") {
 				t.Errorf("%.40s: %s", text, f.LastError)
 			}
+		}
+	})
+}
+
+func TestDNSLinkRecordsAreReadAsByGateways(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "/ipns/site.test"
+		w := newWorld(t)
+		link := func(texts ...string) { w.locked(func() { w.txt["_dnslink.site.test."] = texts }) }
+		link("dnslink=/ipfs/0broken", "dnslink="+pathOf("a"))
+		w.add(api.FollowSpec{Name: name})
+		w.after(0, name, api.FollowCurrent, "a")
+		link("dnslink=" + strings.TrimPrefix(pathOf("b"), "/ipfs/"))
+		w.after(nextCheck, name, api.FollowCurrent, "b")
+		link("dnslink="+pathOf("c"), "dnslink="+pathOf("d"))
+		if f := w.after(nextCheck, name, api.FollowFailing, "b"); !strings.Contains(f.LastError, "several") {
+			t.Error(f.LastError)
 		}
 	})
 }
