@@ -23,7 +23,7 @@ import (
 )
 
 // Files describes local files to add. As in 'ipfs add', symbolic links are added as links unless
-// Follow applies.
+// Follow applies. A path such as "link/" or "." names the directory, and a link to a CAR is followed.
 type Files struct {
 	Paths     []string  // files, directories or URLs; "-" is Stdin, and "." is named after the current directory
 	Recursive bool      // required to add directories
@@ -37,6 +37,7 @@ type Files struct {
 // AddPaths uploads local files and calls emit for every output, like Add. If a file cannot be read,
 // nothing is pinned.
 func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams, emit func(api.AddedOutput) error) error {
+	files.Follow = files.Follow || params.Format == "car"
 	roots, err := files.roots()
 	if err != nil {
 		return err
@@ -170,10 +171,7 @@ func (f Files) root(given string) (root, error) {
 	if r, ok := webRoot(given); ok {
 		return r, nil
 	}
-	at, err := filepath.Abs(given)
-	if err == nil && f.Follow {
-		at, err = filepath.EvalSymlinks(at)
-	}
+	at, name, err := f.resolve(given)
 	if err != nil {
 		return root{}, addError(err)
 	}
@@ -184,7 +182,34 @@ func (f Files) root(given string) (root, error) {
 	if info.IsDir() && !f.Recursive {
 		return root{}, api.Errorf(api.CodeInvalid, "%s is a directory; use -r to add it recursively", given)
 	}
-	return root{path: at, name: filepath.Base(at)}, nil
+	return root{path: at, name: name}, nil
+}
+
+// resolve returns the path that given leads to, and its name in the upload. filepath.Abs would lead
+// elsewhere: it removes ".." as text, and takes the working directory from $PWD, which can be a link.
+func (f Files) resolve(given string) (at, name string, err error) {
+	if _, err := os.Lstat(given); err != nil {
+		return "", "", err
+	}
+	dir, last := filepath.Split(given)
+	if f.Follow {
+		dir, last = given, ""
+	}
+	if dir, err = filepath.EvalSymlinks(cmp.Or(dir, ".")); err != nil {
+		return "", "", err
+	}
+	at, name = filepath.Join(dir, last), filepath.Base(given)
+	if f.Follow || name == "." || name == ".." {
+		name = filepath.Base(at)
+	}
+	if name != "." && name != ".." {
+		return at, name, nil
+	}
+	working, err := os.Getwd()
+	if err == nil {
+		working, err = filepath.EvalSymlinks(working)
+	}
+	return at, filepath.Base(filepath.Join(working, at)), err
 }
 
 func addError(err error) error {

@@ -29,11 +29,17 @@ const (
 	cancelTimeout = 5 * time.Second
 )
 
-// checkResumable checks that paths is one regular file.
-func checkResumable(paths []string) error {
+// checkResumable checks that files is one regular file.
+func checkResumable(files client.Files) error {
+	paths, stat := files.Paths, os.Lstat
+	if files.Follow {
+		stat = os.Stat
+	}
 	if len(paths) == 1 {
-		if info, err := os.Lstat(paths[0]); err == nil && info.Mode().IsRegular() {
+		if info, err := stat(paths[0]); err == nil && info.Mode().IsRegular() {
 			return nil
+		} else if err == nil && info.Mode().Type() == fs.ModeSymlink {
+			return usagef("--resume takes one regular file, not a symbolic link; use --dereference-args to follow it")
 		} else if errors.Is(err, fs.ErrNotExist) && paths[0] != "-" {
 			return usagef("cannot add: %v", err)
 		}
