@@ -7,7 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Amount is the total size of a set of pins. Shared blocks are counted more than once; see AmountNote.
+// Amount is the total size of a set of pins. Shared blocks are counted more than once; see SizeNote.
 type Amount struct {
 	Pins   uint64 `json:"pins"`
 	Blocks uint64 `json:"blocks"`
@@ -29,17 +29,22 @@ type Held struct {
 // All returns the sum of the three parts.
 func (h Held) All() Amount { return h.First.Plus(h.Everywhere).Plus(h.Other) }
 
-// AmountNote explains to users how an Amount is counted.
+// SizeNote explains to users how an Amount is counted.
+const SizeNote = "a shared block is counted once per pin; a repository stores each block once, and also holds unpinned blocks"
+
+// AmountNote explains how earlier releases count an Amount.
+//
+// Deprecated: Use SizeNote.
 const AmountNote = "a shared block is counted once per pin, and a raw leaf once per link to it (consecutive links count as one); " +
 	"a repository stores each block once, and also holds unpinned blocks"
 
 // UsageNote is an earlier wording of AmountNote.
 //
-// Deprecated: Use AmountNote.
+// Deprecated: Use SizeNote.
 const UsageNote = "a block that several pins need counts for each of them, and a raw leaf for each link to it (links in a row as one); " +
 	"a repository has it once, and what is not pinned on top"
 
-// Usage is the size of the cluster's pinned content. See AmountNote.
+// Usage is the size of the cluster's pinned content. See SizeNote.
 type Usage struct {
 	// Content is the total with each pin counted once, regardless of its replicas.
 	Content Amount `json:"content"`

@@ -8,13 +8,12 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 )
 
-// A raw leaf counts once per link, adjacent equal links count as one, and any other block counts
-// once (api.AmountNote). The size is the same whether the pin is fetched or already local.
+// Each block counts once (api.SizeNote). The size is the same whether the pin is fetched or already local.
 func TestRepeatedBlocksCountAlike(t *testing.T) {
 	a, b, plain := rawBlock(t, []byte("a")), rawBlock(t, []byte("leaf b")), parent(t)
 	inner := parent(t, a, b)
 	root := parent(t, a, a, a, b, a, inner, plain, b, inner, plain)
-	counted := []blocks.Block{root, a, b, a, inner, a, b, plain, b}
+	counted := []blocks.Block{root, a, b, inner, plain}
 	// The leaves are still pending when the inner block that also links to them arrives.
 	innerCame := make(chan struct{})
 	received := sync.OnceFunc(func() { close(innerCame) })

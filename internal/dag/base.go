@@ -53,8 +53,8 @@ func (w *Walk) SetBase(f *Base) {
 
 // Removed returns a walk of the blocks that only the base has, or nil if the DAGs share nothing.
 // Call it after the walk of the new DAG has ended. The new DAG's size is the base's size, minus the
-// bytes of the returned walk, plus those of the new DAG's walk. That is exact unless a shared
-// subtree also appears under a changed block.
+// bytes of the returned walk, plus those of the new DAG's walk. That is exact unless a block of a
+// shared subtree also appears under a changed block.
 func (f *Base) Removed() (*Walk, error) {
 	if f.shared.Len() == 0 {
 		return nil, nil

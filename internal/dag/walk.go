@@ -19,11 +19,13 @@ const (
 	// seenLimit caps the non-raw blocks of one pin. With 256 KiB chunks that is 4 TiB with dag-pb
 	// leaves, or 174 times as much with raw leaves.
 	seenLimit = 16 << 20
+	// leafLimit caps the raw blocks that a walk remembers: 256 GiB of default chunks, in under 100 MB.
+	leafLimit = 1 << 20
 )
 
 // Walk is a DAG traversal whose blocks may be visited in any order. It holds the pending CIDs,
-// depth first to keep them few, and the inner blocks already seen. Raw leaves, the bulk of most
-// DAGs, are not remembered, so a leaf with several parents is visited and counted each time.
+// depth first to keep them few, and the blocks already seen, so each block counts once. Only a raw
+// block that first appears after leafLimit others is visited and counted for each of its parents.
 //
 // A depth-limited walk may return an inner block again after finding a shorter path to it, and then
 // continues deeper from there. It counts the block once.
@@ -32,12 +34,13 @@ type Walk struct {
 	levels   uint8    // levels to visit, counting the root; AllLevels if unlimited
 	stack    []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
 	seen     Set      // non-raw blocks already returned; unlimited walks only
+	leaves   Set      // raw blocks already returned
 	base     *Base    // DAG whose shared subtrees are skipped; unlimited walks only; may be nil
 	levelSet LevelSet // levels needed from each non-raw block; depth-limited walks only
 	blocks   uint64
 	bytes    uint64
 
-	stackLimit, seenLimit int
+	stackLimit, seenLimit, leafLimit int
 }
 
 // NewWalk returns a walk down to depth levels below root; -1 means unlimited. It fails with
@@ -50,7 +53,7 @@ func NewWalk(root cid.Cid, depth int) (*Walk, error) {
 	if _, err := cid.Cast(root.Bytes()); err != nil {
 		return nil, api.Errorf(api.CodeInvalid, "the pin has an invalid CID: %w", err)
 	}
-	w := &Walk{root: root, levels: LevelsOf(depth), stackLimit: stackLimit, seenLimit: seenLimit}
+	w := &Walk{root: root, levels: LevelsOf(depth), stackLimit: stackLimit, seenLimit: seenLimit, leafLimit: leafLimit}
 	if w.levels != 1 {
 		if err := CheckCodec(root); err != nil {
 			return nil, err
@@ -94,15 +97,21 @@ func (w *Walk) Next() (cid.Cid, bool) {
 		if w.base != nil && w.base.shared.Has(c) {
 			continue
 		}
-		if c.Prefix().Codec == cid.Raw || w.markSeen(c, levels) {
+		if w.markSeen(c, levels) {
 			return c, true
 		}
 	}
 	return cid.Undef, false
 }
 
-// markSeen records a block that may have links, and reports whether it needs a visit.
+// markSeen records a block, and reports whether it needs a visit.
 func (w *Walk) markSeen(c cid.Cid, levels uint8) bool {
+	if c.Type() == cid.Raw {
+		if w.leaves.Len() >= w.leafLimit {
+			return !w.leaves.Has(c)
+		}
+		return c == w.root || w.leaves.Visit(c) // a pin of one block needs no set
+	}
 	if w.levels == AllLevels {
 		return w.seen.Visit(c)
 	}

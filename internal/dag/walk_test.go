@@ -164,6 +164,28 @@ func TestWalkMemory(t *testing.T) {
 	})
 }
 
+func TestRepeatedLeavesAreVisitedOnce(t *testing.T) {
+	root, a, b := numbered(cid.DagProtobuf, 0), numbered(cid.Raw, 1), numbered(cid.Raw, 2)
+	for _, c := range []struct{ depth, limit, want int }{{-1, leafLimit, 2}, {1, leafLimit, 2}, {-1, 1, 3}} {
+		w, err := NewWalk(root, c.depth)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.leafLimit = c.limit
+		w.Next()
+		if err := w.Visit(linking(root, a, b, a, b, a)); err != nil {
+			t.Fatal(err)
+		}
+		visits := 0
+		for _, more := w.Next(); more; _, more = w.Next() {
+			visits++
+		}
+		if visits != c.want || w.leaves.Len() > c.limit {
+			t.Errorf("%+v: %d visits, %d leaves remembered", c, visits, w.leaves.Len())
+		}
+	}
+}
+
 // Set distinguishes codec, hash function and digest, but not the CID version.
 func TestSet(t *testing.T) {
 	var s Set
