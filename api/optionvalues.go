@@ -2,7 +2,6 @@ package api
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +23,7 @@ func factorsUnset(o *PinOptions) bool {
 }
 
 func readNumber(to *int, in Given) (err error) {
-	if *to, err = strconv.Atoi(in.Text); err != nil {
+	if *to, err = syntax.Integer(in.Text); err != nil {
 		return Errorf(CodeInvalid, "%q is not an integer", in.Text)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // DefaultAddr is the default address of a peer's REST API.
@@ -24,7 +25,7 @@ type Config struct {
 	// Secret is the peers' 32-byte restapi.libp2p_secret, if they have one.
 	Secret []byte
 	// User and Password are sent with HTTP basic authentication. Token is sent as a bearer token and
-	// takes precedence.
+	// takes precedence. White space around it is ignored.
 	User, Password string
 	Token          string
 	// Namespace is the namespace that requests act in. Only administrators need it, since a token acts
@@ -58,6 +59,10 @@ func newClient(s *sender) *Client { return &Client{s, Members{s}, Copies{s}} }
 func New(config Config) (*Client, error) {
 	if len(config.Addrs) == 0 {
 		config.Addrs = []string{DefaultAddr}
+	}
+	var err error
+	if config.Token, err = syntax.Token(config.Token); err != nil {
+		return nil, api.Errorf(api.CodeInvalid, "%w", err)
 	}
 	s := &sender{config: config, retry: defaultRetry}
 	shared := config.HTTPClient

@@ -52,16 +52,19 @@ func (p *program) before(c *cli.Context) error {
 	if err := p.setEncoding(c); err != nil {
 		return err
 	}
-	config := client.Config{Token: c.String("token"), HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
+	config := client.Config{HTTPS: c.Bool("https"), Timeout: timeoutFlag(c),
 		Read: api.ReadPoint{Consistent: c.Bool("consistent"), Index: c.Uint64("wait-index")}}
 	for _, addr := range strings.Split(c.String("host"), ",") {
 		config.Addrs = append(config.Addrs, strings.TrimSpace(addr))
 	}
 	var err error
+	if config.Token, err = syntax.Token(c.String("token")); err != nil {
+		return usagef("--token: %v", err)
+	}
 	if config.Namespace, err = namespaceFlag(c); err != nil {
 		return err
 	}
-	config.Secret, err = hex.DecodeString(strings.TrimSpace(c.String("secret")))
+	config.Secret, err = hex.DecodeString(strings.TrimSpace(strings.TrimPrefix(c.String("secret"), "\ufeff")))
 	if err != nil || len(config.Secret) != 0 && len(config.Secret) != 32 {
 		return usagef("--secret: expected 64 hexadecimal digits, the value of the peer's restapi.libp2p_secret")
 	}
@@ -102,7 +105,7 @@ func (p *program) before(c *cli.Context) error {
 func basicAuth(c *cli.Context) (string, error) {
 	path := os.Getenv("CLUSTER_CREDENTIALS_FILE")
 	if c.IsSet("basic-auth") || c.IsSet("token") || path == "" {
-		return c.String("basic-auth"), nil
+		return strings.TrimRight(strings.TrimPrefix(c.String("basic-auth"), "\ufeff"), "\r\n"), nil // a space may belong to the password
 	}
 	text, err := textfile.ReadFile(path)
 	if err != nil {

@@ -123,6 +123,8 @@ func decode(raw json.RawMessage, into any) error {
 	switch field := into.(type) {
 	case *time.Duration:
 		return errors.New(`a duration is a string such as "10m"`)
+	case *int:
+		into = (*syntax.JSONInteger)(field)
 	case *users:
 		list, err := parseUsersObject(string(raw))
 		*field = list
@@ -147,7 +149,7 @@ func describeType(into any) string {
 	switch into.(type) {
 	case *bool:
 		return "true or false"
-	case *int:
+	case *int, *syntax.JSONInteger:
 		return "an integer"
 	case *float64:
 		return "a number"
@@ -168,11 +170,11 @@ func parse(text string, into any) error {
 	case *string:
 		*field = text
 	case *secret:
-		*field = secret(strings.TrimSpace(text))
+		*field = secret(strings.TrimSpace(withoutBOM(text)))
 	case *bool:
 		return parseScalar(text, field, strconv.ParseBool, "true or false")
 	case *int:
-		return parseScalar(text, field, strconv.Atoi, "an integer")
+		return parseScalar(text, field, syntax.Integer, "an integer")
 	case *float64:
 		return parseScalar(text, field, func(text string) (float64, error) { return strconv.ParseFloat(text, 64) }, "a number such as 0.05")
 	case *time.Duration:

@@ -16,6 +16,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // idleTimeout is how long a server may take to start or continue a response. A busy Kubo is slow to
@@ -67,6 +68,9 @@ func OpenWith(ctx context.Context, address string, options Options) (Source, err
 	base, err := parseAddress(address)
 	if err != nil {
 		return Source{}, err
+	}
+	if options.Token, err = syntax.Token(options.Token); err != nil {
+		return Source{}, api.Errorf(api.CodeInvalid, "%w", err)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.ResponseHeaderTimeout = idleTimeout

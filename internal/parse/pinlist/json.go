@@ -50,7 +50,7 @@ func (r *Reader) readObject() error {
 	}
 	if !r.takeOtherObject(line, text) {
 		r.countExported(line, text)
-		r.queue(Record{Line: line, JSON: text})
+		r.queue(Record{Line: line, JSON: text, from: r})
 	}
 	return nil
 }

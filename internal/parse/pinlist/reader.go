@@ -36,11 +36,12 @@ type Record struct {
 	Bare bool
 	Err  error
 
-	pin api.BulkLine // if the entry is not an object
+	pin  api.BulkLine // if the entry is not an object
+	from *Reader      // if it is one
 }
 
 // BulkLine returns the entry as a pin request. With an error, the result still has its CID if only
-// an option is wrong.
+// an option is wrong. It may add warnings to the Reader, so it must not run concurrently with Next.
 func (r *Record) BulkLine() (api.BulkLine, error) {
 	if r.JSON == nil {
 		return r.pin, r.Err
@@ -51,7 +52,10 @@ func (r *Record) BulkLine() (api.BulkLine, error) {
 	var line api.BulkLine
 	err := line.UnmarshalJSON(r.JSON)
 	if err != nil && !line.Cid.Defined() {
-		return retryExportLine(r.JSON, err)
+		line, err = retryExportLine(r.JSON, err)
+	}
+	if err != nil && !line.Cid.Defined() {
+		return r.from.retryForeign(r.JSON, err)
 	}
 	return line, err
 }

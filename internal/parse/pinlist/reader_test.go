@@ -54,6 +54,16 @@ func read(in io.Reader) []string {
 
 // lists maps an input to the beginnings of the lines that read returns for it.
 var lists = map[string][]string{
+	`[{"id":"1","name":"a.png","cid":"$A","size":8},{"id":"2","cid":"$B"}]`: {`1 {"cid":"$A","name":"a.png"}`, `1 {"cid":"$B"}`, `warning: the key "id"`, `warning: the key "size"`},
+	`{"ipfs_pin_hash":"$A","fileName":"a","type":"image/png","replication":"2","expires":null}`: {
+		`1 {"cid":"$A","name":"a","replication_factor_min":2,"replication_factor_max":2}`, `warning: the key "type"`},
+	`{"path":"a.png","cid":{"/":"$A"},"size":1,"protect":true}`:              {`1 {"cid":"$A","protect":true}`, `warning: the key "path"`, `warning: the key "size"`},
+	`{"cid":"$A","replication_factor_min":"2","replication_factor_max":3.0}`: {`1 {"cid":"$A","replication_factor_min":2,"replication_factor_max":3}`},
+	`{"cid":"$A","replication":2.5}`:                                         {`1 error: key "replication": "2.5" is not an integer`},
+	`{"cid":"$A","cid":"$B","id":1}`:                                         {"1 error: "},
+	`{"cid":"$A","type":"claim","claim":{}}`:                                 {"1 error: the line is a claim"},
+	"cid,replication\n$A,2.0\n$B,2.000\n":                                    {`2 {"cid":"$A","replication_factor_min":2,`, `3 error: column "replication"`},
+
 	"":                                     {"warning: the list has no pins"},
 	"# keep\n$A\n\n  $B  # why\n$A\t# why": {`2 {"cid":"$A"}`, `4 {"cid":"$B"}`, `5 {"cid":"$A"}`},
 	"$A\n\ufeff$B\n":                       {`1 {"cid":"$A"}`, `2 {"cid":"$B"}`},

@@ -1,6 +1,23 @@
 package syntax
 
-import "strings"
+import (
+	"errors"
+	"strings"
+	"unicode"
+)
+
+// Token returns an access token without the byte order mark and the white space that a file or a
+// clipboard adds. The empty text means no token. The error does not quote the text.
+func Token(text string) (string, error) {
+	token := strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	switch {
+	case token == "" && text != "":
+		return "", errors.New("the token is blank; check the file or variable that it comes from")
+	case strings.ContainsFunc(token, unicode.IsControl), strings.HasPrefix(token, "\xff\xfe"):
+		return "", errors.New("the token has several lines or a control character, or is in UTF-16; give only the token, as UTF-8")
+	}
+	return token, nil
+}
 
 // Redact returns text in a form that an error may quote: if it can contain user:password,
 // everything after the URL scheme is hidden.
