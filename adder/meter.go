@@ -27,7 +27,6 @@ type meteredNode struct {
 	links    []uint32
 	size     uint32
 	walk     uint32 // number of the last walk that counted the block
-	raw      bool
 	received bool
 }
 
@@ -66,7 +65,7 @@ func (m *meter) node(c cid.Cid) (uint32, error) {
 		return 0, err
 	}
 	at := uint32(len(m.nodes))
-	m.index[key], m.nodes = at, append(m.nodes, meteredNode{raw: c.Type() == cid.Raw})
+	m.index[key], m.nodes = at, append(m.nodes, meteredNode{})
 	if block, ok := dag.Identity(c); ok {
 		return at, m.receive(at, c, block.RawData())
 	}
@@ -128,13 +127,13 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 	return nil
 }
 
-// walk returns the size of the DAG below root. As in dag.Walk, a raw block counts once for each link
-// to it, and any other block once. Each walk needs a new number above 0.
+// walk returns the size of the DAG below root. As in dag.Walk, each block counts once.
+// Each walk needs a new number above 0.
 func (m *meter) walk(root, number uint32) (size uint64) {
 	for stack := []uint32{root}; len(stack) > 0; {
 		node := &m.nodes[stack[len(stack)-1]]
 		stack = stack[:len(stack)-1]
-		if node.raw || node.walk != number {
+		if node.walk != number {
 			node.walk = number
 			size += uint64(node.size)
 			stack = append(stack, node.links...)

@@ -34,6 +34,9 @@ type AddParams struct {
 	// ManyRoots allows an upload in car format to contain several CARs with any number of roots, and
 	// pins each root. Otherwise the upload must be one CAR with one root.
 	ManyRoots bool
+	// Partial allows an upload in car format to be one part of a larger DAG. It may then have no root.
+	// A root with missing blocks is pinned, and is complete once they arrive. POST /add always sets it.
+	Partial   bool
 	RequestID string
 	// ExpireIn is the lifetime of the pin, counted from the end of the upload, which can be long after
 	// ExpireAt was computed from it. If it is 0, ExpireAt is used unchanged.
@@ -65,14 +68,15 @@ func NewAddParams() AddParams {
 }
 
 // AddedOutput describes one added file or directory. If Cid is undefined it is a progress report,
-// and Bytes is how much of the file has been read.
+// and Bytes is how much of the file has been read, or it describes a CAR without a root.
 type AddedOutput struct {
 	Name        string    `json:"name"`
 	Cid         Cid       `json:"cid"`
 	Bytes       uint64    `json:"bytes,omitempty"`
 	Size        uint64    `json:"size,omitempty"` // cumulative size of the DAG
 	Allocations []peer.ID `json:"allocations,omitempty"`
-	Copies      int       `json:"copies,omitempty"` // for a root, the number of peers known to have a complete copy when the add returned
+	Copies      int       `json:"copies,omitempty"`  // for a root, the number of peers known to have a complete copy when the add returned
+	Missing     *Cid      `json:"missing,omitempty"` // for the root of a CAR, a block below it that was found neither in the CAR nor in the cluster; the content is incomplete
 	// Warning names, for a root that was already pinned, the requested options that are not in effect.
 	Warning string `json:"warning,omitempty"`
 

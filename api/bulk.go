@@ -89,9 +89,11 @@ type bulkJSON struct {
 	ExportEnds   any `json:"export_ends"`
 
 	// These shadow the fields of PinOptions to accept more formats.
-	ExpireAt syntax.JSONTime    `json:"expire_at"`
-	Metadata syntax.JSONStrings `json:"metadata"`
-	MaxSize  syntax.JSONSize    `json:"max_size"`
+	ReplicationFactorMin syntax.JSONInteger `json:"replication_factor_min"`
+	ReplicationFactorMax syntax.JSONInteger `json:"replication_factor_max"`
+	ExpireAt             syntax.JSONTime    `json:"expire_at"`
+	Metadata             syntax.JSONStrings `json:"metadata"`
+	MaxSize              syntax.JSONSize    `json:"max_size"`
 
 	// Origins shadows the field of PinOptions because multiaddrs need explicit parsing.
 	Origins []string `json:"origins"`
@@ -138,6 +140,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		return nil
 	}
 	l.Options = in.PinOptions
+	l.Options.ReplicationFactorMin, l.Options.ReplicationFactorMax = int(in.ReplicationFactorMin), int(in.ReplicationFactorMax)
 	l.Options.Protect = in.Protect != nil && *in.Protect
 	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
 	var err error

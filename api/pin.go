@@ -70,9 +70,11 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		Revision    uint64          `json:"revision"`
 		Namespace   string          `json:"namespace"`
 		// These shadow the fields of PinOptions to accept more formats.
-		ExpireAt syntax.JSONTime    `json:"expire_at"`
-		Metadata syntax.JSONStrings `json:"metadata"`
-		MaxSize  syntax.JSONSize    `json:"max_size"`
+		ReplicationFactorMin syntax.JSONInteger `json:"replication_factor_min"`
+		ReplicationFactorMax syntax.JSONInteger `json:"replication_factor_max"`
+		ExpireAt             syntax.JSONTime    `json:"expire_at"`
+		Metadata             syntax.JSONStrings `json:"metadata"`
+		MaxSize              syntax.JSONSize    `json:"max_size"`
 	}{plainOptions: (*plainOptions)(&options)}
 	if err := json.Unmarshal(data, &read); err != nil {
 		return fmt.Errorf("decode pin: %w", err)
@@ -82,6 +84,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		return fmt.Errorf("decode pin: %w", err)
 	}
 	options.ExpireAt, options.Metadata, options.MaxSize = time.Time(read.ExpireAt), read.Metadata, Bytes(read.MaxSize)
+	options.ReplicationFactorMin, options.ReplicationFactorMax = int(read.ReplicationFactorMin), int(read.ReplicationFactorMax)
 	var holders []peer.ID
 	if read.Allocations != nil {
 		holders = make([]peer.ID, len(read.Allocations))
