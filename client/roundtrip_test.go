@@ -72,7 +72,7 @@ func TestReadsRoundTrip(t *testing.T) {
 	rebalance := api.Rebalance{Running: true, PinsToMove: &left, Peers: []api.PeerLevel{{Peer: peerB, UsedBytes: 7, CapacityBytes: 9}}}
 	scrubs := []api.Scrub{{Peer: peerB, State: api.ScrubRunning, Read: api.Amount{Pins: 1, Blocks: 2, Bytes: 3}, Last: &api.ScrubResult{Began: time.Unix(1, 0).UTC(), Ended: time.Unix(2, 0).UTC()}}}
 	var scrubbed []api.ScrubRequest
-	usage := api.Usage{Content: api.Amount{Pins: 1}, Peers: []api.PeerUsage{{Peer: peerB, RepoBytes: &left}}, Note: api.AmountNote}
+	usage := api.Usage{Content: api.Amount{Pins: 1}, Peers: []api.PeerUsage{{Peer: peerB, RepoBytes: &left}}, Note: api.SizeNote}
 	sizes := []api.SizedPin{{Pin: pin, Blocks: &left, Bytes: &left}, {Pin: pin}}
 	var measured api.PinFilter
 	proof := api.Proof{Cid: cidA, Mode: api.ModeRecursive, Nonce: "a nonce", Blocks: []api.ProofBlock{{Cid: cidA, Data: []byte{0, 1}}}, Peers: []api.PeerProof{{Peer: peerB, Statement: []byte{2}}}}

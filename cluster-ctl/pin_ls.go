@@ -16,9 +16,7 @@ func pinLsCommand(p *program) *cli.Command {
 		ArgsUsage: "[CID]",
 		Description: "Shows the desired state: what is pinned and which peers it is allocated to. Use 'cluster-ctl status' to see " +
 			"whether the peers have the content.\n\n" +
-			"--size counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to " +
-			"it (consecutive links count as one) and any other block counts once. Repetitive content therefore uses less disk " +
-			"space than its size.\n\n" + allNamespacesHelp + "\n\n" +
+			"--size counts a block that several pins share once for each pin. Within a pin, each block counts once.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl pin ls --name-prefix backups/ --size\n  cluster-ctl pin ls --sort size --limit 10\n" +
 			"  cluster-ctl pin ls --namespace acme --enc csv",
 		Flags: append([]cli.Flag{

@@ -110,7 +110,7 @@ func (f *fakeCopies) Usage(_ context.Context, filter api.PinFilter) (api.Usage, 
 	if !filter.SelectsAll() {
 		one = api.Amount{Pins: 1, Blocks: 5, Bytes: 1 << 20}
 	}
-	return api.Usage{Content: one, Copies: one.Plus(one), PinsLeftOut: 1, Note: api.AmountNote, Peers: []api.PeerUsage{
+	return api.Usage{Content: one, Copies: one.Plus(one), PinsLeftOut: 1, Note: api.SizeNote, Peers: []api.PeerUsage{
 		{Peer: mustPeer(fakePeers[0].id), PeerName: "peer0", Copies: one, RepoBytes: &disk},
 		{Peer: mustPeer(fakePeers[1].id), PeerName: "peer1", Copies: one},
 		{Peer: mustPeer(fakePeers[2].id), Error: "it is down"}}}, nil

@@ -16,8 +16,8 @@ func usageCommand(p *program) *cli.Command {
 		Name:  "usage",
 		Usage: "Show storage usage: by peer, or of a namespace by day",
 		Description: "Covers one namespace, unless --all-namespaces is set.\n\n" +
-			"SIZE counts a block that several pins share once for each pin. Within a pin, a raw leaf counts once per link to it " +
-			"(consecutive links count as one) and any other block counts once. Pins that are not complete yet are not counted. " +
+			"SIZE counts a block that several pins share once for each pin. Within a pin, each block counts once. " +
+			"Pins that are not complete yet are not counted. " +
 			"ON DISK counts each block once and includes unpinned blocks; it is shown only with the totals for all pins of the " +
 			"cluster.\n\n" +
 			"Those totals are a few seconds old. With a filter, a peer down or incomplete pins, the peers are queried, which takes " +

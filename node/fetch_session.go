@@ -177,8 +177,8 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	return f.advance(ctx)
 }
 
-// noteRepeat records another link to a pending block. A raw leaf counts once per link, as it does
-// when it is already local, so that all holders compute the same pin size.
+// noteRepeat records another link to a pending block. A raw leaf that the walk returns again counts
+// again, as it does when it is already local.
 func (f *fetch) noteRepeat(c cid.Cid) {
 	if c.Type() == cid.Raw {
 		f.repeats[dag.Key(c)]++

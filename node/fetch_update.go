@@ -18,6 +18,11 @@ import (
 // reports only the visited blocks at first, and the pin's total at the end.
 func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	// A namespace pays for the size, which only a full traversal gets right if a changed directory and a
+	// skipped one have a file in common.
+	if pin.Namespace != "" && pin.Namespace != api.DefaultNamespace && pin.Cid.Type() == cid.DagProtobuf {
+		return n.Fetch(ctx, pin, holders, progress, more)
+	}
 	requested := false
 	once := func(ctx context.Context) error {
 		if requested || more == nil {

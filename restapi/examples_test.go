@@ -130,7 +130,7 @@ func exampleService() *fake.Service {
 			},
 			OnUsage: func(api.PinFilter) (api.Usage, error) {
 				one := api.Amount{Pins: 120, Blocks: 4000, Bytes: 1 << 30}
-				return api.Usage{Content: one, Copies: one.Plus(one), Note: api.AmountNote, Peers: []api.PeerUsage{{Peer: peerA, PeerName: "a", Copies: one, RepoBytes: &planned}, {Peer: peerB, PeerName: "b", Copies: one}}}, nil
+				return api.Usage{Content: one, Copies: one.Plus(one), Note: api.SizeNote, Peers: []api.PeerUsage{{Peer: peerA, PeerName: "a", Copies: one, RepoBytes: &planned}, {Peer: peerB, PeerName: "b", Copies: one}}}, nil
 			},
 		},
 		Release:     api.Version{Version: "0.1.0"},

@@ -30,7 +30,7 @@ func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, 
 }
 
 func (c *Statuses) usageOfAll() api.Usage {
-	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.AmountNote}
+	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.SizeNote}
 	var everywhere api.Amount // pins allocated to all peers, from the peer that has the most
 	for _, member := range c.peers.Members() {
 		one := api.PeerUsage{Peer: member, PeerName: c.peers.NameOf(member)}
@@ -123,7 +123,7 @@ func (c *Statuses) unreported(ctx context.Context, id peer.ID, reports bool) ite
 
 // usageOfSome sums the statuses of the selected pins.
 func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.Usage, error) {
-	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.AmountNote}
+	out := api.Usage{Peers: []api.PeerUsage{}, Note: api.SizeNote}
 	at := map[string]int{}
 	for _, member := range c.peers.Members() {
 		at[member.String()] = len(out.Peers)

@@ -52,7 +52,7 @@ func (s shape) within(root cid.Cid, depth int) map[cid.Cid]int {
 }
 
 // A depth-limited walk finds every block within the depth by its shortest path, in any visiting
-// order, and counts an inner block once.
+// order, and counts each block once.
 func TestDepthLimitedWalk(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -63,19 +63,8 @@ func TestDepthLimitedWalk(t *testing.T) {
 			blockOf[b.Cid()] = b
 		}
 		want, blocks, size := s.within(root, depth), 0, 0
-		count := func(c cid.Cid) { blocks, size = blocks+1, size+len(blockOf[c].RawData()) }
-		for c, level := range want {
-			if c.Type() == cid.Raw {
-				continue
-			}
-			count(c)
-			var previous cid.Cid
-			for _, link := range s.links[c] {
-				if level < depth && link.Type() == cid.Raw && link != previous { // a leaf counts once per parent
-					count(link)
-				}
-				previous = link
-			}
+		for c := range want {
+			blocks, size = blocks+1, size+len(blockOf[c].RawData())
 		}
 		w, err := NewWalk(root, depth)
 		if err != nil {
