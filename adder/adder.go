@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"log/slog"
 	"mime/multipart"
 	"runtime/debug"
 	"time"
 
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
@@ -49,6 +51,10 @@ type Deps struct {
 	// Block reads a block that the cluster already has, or fails with api.CodeNotFound. If nil, no
 	// block is found.
 	Block func(ctx context.Context, c cid.Cid) ([]byte, error)
+	// LocalBlock reads a block of this peer, and Peers starts a session that reads from the others. If both
+	// are set, Block gets a short time for the blocks that they lack.
+	LocalBlock func(ctx context.Context, c cid.Cid) ([]byte, error)
+	Peers      func() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
 	// Namespace returns the quota and usage of a namespace. It is called for every block. If nil, adds
 	// are not checked against quotas.
 	Namespace func(name string) (api.Namespace, bool)
@@ -115,6 +121,8 @@ func New(deps Deps, config Config) *Adder {
 // are committed and have enough complete replicas (INV-COPIES). emit is never called concurrently
 // or after Add returns; its error aborts the add.
 //
+// A root of a CAR whose output has Missing set has no complete replica, and is pinned only with Partial.
+//
 // If Add fails, nothing is pinned unless the error says so. The error codes are invalid
 // (parameters, upload or CAR), too_large, over_quota, no_space, unavailable, not_enough_peers, those
 // of Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
@@ -167,6 +175,9 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	} else if err := a.commit(ctx, s, holders, out.roots); err != nil {
 		return err
 	}
+	if plan.car {
+		out.roots = describeParts(out.roots, params)
+	}
 	return out.release()
 }
 
@@ -195,7 +206,8 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 		im := importer{plan: plan, put: put, out: out, memory: out.memory}
 		return im.run(ctx, upload)
 	}
-	im := carImporter{plan: plan, readBlock: func(c cid.Cid) ([]byte, error) { return a.deps.Block(ctx, c) }, put: put, emit: out.emit,
+	stored := &storedBlocks{deps: &a.deps}
+	im := carImporter{plan: plan, readBlock: func(c cid.Cid) ([]byte, error) { return stored.read(ctx, c) }, put: put, emit: out.emit,
 		memory: out.memory, links: newLinkChecker(out.memory), byCid: make(map[cid.Cid]int)}
 	var err error
 	out.roots, err = im.run(upload)
@@ -211,8 +223,15 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 	}
 	cluster, waits := a.deps.Cluster.(writeack.Cluster)
 	for i := range roots {
+		if pinned[roots[i].Cid.Cid] == nil {
+			continue
+		}
 		root, pin := &roots[i], pinned[roots[i].Cid.Cid].Pin
 		root.Warning = pinned[root.Cid.Cid].Warning
+		if root.Missing != nil {
+			root.Allocations = pin.Allocations
+			continue
+		}
 		if !waits || s.plan.params.Local {
 			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+
@@ -242,7 +261,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentPins)
 	for _, root := range roots {
-		if pinned[root.Cid.Cid] != nil {
+		if pinned[root.Cid.Cid] != nil || root.Missing != nil && !plan.params.Partial {
 			continue
 		}
 		result := new(api.PinResult)
@@ -250,6 +269,9 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		group.Go(func() error {
 			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written,
 				Size: s.meter.size(root.Cid.Cid), Keep: true}
+			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
+				request.Allocations, request.Size = nil, 0
+			}
 			if plan.params.RequestID != "" {
 				// Each root needs its own request ID.
 				request.RequestID = plan.params.RequestID + "/" + root.Cid.String()

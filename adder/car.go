@@ -3,8 +3,10 @@ package adder
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"mime/multipart"
+	"strings"
 
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
@@ -19,8 +21,7 @@ const (
 )
 
 // carImporter imports the blocks of CARv1 and CARv2 files unchanged, verifying each against its
-// CID. It fails with api.CodeInvalid for a wrong hash, a wrong number of roots, an unknown codec or
-// a missing block.
+// CID. It fails with api.CodeInvalid for a wrong hash, a wrong number of roots or an unknown codec.
 type carImporter struct {
 	plan      plan
 	readBlock func(cid.Cid) ([]byte, error) // reads a block that the cluster already has
@@ -34,8 +35,8 @@ type carImporter struct {
 	blocks, bytes uint64
 }
 
-// run imports an upload and returns the outputs of its roots. The upload is one CAR with one root
-// or, with ManyRoots, several CARs that are complete together.
+// run imports an upload and returns the outputs of its roots. See AddParams.ManyRoots and
+// AddParams.Partial for what the upload can be.
 func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) {
 	parts := 0
 	for {
@@ -66,28 +67,36 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 	if im.plan.params.ManyRoots {
 		return im.roots, im.emit(api.AddedOutput{Bytes: im.bytes, Blocks: im.blocks})
 	}
+	if len(im.roots) == 0 {
+		return nil, nil
+	}
 	im.roots[0].Bytes, im.roots[0].Blocks = im.bytes, im.blocks
 	return im.roots, nil
 }
 
 func (im *carImporter) read(from io.Reader, name string) error {
-	reader, err := car.NewBlockReader(bufio.NewReaderSize(from, 64<<10),
+	buffered := bufio.NewReaderSize(from, 64<<10)
+	reader, err := car.NewBlockReader(buffered,
 		car.MaxAllowedHeaderSize(maxCARHeader), car.MaxAllowedSectionSize(maxCARSection))
 	if err != nil {
 		return carError("read CAR header", err)
-	}
-	if len(reader.Roots) != 1 && !im.plan.params.ManyRoots {
-		return api.Errorf(api.CodeInvalid, "CAR has %d roots, but exactly one is required; split it or give it a common root", len(reader.Roots))
 	}
 	for _, root := range reader.Roots {
 		if err := im.addRoot(root, name); err != nil {
 			return err
 		}
 	}
+	if err := im.checkRoots(); err != nil {
+		return err
+	}
 	for {
+		next, _ := buffered.Peek(1) // Next gets the same error
 		block, err := reader.Next()
 		if err == io.EOF {
-			return nil
+			if len(next) == 0 || reader.Version == 2 { // an index follows the blocks of a CARv2
+				return nil
+			}
+			err = io.ErrUnexpectedEOF // the file ends after the length of a block
 		}
 		if err != nil {
 			return carError("read CAR block (at most 2MiB)", err)
@@ -107,29 +116,83 @@ func (im *carImporter) addRoot(root cid.Cid, name string) error {
 		im.byCid[root] = len(im.roots)
 		im.roots = append(im.roots, api.AddedOutput{Name: name, Cid: api.NewCid(root)})
 	}
-	return im.links.addLink(root)
+	_, err := im.links.addLink(root)
+	return err
 }
 
-// fillMissing reads from the cluster the blocks that the CARs link to but do not contain, and sends
-// them to all destinations. As in Kubo, a CAR may hold only the new blocks. It fails if a block
-// cannot be found.
+func (im *carImporter) checkRoots() error {
+	switch params, roots := &im.plan.params, len(im.roots); {
+	case roots == 1, params.ManyRoots, params.Partial && (roots == 0 || params.NoPin):
+		return nil
+	case roots == 0:
+		return api.Errorf(api.CodeInvalid, "CAR has 0 roots, but this kind of upload needs one; %s", partsHint)
+	default:
+		return api.Errorf(api.CodeInvalid, "CAR has %d roots, but an add pins one; "+
+			"use 'ipfs dag import' through the proxy, or add it with no-pin and then pin each root", roots)
+	}
+}
+
+const partsHint = "send the parts of a split CAR with POST /add, or 'cluster-ctl add' without --resume"
+
+// fillMissing reads from the cluster the blocks that the roots need and the CARs do not contain, and
+// sends them to all destinations. As in Kubo, a CAR may hold only the new blocks, and also blocks that
+// no root needs. If a block cannot be found, fillMissing notes it in the root, or fails if the caller
+// could not tell its client.
 func (im *carImporter) fillMissing() error {
-	for {
-		c, missing := im.links.anyMissing()
-		if !missing {
-			return nil
-		}
-		data, err := im.readBlock(c)
-		if errors.Is(err, api.ErrNotFound) {
-			return im.links.incompleteError(c)
-		}
-		if err != nil {
+	params := &im.plan.params
+	for i, root := range im.roots {
+		missing, err := im.links.complete(root.Cid.Cid, params.Mode.MaxDepth(), im.copyStored)
+		switch {
+		case err != nil:
 			return err
-		}
-		if err := im.add(c, data); err != nil {
-			return err
+		case !missing.Defined():
+		case params.Partial || params.ManyRoots || params.NoPin:
+			im.roots[i].Missing = new(api.NewCid(missing))
+		default:
+			return api.Errorf(api.CodeInvalid, "%s; nothing was pinned: %s", incomplete(missing), partsHint)
 		}
 	}
+	return nil
+}
+
+// copyStored imports a block from the cluster, if it is there.
+func (im *carImporter) copyStored(c cid.Cid) error {
+	data, err := im.readBlock(c)
+	if errors.Is(err, api.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return im.add(c, data)
+}
+
+func incomplete(missing cid.Cid) string {
+	return fmt.Sprintf("CAR is incomplete: linked block %s is neither in the CAR nor on a reachable peer", missing)
+}
+
+// placeholderRoot is the empty CID that some tools write as the root of a CAR that has none.
+const placeholderRoot = "bafkqaaa"
+
+// describeParts returns the results of a CAR upload with a warning in each that is not complete content.
+// A single CAR without a root gets a result without a CID.
+func describeParts(roots []api.AddedOutput, params api.AddParams) []api.AddedOutput {
+	if len(roots) == 0 && !params.ManyRoots {
+		roots = make([]api.AddedOutput, 1)
+	}
+	for i, root := range roots {
+		var warning string
+		switch {
+		case root.Missing != nil:
+			warning = incomplete(root.Missing.Cid) + "; add the remaining parts"
+		case !root.Cid.Defined(), root.Bytes > 0 && root.Cid.String() == placeholderRoot:
+			warning = "CAR has no root, so its blocks are not pinned; add the part with the root before the next garbage collection"
+		default:
+			continue
+		}
+		roots[i].Copies, roots[i].Warning = 0, strings.TrimSuffix(warning+"; "+root.Warning, "; ")
+	}
+	return roots
 }
 
 func (im *carImporter) add(c cid.Cid, data []byte) error {

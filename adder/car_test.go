@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,6 +123,9 @@ func TestCAR(t *testing.T) {
 		{"an identity CID that holds too much", carOf([]cid.Cid{stuffed.Cid()}, stuffed), api.CodeInvalid, "129 bytes of inline data"},
 		{"missing behind an identity CID", carOf([]cid.Cid{inline.Cid()}, inline), api.CodeInvalid, two.Cid().String()},
 		{"with a block that nothing links", carOf(roots, root, one, two, cbor), "", ""},
+		{"with an incomplete block that nothing links", carOf([]cid.Cid{one.Cid()}, root, one), "", ""},
+		{"with its root listed twice", carOf([]cid.Cid{one.Cid(), one.Cid()}, one), "", ""},
+		{"version 2 with padding and an index", slices.Concat(carV2At(60, whole)[:51], make([]byte, 9), whole, []byte("index")), "", ""},
 		{"incomplete", carOf(roots, root, one), api.CodeInvalid, two.Cid().String()},
 		{"without its root", carOf(roots, one, two), api.CodeInvalid, root.Cid().String()},
 		{"header only", carOf(roots), api.CodeInvalid, root.Cid().String()},

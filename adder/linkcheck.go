@@ -2,6 +2,7 @@ package adder
 
 import (
 	"crypto/sha256"
+	"slices"
 
 	"github.com/ipfs/boxo/verifcid"
 	"github.com/ipfs/go-cid"
@@ -15,46 +16,60 @@ import (
 // millions of blocks can be checked in little memory.
 type blockKey [16]byte
 
-// linkChecker verifies that every block linked from a stream of blocks is also in the stream,
-// before or after the link.
+// linkChecker records the links among a stream of blocks in any order, to find the blocks below a root
+// that are not in the stream.
 type linkChecker struct {
-	seen    map[blockKey]struct{}
-	missing map[blockKey]cid.Cid // linked but not seen yet
+	index   map[blockKey]uint32 // position of each block in nodes
+	nodes   []checkedNode
+	links   []uint32           // positions of the children of all nodes
+	missing map[uint32]cid.Cid // linked but not seen yet
+	walks   uint32
 	memory  *reservation
 }
 
+// checkedNode is a block that was seen or linked to.
+type checkedNode struct {
+	from, to uint32 // its range of linkChecker.links
+	walk     uint32 // number of the last walk that reached it
+}
+
 func newLinkChecker(memory *reservation) *linkChecker {
-	return &linkChecker{seen: make(map[blockKey]struct{}), missing: make(map[blockKey]cid.Cid), memory: memory}
+	return &linkChecker{index: make(map[blockKey]uint32), missing: make(map[uint32]cid.Cid), memory: memory}
+}
+
+// node returns the position of c in nodes. A new one is missing.
+func (s *linkChecker) node(c cid.Cid) (uint32, error) {
+	key := keyOf(c)
+	at, known := s.index[key]
+	if known {
+		return at, nil
+	}
+	at = uint32(len(s.nodes))
+	s.index[key], s.missing[at], s.nodes = at, c, append(s.nodes, checkedNode{})
+	return at, s.memory.acquire(bytesPerSeen + bytesPerMissing)
 }
 
 // addBlock records a verified block and its links, and returns the cumulative size that the block declares.
 func (s *linkChecker) addBlock(c cid.Cid, data []byte) (uint64, error) {
-	key := keyOf(c)
 	links, size, err := decodeBlock(s.memory, c, data)
 	if err != nil {
 		return 0, err
 	}
-	if _, seen := s.seen[key]; seen {
-		return size, nil
+	at, err := s.node(c)
+	if _, missing := s.missing[at]; err != nil || !missing {
+		return size, err
 	}
-	if err := s.memory.acquire(bytesPerSeen); err != nil {
-		return 0, err
-	}
-	if _, linked := s.missing[key]; linked {
-		delete(s.missing, key)
-		s.memory.release(bytesPerMissing)
-	}
-	s.seen[key] = struct{}{}
-	return size, s.addLinks(links)
-}
-
-func (s *linkChecker) addLinks(links []cid.Cid) error {
-	for _, l := range links {
-		if err := s.addLink(l); err != nil {
-			return err
+	delete(s.missing, at)
+	s.memory.release(bytesPerMissing)
+	children := make([]uint32, len(links))
+	for i, link := range links {
+		if children[i], err = s.addLink(link); err != nil {
+			return 0, err
 		}
 	}
-	return nil
+	s.nodes[at].from, s.nodes[at].to = uint32(len(s.links)), uint32(len(s.links)+len(children))
+	s.links = append(s.links, children...)
+	return size, s.memory.acquire(len(children) * bytesPerLink)
 }
 
 // decodeBlock calls dag.Decode within the memory budget. A block with many small fields is much larger
@@ -74,45 +89,49 @@ func decodeBlock(memory *reservation, c cid.Cid, data []byte) ([]cid.Cid, uint64
 // nested identity CIDs cause.
 const maxIdentity = verifcid.DefaultMaxIdentityDigestSize
 
-// addLink records a link. An identity CID contains its block, so its links are followed at once.
-func (s *linkChecker) addLink(c cid.Cid) error {
+// addLink returns the position of a linked block. An identity CID contains its block, which is added at once.
+func (s *linkChecker) addLink(c cid.Cid) (uint32, error) {
 	if c.Prefix().MhType == multihash.IDENTITY {
 		// The recursion ends because each nested CID is shorter than its parent.
 		decoded, err := multihash.Decode(c.Hash())
 		if err != nil {
-			return api.Errorf(api.CodeInvalid, "CAR has an invalid link %s: %w", c, err)
+			return 0, api.Errorf(api.CodeInvalid, "CAR has an invalid link %s: %w", c, err)
 		}
 		if len(decoded.Digest) > maxIdentity {
-			return api.Errorf(api.CodeInvalid, "CAR links to an identity CID with %d bytes of inline data; the limit is %d",
+			return 0, api.Errorf(api.CodeInvalid, "CAR links to an identity CID with %d bytes of inline data; the limit is %d",
 				len(decoded.Digest), maxIdentity)
 		}
-		links, _, err := decodeBlock(s.memory, c, decoded.Digest)
-		if err != nil {
-			return err
+		if _, err := s.addBlock(c, decoded.Digest); err != nil {
+			return 0, err
 		}
-		return s.addLinks(links)
 	}
-	key := keyOf(c)
-	if _, ok := s.seen[key]; ok {
-		return nil
-	}
-	if _, ok := s.missing[key]; ok {
-		return nil
-	}
-	s.missing[key] = c
-	return s.memory.acquire(bytesPerMissing)
+	return s.node(c)
 }
 
-func (s *linkChecker) anyMissing() (cid.Cid, bool) {
-	for _, c := range s.missing {
-		return c, true
+// complete calls find for each missing block down to depth levels below root; -1 means unlimited. find
+// passes the block to addBlock if it can. complete returns the first block that stays missing, or cid.Undef.
+//
+// It takes the last link first. If a DAG arrives in parts and in order, it thus stops before it has
+// read the earlier parts.
+func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error) (cid.Cid, error) {
+	s.walks++
+	for level := []uint32{s.index[keyOf(root)]}; len(level) > 0 && len(s.missing) > 0; depth-- {
+		var below []uint32
+		for _, at := range level {
+			if c, missing := s.missing[at]; missing {
+				if err := find(c); err != nil || s.missing[at].Defined() {
+					return c, err
+				}
+			}
+			for _, child := range slices.Backward(s.links[s.nodes[at].from:s.nodes[at].to]) {
+				if depth != 0 && s.nodes[child].walk != s.walks {
+					s.nodes[child].walk, below = s.walks, append(below, child)
+				}
+			}
+		}
+		level = below
 	}
-	return cid.Undef, false
-}
-
-func (s *linkChecker) incompleteError(c cid.Cid) error {
-	return api.Errorf(api.CodeInvalid, "CAR is incomplete: linked block %s is neither in the CAR nor in the cluster "+
-		"(at least %d missing from the CAR); nothing was pinned", c, len(s.missing))
+	return cid.Undef, nil
 }
 
 func keyOf(c cid.Cid) blockKey {

@@ -78,6 +78,7 @@ type AddedOutput struct {
 	Copies      int       `json:"copies,omitempty"`  // for a root, the number of peers known to have a complete copy when the add returned
 	Missing     *Cid      `json:"missing,omitempty"` // for the root of a CAR, a block below it that was found neither in the CAR nor in the cluster; the content is incomplete
 	// Warning names, for a root that was already pinned, the requested options that are not in effect.
+	// For one part of a split CAR, it says what is missing.
 	Warning string `json:"warning,omitempty"`
 
 	// The remaining fields are reported only through the Kubo RPC API.

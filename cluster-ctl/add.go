@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,13 +33,14 @@ func addCommand(p *program) *cli.Command {
 				return err
 			}
 			a := &addRun{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
-				files: client.Files{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Hidden: c.Bool("hidden"), Stdin: p.in}}
+				files: client.Files{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Hidden: c.Bool("hidden"), Stdin: p.in,
+					Follow: c.Bool("dereference-args") || params.Format == "car"}}
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
 			if wait.wait && params.NoPin {
 				return usagef("--wait cannot be combined with --no-pin: nothing would be pinned")
 			}
 			if a.resume {
-				if err := checkResumable(a.files.Paths); err != nil {
+				if err := checkResumable(a.files); err != nil {
 					return err
 				}
 			}
@@ -47,6 +49,10 @@ func addCommand(p *program) *cli.Command {
 			}
 			if err := a.run(c.Context, params); err != nil {
 				return err
+			}
+			a.warnOfLinks()
+			if wait.wait && !a.last.Cid.Defined() {
+				return errors.New("--wait has nothing to wait for, because the CAR has no root; use it with the part that has the root")
 			}
 			if !wait.wait {
 				a.reportCopies(a.last.Copies)
@@ -70,6 +76,7 @@ func addFlags() []cli.Flag {
 		waitTimeoutFlag(),
 		&cli.BoolFlag{Name: "nocopy", Hidden: true},
 		&cli.BoolFlag{Name: "hidden", Aliases: []string{"H"}, Usage: "include files whose names start with a dot"},
+		&cli.BoolFlag{Name: "dereference-args", Usage: "follow each PATH that is a symbolic link; links inside directories stay links"},
 	}
 }
 
@@ -169,6 +176,9 @@ func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 	if err != nil {
 		return err
 	}
+	if params.Format == "car" && !a.last.Cid.Defined() { // it has no root
+		return nil
+	}
 	return a.finish()
 }
 
@@ -183,11 +193,20 @@ func (a *addRun) send(ctx context.Context, params api.AddParams, emit func(api.A
 	return emit(root)
 }
 
+// warnOfLinks names the arguments that were added as symbolic links, without their content.
+func (a *addRun) warnOfLinks() {
+	for _, path := range a.files.Paths {
+		if target, err := os.Readlink(path); err == nil && !a.files.Follow && path != "-" {
+			a.Notef("warning: %s is a symbolic link, and only the link was added; use --dereference-args to add %s", show.Name(path), show.Name(target))
+		}
+	}
+}
+
 // reportCopies prints the number of complete copies of the root to stderr. JSON output has the
 // number in the root's object. Peers of earlier releases do not report it.
 func (a *addRun) reportCopies(copies int) {
 	switch {
-	case a.quiet || a.quieter || a.JSON || a.last.Copies == 0:
+	case a.quiet || a.quieter || a.JSON || copies == 0 || a.last.Copies == 0 && a.last.Missing == nil:
 	case copies == 1:
 		fmt.Fprintln(a.Err, "1 complete copy")
 	default:
@@ -197,11 +216,11 @@ func (a *addRun) reportCopies(copies int) {
 
 // output prints or buffers one result.
 func (a *addRun) output(out api.AddedOutput) error {
-	if !out.Cid.Defined() { // a progress update
+	a.warn(out.Warning)
+	if !out.Cid.Defined() { // a progress update, or a CAR without a root
 		return nil
 	}
 	a.last = out
-	a.warn(out.Warning)
 	if a.quieter {
 		return nil
 	}

@@ -35,8 +35,8 @@ type importedStats struct {
 
 func (v importOutput) text() string { return v.line }
 
-// dagImport passes CAR files to the cluster's adder. The adder verifies each block, checks that any
-// missing block is already in the cluster, writes the blocks to the allocated peers and pins the roots.
+// dagImport passes CAR files to the cluster's adder. The adder verifies each block, writes the blocks to
+// the allocated peers and pins the complete roots. As in Kubo, any other root gets a PinErrorMsg.
 func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
 	if c.flag("local-only", false) {
 		return errors.New("--local-only implies --pin-roots=false and cannot be combined with --pin-roots=true; please drop one of them")
@@ -58,8 +58,14 @@ func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
 	err = p.deps.Adder.Add(ctx, c.upload, params, func(out api.AddedOutput) error {
 		stats.BlockCount += out.Blocks
 		stats.BlockBytesCount += out.Bytes
-		if !out.Cid.Defined() || silent {
+		if !out.Cid.Defined() || silent && out.Missing == nil {
 			return nil
+		}
+		if out.Missing != nil {
+			if a.text {
+				return fmt.Errorf("pinning root %q FAILED: %s", enc.encode(out.Cid.Cid), out.Warning)
+			}
+			return a.emit(importOutput{Root: &importedRoot{Cid: out.Cid.Cid, PinErrorMsg: out.Warning}})
 		}
 		return a.emit(importOutput{Root: &importedRoot{Cid: out.Cid.Cid},
 			line: fmt.Sprintf("Pinned root\t%s\tsuccess\n", enc.encode(out.Cid.Cid))})

@@ -21,7 +21,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
-	params.RequestID = id
+	params.RequestID, params.Partial = id, params.Format == "car"
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))

@@ -63,7 +63,7 @@ var localParam = route.Param{Name: "local", Kind: route.Bool, Description: "only
 
 // addParams control how files are turned into a DAG.
 var addParams = []route.Param{
-	{Name: "format", Kind: route.Text, Description: "`unixfs` for files, `car` for a CAR with one root; default: `unixfs`"},
+	{Name: "format", Kind: route.Text, Description: "`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`"},
 	{Name: "layout", Kind: route.Text, Description: "`balanced` or `trickle`; default: `balanced`"},
 	{Name: "chunker", Kind: route.Text, Description: "`size-N`, `rabin-MIN-AVG-MAX` or `buzhash`; default: `size-262144`"},
 	{Name: "raw-leaves", Kind: route.Bool, Description: "store leaves as raw blocks; default: true with CID version 1"},

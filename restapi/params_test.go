@@ -132,6 +132,7 @@ func TestAddParams(t *testing.T) {
 		"layout=trickle&chunker=size-100": with(func(p *api.AddParams) { p.Layout, p.Chunker = "trickle", "size-100" }),
 		"format=car&local=true&progress=true&no-pin=1&only-hash=T": with(func(p *api.AddParams) {
 			p.Format, p.Local, p.Progress, p.NoPin, p.OnlyHash = "car", true, true, true, true
+			p.Partial = true
 		}),
 		"wrap-with-directory=true&name=n&stream-channels=false": with(func(p *api.AddParams) { p.Wrap, p.Name, p.StreamChannels = true, "n", false }),
 	} {

@@ -350,15 +350,17 @@ func (d *Daemon) openCluster() (err error) {
 // unfinished uploads have reserved as used.
 func (d *Daemon) openAdder() (err error) {
 	d.adder = adder.New(adder.Deps{
-		Self:      d.ID(),
-		Cluster:   d.cluster,
-		Open:      d.openDestination,
-		Lease:     d.node.Lease,
-		Block:     d.node.Block,
-		Namespace: d.state.Namespace,
-		Reserved:  func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
-		Logger:    d.loggerFor("adder"),
-		Wall:      d.now,
+		Self:       d.ID(),
+		Cluster:    d.cluster,
+		Open:       d.openDestination,
+		Lease:      d.node.Lease,
+		Block:      d.node.Block,
+		LocalBlock: d.node.LocalBlock,
+		Peers:      d.blockSources().NewSession,
+		Namespace:  d.state.Namespace,
+		Reserved:   func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
+		Logger:     d.loggerFor("adder"),
+		Wall:       d.now,
 	}, adder.Config{})
 	d.uploads, err = upload.Open(upload.Deps{
 		FS:      d.seams.FS,

@@ -24,7 +24,11 @@ type uploadData struct {
 	Namespaces namespaceChoice
 	Added      []pinRow
 	Unlisted   uint64 // pins beyond maxUploadResults
+	Parts      []uploadedPart
 }
+
+// uploadedPart is a CAR that was stored, but is not complete content.
+type uploadedPart struct{ Name, Warning string }
 
 func (v *request) uploadPage() error { return v.showUpload(uploadData{}) }
 
@@ -76,6 +80,10 @@ func (v *request) addFiles(data *uploadData) error {
 		root, err := in.add(v.r.Context(), v.client.In(namespace), params)
 		if err != nil {
 			return err
+		}
+		if root.Missing != nil || !root.Cid.Defined() { // the next file may be the next part
+			data.Parts = append(data.Parts[:min(len(data.Parts), maxUploadResults-1)], uploadedPart{params.Name, root.Warning})
+			continue
 		}
 		if len(data.Added) == maxUploadResults {
 			data.Unlisted++
