@@ -1,6 +1,7 @@
 package adder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
@@ -60,6 +62,10 @@ type Deps struct {
 	Namespace func(name string) (api.Namespace, bool)
 	// Reserved returns the bytes of the caller's quota that are set aside for other uploads. It may be nil.
 	Reserved func(ctx context.Context) uint64
+	// Memory is the peer's memory for requests. If nil, adds have a pool of their own; see Config.MaxMemory.
+	Memory *share.Pool
+	// Unpinned limits the adds that pin nothing. It may be nil.
+	Unpinned *share.Unpinned
 	Logger   *slog.Logger // may be nil
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time
@@ -70,7 +76,8 @@ type Config struct {
 	BatchBytes   int           // size of a batch sent to a destination; default 1 MiB
 	QueueBatches int           // batches queued for a slow destination; default 4
 	StallTimeout time.Duration // a destination that accepts no batch for this long is dropped; default 1 minute
-	// MaxMemory is the total memory in bytes that concurrent adds may use for bookkeeping and batches.
+	// MaxMemory is the memory in bytes that the concurrent adds of one namespace may use for bookkeeping and
+	// batches, unless Deps.Memory is set.
 	// The default is a quarter of GOMEMLIMIT, at most 1 GiB.
 	MaxMemory int64
 }
@@ -86,7 +93,7 @@ const maxConcurrentPins = 64
 type Adder struct {
 	deps   Deps
 	config Config
-	budget *budget
+	budget *share.Pool
 }
 
 // New returns an Adder that imports uploads through deps. Zero fields of config take their defaults.
@@ -112,7 +119,7 @@ func New(deps Deps, config Config) *Adder {
 	if config.MaxMemory <= 0 {
 		config.MaxMemory = defaultMemory(debug.SetMemoryLimit(-1)) // -1 only reads the limit
 	}
-	return &Adder{deps: deps, config: config, budget: &budget{limit: config.MaxMemory}}
+	return &Adder{deps: deps, config: config, budget: cmp.Or(deps.Memory, share.NewMemory(config.MaxMemory))}
 }
 
 // Add imports an upload, writes its blocks to the peers that the cluster allocates, and pins its
@@ -124,7 +131,7 @@ func New(deps Deps, config Config) *Adder {
 // A root of a CAR whose output has Missing set has no complete replica, and is pinned only with Partial.
 //
 // If Add fails, nothing is pinned unless the error says so. The error codes are invalid
-// (parameters, upload or CAR), too_large, over_quota, no_space, unavailable, not_enough_peers, those
+// (parameters, upload or CAR), too_large, over_quota, rate_limited, no_space, unavailable, not_enough_peers, those
 // of Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
 func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.AddParams, emit func(api.AddedOutput) error) error {
 	plan, err := newPlan(params, a.deps.Wall)
@@ -144,13 +151,11 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		}
 		defer release()
 	}
-	memory := &reservation{budget: a.budget}
-	defer memory.close()
-	if !params.OnlyHash { // one batch being filled and one being sent; enough for most adds
-		if err := memory.acquire(2 * a.config.BatchBytes); err != nil {
-			return err
-		}
+	memory, err := a.reserve(ctx, params)
+	if err != nil {
+		return err
 	}
+	defer memory.close()
 	s := a.newSink(plan, memory)
 	s.meter = newMeter(quota, memory)
 	defer func() {
@@ -181,6 +186,20 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	return out.release()
 }
 
+// reserve takes the memory that is enough for most adds: one batch being filled and one being sent.
+func (a *Adder) reserve(ctx context.Context, params api.AddParams) (*reservation, error) {
+	namespace, request := api.CallerOf(ctx).In(), share.Of(ctx)
+	if err := request.Identify(namespace); err != nil { // the listener does not know the namespace of an upload URL
+		return nil, err
+	}
+	request.ChargeBody(bodyFactor, bodyAllowance)
+	memory, batches := &reservation{lease: a.budget.Lease(namespace)}, 2
+	if params.OnlyHash {
+		batches = 1
+	}
+	return memory, request.Refuse(memory.acquire(batches * a.config.BatchBytes))
+}
+
 // Check returns the error with which an add of about size bytes would be refused for its parameters
 // or its quota. It writes nothing, and ignores conditions that may pass, such as peers being down.
 func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) error {
@@ -201,7 +220,11 @@ func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) er
 
 // importUpload converts the upload into blocks and collects the outputs of its roots in out.
 func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan plan, s *sink, out *outputs) error {
-	put := func(c cid.Cid, data []byte) error { return s.put(ctx, c, data) }
+	request := share.Of(ctx)
+	put := func(c cid.Cid, data []byte) error {
+		request.ChargeBody(bodyFactor, bodyAllowance)
+		return s.put(ctx, c, data)
+	}
 	if !plan.car {
 		im := importer{plan: plan, put: put, out: out, memory: out.memory}
 		return im.run(ctx, upload)

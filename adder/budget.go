@@ -1,12 +1,6 @@
 package adder
 
-import (
-	"sync"
-
-	"github.com/dustin/go-humanize"
-
-	"github.com/holdfast-ipfs/holdfast/api"
-)
+import "github.com/holdfast-ipfs/holdfast/internal/share"
 
 // Estimated memory per tracked item in bytes, including map and Go GC overhead but not the item's name.
 const (
@@ -19,8 +13,13 @@ const (
 	bytesPerMetered = 112 // a block counted against a namespace's quota
 	bytesPerLink    = 4   // one link of a block counted against a quota
 
-	// decodeFactor is the memory of a decoded node as a multiple of its block size.
-	decodeFactor = 64
+	// What an add reads of a request between two blocks is in memory: a chunk, the header of a part or a
+	// symbolic link. Beyond bodyAllowance bytes, which its batches cover, that counts bodyFactor times.
+	bodyFactor    = 4
+	bodyAllowance = 384 << 10
+	// queueShare: an add queues batches only if it starts while less than 1/queueShare of a share is in use.
+	// That bounds the queues, which no reservation covers.
+	queueShare = 8
 	// reservationStep is how many bytes of the shared memory budget an upload reserves at a time.
 	reservationStep = 256 << 10
 
@@ -32,60 +31,37 @@ const (
 // for the IPFS node, the pinset and other requests.
 func defaultMemory(limit int64) int64 { return min(maxDefaultMemory, limit/4) }
 
-// budget is the memory shared by all uploads on a peer.
-type budget struct {
-	limit int64
-
-	mu   sync.Mutex
-	used int64
-}
-
-func (b *budget) acquire(n int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.used+n > b.limit {
-		return false
+// queueLength returns how many batches may wait for a destination that is opened now.
+func (a *Adder) queueLength() int {
+	if a.budget.Used() > a.budget.Share()/queueShare {
+		return 0
 	}
-	b.used += n
-	return true
-}
-
-func (b *budget) release(n int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.used -= n
+	return a.config.QueueBatches
 }
 
 // reservation is one upload's share of the peer's memory budget for uploads. It is not safe for
 // concurrent use.
 type reservation struct {
-	budget *budget
-	held   int64 // bytes taken from the budget
-	used   int64 // the part of held that is in use
+	lease *share.Lease
+	held  int64 // bytes taken from the budget
+	used  int64 // the part of held that is in use
 }
 
-// acquire accounts for n more bytes. If the budget is exhausted, it fails with too_large if this
-// upload needs more than half of it, and with unavailable otherwise.
+// acquire accounts for n more bytes, or fails as share.Lease.Grow does.
 func (s *reservation) acquire(n int) error {
 	s.used += int64(n)
 	if s.used <= s.held {
 		return nil
 	}
+	var err error
 	for _, more := range []int64{max(s.used-s.held, reservationStep), s.used - s.held} {
-		if s.budget.acquire(more) {
+		if err = s.lease.Grow(more); err == nil {
 			s.held += more
 			return nil
 		}
 	}
-	limit := humanize.IBytes(uint64(s.budget.limit))
-	need := s.used
 	s.used -= int64(n)
-	if need > s.budget.limit/2 {
-		return api.Errorf(api.CodeTooLarge, "upload has too many entries, links or blocks for this peer's upload memory of %s; "+
-			"nothing was pinned: add it in parts", limit)
-	}
-	return api.Errorf(api.CodeUnavailable, "concurrent uploads use all of this peer's upload memory of %s; "+
-		"nothing was pinned: try again later or on another peer", limit)
+	return err
 }
 
 // release accounts for n freed bytes. It keeps a small surplus for reuse and returns the rest to the
@@ -93,12 +69,12 @@ func (s *reservation) acquire(n int) error {
 func (s *reservation) release(n int) {
 	s.used -= int64(n)
 	if spare := s.held - s.used; spare > 2*reservationStep {
-		s.budget.release(spare - reservationStep)
+		s.lease.Shrink(spare - reservationStep)
 		s.held = s.used + reservationStep
 	}
 }
 
 func (s *reservation) close() {
-	s.budget.release(s.held)
+	s.lease.Close()
 	s.held, s.used = 0, 0
 }

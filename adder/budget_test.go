@@ -18,6 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 var small = Config{BatchBytes: 1 << 10, QueueBatches: 1, MaxMemory: 1 << 20}
@@ -41,7 +42,7 @@ func TestMemoryOfAnUpload(t *testing.T) {
 		}
 		return list
 	}
-	array := append([]byte{0x9a, 0, 1, 0, 0}, bytes.Repeat([]byte{0xf6}, 1<<16)...) // an array of 65,536 nulls
+	array := append([]byte{0x9a, 0, 2, 0, 0}, bytes.Repeat([]byte{0xf6}, 1<<17)...) // an array of 131,072 nulls
 	wide := block(t, cid.DagCBOR, multihash.SHA2_256, array)
 	for name, c := range map[string]struct {
 		format string
@@ -64,8 +65,8 @@ func TestMemoryOfAnUpload(t *testing.T) {
 			if api.CodeOf(err) != api.CodeTooLarge || len(w.pins) != 0 {
 				t.Errorf("%v, %d pins", err, len(w.pins))
 			}
-			if a.budget.used != 0 {
-				t.Errorf("%d bytes are still taken", a.budget.used)
+			if a.budget.Used() != 0 {
+				t.Errorf("%d bytes are still taken", a.budget.Used())
 			}
 		})
 	}
@@ -116,8 +117,8 @@ func TestMemoryOfAllUploads(t *testing.T) {
 	if err := errors.Join(<-done, <-sent); err != nil {
 		t.Errorf("the large one: %v", err)
 	}
-	if err := add(dir(), ignore); err != nil || a.budget.used != 0 {
-		t.Errorf("alone: %v, %d bytes taken", err, a.budget.used)
+	if err := add(dir(), ignore); err != nil || a.budget.Used() != 0 {
+		t.Errorf("alone: %v, %d bytes taken", err, a.budget.Used())
 	}
 }
 
@@ -136,11 +137,10 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 	failing.fault = w.fault
 	unpinned := newWorld(1, first)
 	unpinned.pinError = broke
-	shared := w.adder(small).budget
+	shared := share.NewMemory(workers * 256 << 10) // sometimes too little
 	adders := []*Adder{w.adder(small), failing.adder(small), unpinned.adder(small)}
 	for _, a := range adders {
 		a.budget = shared
-		shared.limit = workers * 256 << 10 // sometimes too little
 	}
 	car := manyBlocks(t, 20)
 	var missing bytes.Buffer
@@ -185,8 +185,8 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 		})
 	}
 	group.Wait()
-	if shared.used != 0 {
-		t.Errorf("%d bytes are still taken", shared.used)
+	if shared.Used() != 0 {
+		t.Errorf("%d bytes are still taken", shared.Used())
 	}
 	for i, n := range ends {
 		if n < adds/20 {
@@ -197,8 +197,8 @@ func TestMemoryIsFreeAfterAdds(t *testing.T) {
 
 // An upload returns unneeded memory before it ends.
 func TestMemoryIsReleased(t *testing.T) {
-	b := &budget{limit: 100 << 20}
-	large, other := &reservation{budget: b}, &reservation{budget: b}
+	b := share.NewMemory(100 << 20)
+	large, other := &reservation{lease: b.Lease(api.DefaultNamespace)}, &reservation{lease: b.Lease(api.DefaultNamespace)}
 	for range 3 {
 		if err := large.acquire(99 << 20); err != nil {
 			t.Fatal(err)
@@ -212,13 +212,13 @@ func TestMemoryIsReleased(t *testing.T) {
 		}
 		other.release(90 << 20)
 	}
-	if b.used > 4*reservationStep {
-		t.Errorf("%d bytes are taken by two that use nothing", b.used)
+	if b.Used() > 4*reservationStep {
+		t.Errorf("%d bytes are taken by two that use nothing", b.Used())
 	}
 	large.close()
 	other.close()
-	if b.used != 0 {
-		t.Errorf("%d bytes are still taken", b.used)
+	if b.Used() != 0 {
+		t.Errorf("%d bytes are still taken", b.Used())
 	}
 }
 

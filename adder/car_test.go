@@ -15,6 +15,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // carHeader returns a CARv1 header.
@@ -251,7 +252,7 @@ func FuzzCAR(f *testing.F) {
 		params := api.NewAddParams()
 		params.Format = "car"
 		put := make(map[cid.Cid]bool)
-		memory := &reservation{budget: &budget{limit: 64 << 20}}
+		memory := &reservation{lease: share.NewMemory(64 << 20).Lease(api.DefaultNamespace)}
 		im := carImporter{plan: plan{params: params, car: true}, memory: memory, emit: func(api.AddedOutput) error { return nil },
 			readBlock: func(cid.Cid) ([]byte, error) { return nil, api.ErrNotFound }, links: newLinkChecker(memory), byCid: make(map[cid.Cid]int),
 			put: func(c cid.Cid, data []byte) error {

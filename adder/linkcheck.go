@@ -78,10 +78,11 @@ func decodeBlock(memory *reservation, c cid.Cid, data []byte) ([]cid.Cid, uint64
 	if c.Type() == cid.Raw {
 		return dag.Decode(c, data)
 	}
-	if err := memory.acquire(len(data) * decodeFactor); err != nil {
+	need := int(dag.DecodeMemory(c, data))
+	if err := memory.acquire(need); err != nil {
 		return nil, 0, err
 	}
-	defer memory.release(len(data) * decodeFactor)
+	defer memory.release(need)
 	return dag.Decode(c, data)
 }
 

@@ -51,6 +51,11 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := m.quota.check(ctx, m.bytes, 1); err != nil {
 		return err
 	}
+	if !m.quota.pins {
+		if err := m.quota.deps.Unpinned.Charge(m.quota.namespace, int64(len(data))); err != nil {
+			return err
+		}
+	}
 	return m.receive(at, c, data)
 }
 

@@ -25,7 +25,7 @@ type target struct {
 
 // openTarget starts a target. It ends when batches is closed, on the first error, or when ctx is cancelled.
 func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
-	t := &target{peer: id, batches: make(chan []api.Block, a.config.QueueBatches), done: make(chan struct{})}
+	t := &target{peer: id, batches: make(chan []api.Block, a.queueLength()), done: make(chan struct{})}
 	go func() {
 		defer close(t.done)
 		t.err = t.run(ctx, a.deps.Open, a.config.StallTimeout)

@@ -8,9 +8,11 @@ import (
 	"sync"
 	"time"
 
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -105,9 +107,11 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 		return nil, err
 	}
 	lifetime, cancel := context.WithCancel(ctx)
-	release := func() { cancel(); leave() }
+	metered, free := dag.MeterReads(lifetime, dag.KeepsFiles)
+	count := func(b blocks.Block) error { return dag.CountRead(metered, b) }
+	release := func() { cancel(); free(); leave() }
 	newSession := func() contract.Reading { return r.readAhead.Wrap(lifetime, r.deps.Peers()) }
-	req := &request{store: &store{deps: &r.deps, newSession: newSession}, paths: []string{string(path)}, release: release}
+	req := &request{store: &store{deps: &r.deps, newSession: newSession, count: count}, paths: []string{string(path)}, release: release}
 	if err := req.resolve(ctx); err != nil {
 		release()
 		return nil, err

@@ -28,8 +28,9 @@ const (
 // network if that is allowed. It implements ipld.NodeGetter, and is safe for concurrent use.
 type store struct {
 	deps       *Deps
-	newSession func() contract.Reading // reads from the peers
-	only       cid.Cid                 // if defined, the one block that the caller may read
+	newSession func() contract.Reading  // reads from the peers
+	count      func(blocks.Block) error // charges a block to the memory of the request
+	only       cid.Cid                  // if defined, the one block that the caller may read
 
 	nodeAway atomic.Bool // the local node was unavailable, so it is not asked again
 	peers    atomic.Pointer[contract.Reading]
@@ -50,12 +51,23 @@ func (s *store) read(ctx context.Context, ids ...cid.Cid) []result {
 		if results[i] = s.readLocal(ctx, id); results[i].block == nil && results[i].err == nil {
 			missing = append(missing, &results[i])
 		}
+		s.charge(&results[i])
 	}
 	s.readFromPeers(ctx, slices.Clone(missing))
 	if s.deps.Network {
 		s.readFromNetwork(ctx, missing)
 	}
+	for _, r := range missing {
+		s.charge(r)
+	}
 	return results
+}
+
+// charge fails a result whose block the request has no memory for.
+func (s *store) charge(r *result) {
+	if r.block != nil && r.err == nil {
+		r.err = s.count(r.block)
+	}
 }
 
 // readLocal returns a result with neither block nor error if the block must come from elsewhere.

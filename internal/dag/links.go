@@ -56,6 +56,9 @@ func Links(b blocks.Block) ([]cid.Cid, error) {
 	return links, err
 }
 
+// maxNodeMemory limits a node that must be built to find its links. Only the headers of dag-jose can reach it.
+const maxNodeMemory = 128 << 20
+
 // Decode is like Links and also returns the cumulative size that the block declares, including its
 // own. A block linked twice counts twice.
 func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
@@ -77,6 +80,9 @@ func Decode(c cid.Cid, data []byte) (links []cid.Cid, size uint64, err error) {
 	decode, err := decoder(c)
 	if err != nil {
 		return nil, 0, err
+	}
+	if DecodeMemory(c, data) > maxNodeMemory {
+		return nil, 0, api.Errorf(api.CodeInvalid, "block %s has too many fields to decode in %d MiB; use mode direct to pin only this block", c, maxNodeMemory>>20)
 	}
 	builder := basicnode.Prototype.Any.NewBuilder()
 	if err := decode(builder, bytes.NewReader(data)); err != nil {

@@ -21,6 +21,8 @@ const (
 	KeepsSiblings
 	// KeepsCopies also converts each node, to render it.
 	KeepsCopies
+	// KeepsFiles is like KeepsPath for UnixFS. It reads other blocks in batches, and only for their links.
+	KeepsFiles
 	// KeepsNothing passes on a block without decoding it.
 	KeepsNothing
 )
@@ -78,6 +80,9 @@ func CountRead(ctx context.Context, b blocks.Block) error {
 	}
 	m.lock <- struct{}{}
 	defer func() { <-m.lock }()
+	if m.retention == KeepsFiles && !isUnixFS(b.Cid()) {
+		return m.peak.Raise(ctx, m.total+readAheadBlocks*int64(len(b.RawData()))+DecodeMemory(b.Cid(), b.RawData()))
+	}
 	shape, err := Measure(ctx, b.Cid().Type(), b.RawData())
 	if err != nil {
 		return err
@@ -124,7 +129,7 @@ func (m *readMeter) place(c cid.Cid, memory int64) int32 {
 		memory *= renderedCopies
 	case m.retention == KeepsSiblings:
 		memory = l.siblings
-	case c.Type() == cid.Raw || c.Type() == cid.DagProtobuf:
+	case isUnixFS(c):
 		memory = min(l.siblings, readAheadBlocks*memory)
 	}
 	if memory > l.peak {
@@ -132,3 +137,5 @@ func (m *readMeter) place(c cid.Cid, memory int64) int32 {
 	}
 	return at.depth
 }
+
+func isUnixFS(c cid.Cid) bool { return c.Type() == cid.Raw || c.Type() == cid.DagProtobuf }

@@ -30,6 +30,9 @@ const (
 // A depth-limited walk may return an inner block again after finding a shorter path to it, and then
 // continues deeper from there. It counts the block once.
 type Walk struct {
+	// Decoders, if not nil, is a semaphore that limits how many walks decode a large block at once.
+	Decoders chan struct{}
+
 	root     cid.Cid
 	levels   uint8    // levels to visit, counting the root; AllLevels if unlimited
 	stack    []byte   // per entry: the CID, its levels (depth-limited walks only), the CID's length as a uint32
@@ -147,7 +150,7 @@ func (w *Walk) Visit(b blocks.Block) error {
 	if !w.NeedsContent(b.Cid()) || followed > 0 && followed == levels {
 		return nil
 	}
-	links, err := Links(b)
+	links, err := w.linksOf(b)
 	if err != nil {
 		return err
 	}
@@ -180,4 +183,15 @@ func (w *Walk) Visit(b blocks.Block) error {
 		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}
 	return nil
+}
+
+// largeBlock is the size in bytes above which decoding a block can take more than a few MiB.
+const largeBlock = 64 << 10
+
+func (w *Walk) linksOf(b blocks.Block) ([]cid.Cid, error) {
+	if w.Decoders != nil && len(b.RawData()) > largeBlock && !IsLeaf(b) {
+		w.Decoders <- struct{}{}
+		defer func() { <-w.Decoders }()
+	}
+	return Links(b)
 }
