@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
 // OpenStores opens the log and the term-and-vote file in dir, creating them if needed. The caller
@@ -25,7 +26,7 @@ import (
 func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore,
 	closeStores func() error, err error) {
 	logDir := filepath.Join(dir, "log")
-	if err := os.MkdirAll(logDir, 0o700); err != nil {
+	if err := atomicfile.MakeDir(vfs.Default, logDir); err != nil {
 		return nil, nil, nil, fmt.Errorf("create Raft log directory: %w", err)
 	}
 	vote, err := NewStable(diskReserve.On(vfs.Default), filepath.Join(dir, "vote.json"))

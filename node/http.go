@@ -122,6 +122,11 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 	if call.Locks && strings.HasPrefix(call.Name, "files/") {
 		defer notify(n.mfsChanged)
 	}
+	if sync := o.syncOf(ctx, call); sync != nil {
+		synced := &syncedResponse{ResponseWriter: w, sync: sync, status: http.StatusOK}
+		defer synced.finish()
+		w = synced
+	}
 	if bulkCommands[call.Name] {
 		w = noFlushWriter{w}
 	}
@@ -204,6 +209,18 @@ func rpcError(w http.ResponseWriter, status int, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]any{"Message": message, "Code": 0, "Type": "error"})
+}
+
+// failCommand reports an error as Kubo does: in the body, or in a trailer once the response has begun.
+func failCommand(w http.ResponseWriter, begun bool, message string) {
+	if begun {
+		w.Header().Set("X-Stream-Error", message)
+		return
+	}
+	for _, name := range []string{"Trailer", "X-Stream-Error", "X-Stream-Output", "X-Chunked-Output", "X-Content-Length"} {
+		w.Header().Del(name)
+	}
+	rpcError(w, http.StatusInternalServerError, message)
 }
 
 // serveGC implements repo/gc in Kubo's format, with one line per removed block. With stream-errors,

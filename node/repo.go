@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -12,10 +11,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
+	"github.com/ipfs/boxo/keystore"
 	lockfile "github.com/ipfs/go-fs-lock"
 	kubo "github.com/ipfs/kubo/config"
 	serialize "github.com/ipfs/kubo/config/serialize"
-	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/plugin"
 	"github.com/ipfs/kubo/plugin/plugins/flatfs"
 	"github.com/ipfs/kubo/plugin/plugins/levelds"
@@ -60,21 +59,12 @@ func Init(c Config) error {
 	if err := registerDatastores(); err != nil {
 		return fmt.Errorf("register datastores: %w", err)
 	}
-	if fsrepo.IsInitialized(c.Dir) {
-		return c.writeSwarmKey()
+	if !c.hasFile(".") {
+		if err := atomicfile.MakeDir(vfs.Default, c.Dir); err != nil {
+			return fmt.Errorf("create repository directory: %w", err)
+		}
 	}
-	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
-		return fmt.Errorf("create repository directory: %w", err)
-	}
-	identity, err := kubo.CreateIdentity(io.Discard, []options.KeyGenerateOption{options.Key.Type(options.Ed25519Key)})
-	if err != nil {
-		return fmt.Errorf("create identity: %w", err)
-	}
-	k, err := c.newKuboConfig(identity)
-	if err != nil {
-		return err
-	}
-	if err := fsrepo.Init(c.Dir, k); err != nil {
+	if err := c.writeRepoFiles(); err != nil {
 		return fmt.Errorf("create repository %s: %w", c.Dir, err)
 	}
 	return c.writeSwarmKey()
@@ -121,6 +111,9 @@ type overlaidRepo struct {
 
 func (r *overlaidRepo) Config() (*kubo.Config, error) { return r.config, nil }
 func (r *overlaidRepo) Datastore() repo.Datastore     { return r.store }
+func (r *overlaidRepo) Keystore() keystore.Keystore {
+	return syncedKeystore{r.Repo.Keystore(), r.Path()}
+}
 
 func errInUse(dir string) error {
 	return api.Errorf(api.CodeConflict, "the IPFS repository %s is in use by another program, such as 'ipfs daemon'; "+
@@ -157,6 +150,9 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepoHint)
+	}
+	if err := errors.Join(removeEmptyKeys(c.Dir, logger), syncRepoFiles(c.Dir)); err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w", c.Dir, err), r.Close())
 	}
 	file, err := r.Config()
 	if err != nil {
@@ -195,9 +191,9 @@ func isSinglePebble(spec map[string]any) bool {
 const restoreRepoHint = "restore its files config, version and datastore_spec from a backup, " +
 	"or move the repository away: the peer then creates a new one and fetches its pins again"
 
-// readPeerID returns the peer ID of the repository in dir, or "" if it does not exist.
+// readPeerID returns the peer ID of the repository in dir, or "" if it has none yet.
 func readPeerID(dir string) (peer.ID, error) {
-	if !fsrepo.IsInitialized(dir) {
+	if !fsrepo.IsInitialized(dir) || isEmptyFile(dir, kubo.DefaultConfigFile) {
 		return "", nil
 	}
 	k, err := serialize.Load(filepath.Join(dir, kubo.DefaultConfigFile))

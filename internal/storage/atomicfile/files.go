@@ -67,6 +67,18 @@ func Read(fs vfs.FS, path string) ([]byte, error) {
 	return data, errors.Join(err, file.Close())
 }
 
+// SyncFile makes a file that other code has written durable, with its directory entry.
+func SyncFile(fs vfs.FS, path string) error {
+	file, err := fs.Open(path)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
+		return fmt.Errorf("sync %s: %w", path, err)
+	}
+	return SyncDir(fs, fs.PathDir(path))
+}
+
 // SyncDir makes the entries of a directory durable.
 func SyncDir(fs vfs.FS, dir string) error {
 	if dir == "" {
