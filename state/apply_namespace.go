@@ -131,7 +131,7 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	setIfPresent(&namespace.UnpinGuard, op.UnpinGuard)
 	t.audit.add(op.By, name, op.At, nil, op.Detail)
 	t.quotasChanged(name, before, quotasOf(namespace), op.At)
-	if string(op.By.GetAction()) == actionRewind && layout.EnabledVersion(t.meta) >= rewindSince {
+	if string(op.By.GetAction()) == actionRewind && layout.EnabledVersion(t.meta) >= api.IsolationSince {
 		return Result{}, t.rewindUsage(name, op.At)
 	}
 	return Result{}, t.importUsage(name, op.Days, op.At)

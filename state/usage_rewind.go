@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 const (
-	rewindSince  = 10             // the command version that has PutRewind
 	actionRewind = "usage_rewind" // the action that marks a PutRewind in the log
 	// rewindSlack is how many seconds usage may be counted ahead. Two leaders' clocks differ by far less.
 	rewindSlack = 600
@@ -18,7 +18,7 @@ const (
 // UsageAhead returns the namespaces whose usage a wrong clock has counted beyond now, and which count
 // nothing more until a PutRewind. It returns none if the cluster does not support that command.
 func (p *Pinset) UsageAhead(now time.Time) (names []string) {
-	if p.Version() < rewindSince {
+	if p.Version() < api.IsolationSince {
 		return nil
 	}
 	g := p.databases.current()
@@ -33,7 +33,9 @@ func (p *Pinset) UsageAhead(now time.Time) (names []string) {
 	return names
 }
 
-func countedAhead(n *statepb.Namespace, at int64) bool { return n.AccruedAt > clampTime(at)+rewindSlack }
+func countedAhead(n *statepb.Namespace, at int64) bool {
+	return n.AccruedAt > clampTime(at)+rewindSlack
+}
 
 // rewindUsage drops the usage of a namespace after at (Unix), and continues to count from there. The
 // current day is limited to what the current size amounts to, since its earlier sizes are unknown.
