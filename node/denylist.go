@@ -67,6 +67,7 @@ func checkPaths(kubo *core.IpfsNode) {
 type readCheck struct {
 	lists  *denylist.Lists
 	cancel context.CancelCauseFunc
+	tree   bool // the command reads everything below its paths
 }
 
 type readCheckKey struct{}
@@ -78,7 +79,13 @@ func readCheckFrom(ctx context.Context) readCheck {
 }
 
 func (c readCheck) block(id cid.Cid) error { return c.enforce(c.lists.Block(id)) }
-func (c readCheck) path(p string) error    { return c.enforce(c.lists.Path(p)) }
+
+func (c readCheck) path(p string) error {
+	if c.tree {
+		return c.enforce(c.lists.Tree(p))
+	}
+	return c.enforce(c.lists.Path(p))
+}
 
 func (c readCheck) enforce(denial error) error {
 	if denial != nil {
@@ -117,13 +124,14 @@ func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...n
 var readsContent = map[string]bool{
 	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
 	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
+	"object/patch/add-link": true, "object/patch/rm-link": true, // they copy a block's data to another CID
 }
 
 // serveChecked runs an RPC command with denylists applied.
 func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	check := readCheck{lists, cancel}
+	check := readCheck{lists, cancel, command == "get" || command == "dag/export"}
 	response := &checkedResponse{ResponseWriter: w, denial: func() *denylist.Denial {
 		var denial *denylist.Denial
 		errors.As(context.Cause(ctx), &denial)
@@ -185,18 +193,9 @@ func (a *checkedResponse) Flush() {
 	}
 }
 
-// finish reports a denial as Kubo reports errors: in the body, or in a trailer once the
-// response has begun.
+// finish reports a denial, if there is one.
 func (a *checkedResponse) finish() {
-	denial := a.denial()
-	switch {
-	case denial == nil:
-	case a.begun:
-		a.Header().Set("X-Stream-Error", denial.Error())
-	default:
-		for _, name := range []string{"Trailer", "X-Stream-Error", "X-Stream-Output", "X-Chunked-Output", "X-Content-Length"} {
-			a.Header().Del(name)
-		}
-		rpcError(a.ResponseWriter, http.StatusInternalServerError, denial.Error())
+	if denial := a.denial(); denial != nil {
+		failCommand(a.ResponseWriter, a.begun, denial.Error())
 	}
 }

@@ -90,7 +90,7 @@ func (s *server) storageOperations() []operation {
 			Params: []route.Param{
 				{Name: "nonce", Kind: route.Text, Description: "unpredictable string of 8 to 256 bytes that selects the blocks; default: random"},
 			},
-			Responses: []any{api.Proof{}}, Errors: []api.Code{api.CodeNotFound, api.CodeUnavailable}}),
+			Responses: []any{api.Proof{}}, Errors: []api.Code{api.CodeNotFound, api.CodeGone, api.CodeUnavailable}}),
 		op("GET", "/usage", s.refreshed(s.usage), route.Route{
 			Scope: api.ScopeRead, Reach: route.AnyNamespace,
 			Summary: "Shows the size of the pinned content, in total and per peer. Without a filter the result is cheap and a few seconds old; " +
@@ -171,6 +171,9 @@ func (s *server) prove(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	proof, err := s.service.Prove(r.Context(), in)
+	if err == nil && s.config.PermitProof != nil {
+		err = s.config.PermitProof(proof)
+	}
 	proof.Blocks, proof.Peers = nonNil(proof.Blocks), nonNil(proof.Peers)
 	s.respond(w, r, proof, err)
 }

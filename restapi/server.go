@@ -54,6 +54,8 @@ type Config struct {
 	Events Events
 	// Auditor, if not nil, records the administrative changes that succeed.
 	Auditor Auditor
+	// PermitProof, if not nil, returns why the blocks in a storage proof must not be sent.
+	PermitProof func(api.Proof) error
 	// Refresh, if not nil, is called before a read that names no consistency. It brings the pinset up to date
 	// if it can, and reports whether it did.
 	Refresh func(context.Context) bool

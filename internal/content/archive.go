@@ -37,6 +37,11 @@ const (
 
 // writeCAR writes a CARv1 in which every block follows one that links to it.
 func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
+	for _, path := range r.paths {
+		if denial := r.deps.Denied.Tree(path); denial != nil {
+			return api.Errorf(api.CodeGone, "%w", denial)
+		}
+	}
 	// The library writes only the header, because it would keep an index of all blocks in memory.
 	if _, err := storage.NewWritable(w, []cid.Cid{r.Cid.Cid}, car.WriteAsCarV1(true)); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"runtime/debug"
 
@@ -29,12 +30,30 @@ func (d *Daemon) openDownloadDenylists() {
 	d.alertSources = append(d.alertSources, d.denied.Conditions)
 }
 
+var errNoDenylists = api.Errorf(api.CodeForbidden, "forbidden: this peer serves no content, because it cannot load ipfs.gateway_denylists; see its log")
+
+// permitProof applies the denylists to a storage proof for a client. The peers' challenges of one
+// another cover denied content too.
+func (d *Daemon) permitProof(proof api.Proof) error {
+	if d.deniedErr != nil {
+		return errNoDenylists
+	}
+	denial := d.denied.Tree("/ipfs/" + proof.Cid.String())
+	for _, block := range proof.Blocks {
+		denial = cmp.Or(denial, d.denied.Block(block.Cid.Cid))
+	}
+	if denial != nil {
+		return api.Errorf(api.CodeGone, "a proof contains blocks of the pin, and %w", denial)
+	}
+	return nil
+}
+
 // contentReader returns the reader of the download routes, which follows the gateway's restrictions.
 func (d *Daemon) contentReader(service *tenancy.Service) *content.Reader {
 	permit := service.PermitRead
 	if d.deniedErr != nil {
 		permit = func(context.Context, api.Cid) (api.PinMode, error) {
-			return "", api.Errorf(api.CodeForbidden, "forbidden: this peer serves no content, because it cannot load ipfs.gateway_denylists; see its log")
+			return "", errNoDenylists
 		}
 	}
 	return content.New(content.Deps{

@@ -183,6 +183,7 @@ func (d *Daemon) openHandlers() {
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
+		PermitProof:  d.permitProof,
 
 		Tenancy:  service,
 		Events:   tenancy.NewEvents(service, d.events),

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	reloadInterval = time.Minute // how often the files are checked for changes
-	extension      = ".deny"     // file name extension of the denylists read from a directory
-	maxLoggedLines = 3           // invalid lines logged per file
+	reloadInterval   = time.Minute // how often the files are checked for changes
+	extension        = ".deny"     // file name extension of the denylists read from a directory
+	maxReportedLines = 3           // faulty lines that are logged per file, and named in the alert
 )
 
 // Lists is a set of denylist files. If changed files cannot be read, the previous rules stay in
@@ -56,7 +56,7 @@ func (d *Denial) Error() string {
 }
 
 // Open loads the given files, and the *.deny files in the given directories in alphabetical order.
-// Invalid lines are logged and ignored.
+// Invalid lines are ignored, and raise an alert.
 func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 	l := &Lists{paths: paths, logger: logger}
 	if err := l.load(); err != nil {
@@ -68,7 +68,13 @@ func Open(paths []string, logger *slog.Logger) (*Lists, error) {
 
 // Path returns a Denial if a path such as /ipfs/CID/a or /ipns/NAME is denied. The blocks of an
 // allowed path may still be denied.
-func (l *Lists) Path(p string) error {
+func (l *Lists) Path(p string) error { return l.check(p, false) }
+
+// Tree is like Path for a response that contains everything below p, such as an archive. It also
+// returns a Denial if a rule names a path below p.
+func (l *Lists) Tree(p string) error { return l.check(p, true) }
+
+func (l *Lists) check(p string, tree bool) error {
 	if l == nil {
 		return nil
 	}
@@ -80,7 +86,14 @@ func (l *Lists) Path(p string) error {
 	if err != nil {
 		return nil // an invalid CID names no content
 	}
-	return l.deny(s, strings.Join(parts[3:], "/"), p)
+	rest := strings.Join(parts[3:], "/")
+	if err := l.deny(s, rest, p); err != nil || !tree {
+		return err
+	}
+	if below, v := l.rules.Load().findBelow(s, rest); v.line != 0 {
+		return &Denial{Status: int(v.status), What: strings.Join(parts[:3], "/") + "/" + below}
+	}
+	return nil
 }
 
 // Block returns a Denial if the block is denied.
@@ -190,8 +203,10 @@ func (l *Lists) load() error {
 		if err != nil {
 			return err
 		}
-		for _, problem := range problems[:min(len(problems), maxLoggedLines)] {
-			l.logger.Warn("ignoring an invalid denylist line", "err", problem, "such_lines", len(problems))
+		rules.faulty += len(problems)
+		rules.problems = append(rules.problems, problems[:min(len(problems), maxReportedLines-len(rules.problems))]...)
+		for _, problem := range problems[:min(len(problems), maxReportedLines)] {
+			l.logger.Warn("invalid denylist line", "err", problem, "such_lines", len(problems))
 		}
 	}
 	l.logger.Info("denylists read", "files", len(names), "lines", rules.lines)
@@ -200,16 +215,25 @@ func (l *Lists) load() error {
 	return nil
 }
 
-// Conditions returns an alert if the last reload failed.
+// Conditions returns an alert if the last reload failed, or else if lines are faulty.
 func (l *Lists) Conditions() []api.Condition {
 	if l == nil {
 		return nil
 	}
+	l.maybeReload() // also on a peer that gets no requests
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.reloadErr == nil {
+	var message string
+	switch rules := l.rules.Load(); {
+	case l.reloadErr != nil:
+		message = fmt.Sprintf("the denylists cannot be read, so the previous rules stay in use: %v", l.reloadErr)
+	case rules.faulty > 0:
+		message = fmt.Sprintf("the denylists have lines that may not deny what they should (%d in all)", rules.faulty)
+		for _, problem := range rules.problems {
+			message += fmt.Sprintf(". %.500s", problem)
+		}
+	default:
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: fmt.Sprintf(
-		"the denylists cannot be read, so the previous rules stay in use: %v", l.reloadErr)}}
+	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: message}}
 }

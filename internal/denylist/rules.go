@@ -19,11 +19,13 @@ import (
 
 // rules holds the rules of all files. The last matching rule wins.
 type rules struct {
-	plain  map[string][]rule             // unhashed rules, by subject.key
-	hashed map[uint64]map[string]verdict // double-hashed rules, by hash function and digest
-	lines  int                           // lines read so far, over all files
-	files  []fileStart
-	empty  map[string]bool // multihashes of empty blocks, which many DAGs share
+	plain    map[string][]rule             // unhashed rules, by subject.key
+	hashed   map[uint64]map[string]verdict // double-hashed rules, by hash function and digest
+	lines    int                           // lines read so far, over all files
+	files    []fileStart
+	problems []error         // the first maxReportedLines faulty lines
+	faulty   int             // number of faulty lines
+	empty    map[string]bool // multihashes of empty blocks, which many DAGs share
 }
 
 // verdict is the effect of a rule and its position among the lines of all files.
@@ -103,7 +105,7 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 				v.status = statusOf(hint[at+1:], v.status)
 			}
 		}
-		if err := r.addItem(fields[0], v); err != nil {
+		if err := r.addLine(line, fields, v); err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", r.where(v), err))
 		}
 	}
@@ -133,7 +135,38 @@ func statusOf(hint string, otherwise int16) int16 {
 	return otherwise
 }
 
-// addItem adds the rule for one line.
+// addLine adds the rule in the fields of a line. It fails if the rule is invalid, or probably matches
+// another path than its author meant. A path with spaces is denied both as typed and, as the
+// specification reads it, up to the first space.
+func (r *rules) addLine(line string, fields []string, v verdict) error {
+	item := fields[0]
+	if err := r.addItem(item, v); err != nil {
+		return err
+	}
+	line = strings.TrimSpace(line)
+	typed, end := item, len(item)
+	for _, field := range fields[1:] {
+		if field == "#" {
+			break
+		}
+		end += strings.Index(line[end:], field) + len(field)
+		if at := strings.IndexAny(field, ":="); at <= 0 || at == len(field)-1 { // not a hint
+			typed = line[:end]
+		}
+	}
+	switch {
+	case typed != item:
+		if item[0] == '/' {
+			_ = r.addItem(typed, v) // invalid unless the space is in a path
+		}
+		return fmt.Errorf("a space ends the rule at %.200q; write a space in a path as %%20, and begin a comment with \"# \"", item)
+	case strings.Contains(item, "?"):
+		return fmt.Errorf("the rule %.200q matches only a file with ? in its name; remove the query, or write %%3F", item)
+	}
+	return nil
+}
+
+// addItem adds one rule.
 func (r *rules) addItem(item string, v verdict) error {
 	if strings.ContainsAny(item[:1], "!+-") {
 		v.allow, item = true, item[1:]
@@ -218,6 +251,25 @@ func (r *rules) find(s subject, path string) verdict {
 		}
 	}
 	return found
+}
+
+// findBelow returns a denied path below dir and its verdict, or no verdict. It sees only the rules that
+// name the subject: a double-hashed rule does not reveal its path.
+func (r *rules) findBelow(s subject, dir string) (string, verdict) {
+	for _, rule := range r.plain[s.key()] {
+		path := rule.path
+		if rule.prefix && strings.HasPrefix(dir, path) {
+			path = strings.TrimPrefix(dir+"/*", "/")
+		} else if rule.prefix {
+			path += "*"
+		}
+		if !rule.allow && (dir == "" || strings.HasPrefix(path, dir+"/")) {
+			if v := r.find(s, path); v.line != 0 && !v.allow {
+				return path, v
+			}
+		}
+	}
+	return "", verdict{}
 }
 
 // lastMatch returns the verdict of the last rule that matches this path itself.

@@ -1,13 +1,16 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/files"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/boxo/path/resolver"
@@ -27,6 +30,7 @@ func (b filteredBackend) checkRequestPath(next http.Handler) http.Handler {
 			w.WriteHeader(http.StatusGone)
 			return
 		}
+		requestFrom(r.Context()).path = r.URL.Path
 		next.ServeHTTP(w, r)
 	})
 }
@@ -145,4 +149,26 @@ func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.C
 		return boxo.ContentPathMetadata{}, nil, err
 	}
 	return b.BlocksBackend.Head(ctx, p)
+}
+
+// checkTree checks a request for an archive of p, to which its path has resolved.
+func (b filteredBackend) checkTree(ctx context.Context, p path.ImmutablePath) error {
+	r := requestFrom(ctx)
+	return r.deny(cmp.Or(b.denied.Tree(r.path), b.denied.Tree(p.String())))
+}
+
+func (b filteredBackend) GetAll(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
+	if err := b.checkTree(ctx, p); err != nil {
+		return boxo.ContentPathMetadata{}, nil, err
+	}
+	return b.BlocksBackend.GetAll(ctx, p)
+}
+
+func (b filteredBackend) GetCAR(ctx context.Context, p path.ImmutablePath, params boxo.CarParams) (boxo.ContentPathMetadata, io.ReadCloser, error) {
+	if params.Scope == boxo.DagScopeAll {
+		if err := b.checkTree(ctx, p); err != nil {
+			return boxo.ContentPathMetadata{}, nil, err
+		}
+	}
+	return b.BlocksBackend.GetCAR(ctx, p, params)
 }

@@ -82,6 +82,7 @@ type request struct {
 	browser bool    // it accepts HTML
 	cancel  context.CancelCauseFunc
 	denial  atomic.Pointer[denylist.Denial]
+	path    string // the content path in the URL, which may begin with a name
 
 	mu          sync.Mutex
 	missingErr  error // why a block was unavailable, or nil
