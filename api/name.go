@@ -13,4 +13,7 @@ type NameUpdate struct {
 	// Previous is the Path of the Name that the caller last read. If the name points elsewhere by now,
 	// the update fails with CodeConflict.
 	Previous Path
+	// Name, if set, is the IPNS name that the key must have. A peer without that key fails with
+	// CodeNotFound and changes nothing. Set it if requests can reach several peers.
+	Name Path
 }

@@ -18,6 +18,7 @@ func (c *Client) Name(ctx context.Context, key string) (api.Name, error) {
 // the key if there is none. The peer renews the record. It needs the scope node.
 func (c *Client) PublishName(ctx context.Context, key string, update api.NameUpdate) (api.Name, error) {
 	q := url.Values{}
+	setText(q, "name", string(update.Name))
 	setText(q, "cid", update.Cid.String())
 	setText(q, "previous", string(update.Previous))
 	return fetch[api.Name](ctx, c.sender, call{method: http.MethodPost, path: "/names/" + url.PathEscape(key), query: q, recent: true})

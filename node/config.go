@@ -117,6 +117,8 @@ type Config struct {
 	// Denied, if set, lists content that the gateway and the RPC handler refuse to serve. Bitswap
 	// serves it only to the nodes passed to Node.Peer.
 	Denied *denylist.Lists
+	// Wall, if set, returns the time from which the lifetime of IPNS records is counted.
+	Wall func() time.Time
 	// Mount, if set, is the directory in which ipfs, ipns and mfs are mounted with FUSE.
 	// MountAllowOther lets all local users read them.
 	Mount           string
@@ -244,6 +246,12 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 		}
 	}
 	c.forwardMemberCallbacks(&target)
+	c.Wall = func() time.Time {
+		if config := target.Load(); config != nil && config.Wall != nil {
+			return config.Wall()
+		}
+		return time.Now()
+	}
 	if c.Aside != nil {
 		c.Aside = func(dir string) uint64 {
 			if config := target.Load(); config != nil {

@@ -67,7 +67,7 @@ func (n *Node) PutNameRecord(ctx context.Context, name string, record []byte) er
 		return err
 	}
 	defer done()
-	if err := o.core.Routing.PutValue(ctx, key, record); err != nil {
+	if err := o.names.Put(ctx, key, record); err != nil {
 		return api.Errorf(api.CodeUnavailable, "put the IPNS record of %s: %w", name, withCause(ctx, err))
 	}
 	return nil

@@ -82,6 +82,7 @@ type openNode struct {
 	rpc             http.Handler
 	gateway         http.Handler
 	webui           http.Handler
+	names           *ipnssync.Names
 	mounts          *fusemount.Mounts
 	missingRoot     *missingRoot // nil if the MFS root was present
 	bitswapPeers    *bitswapPeers
@@ -147,6 +148,9 @@ var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 // Run opens the repository, creating it if necessary, runs the node until ctx ends, and closes it.
 // It may be called only once. If closing exceeds ShutdownTimeout, the error names what hung.
 func (n *Node) Run(ctx context.Context) error {
+	if isEmptyFile(n.config.Dir, kuboconfig.DefaultConfigFile) {
+		n.logger.Warn("the config of the IPFS repository is empty, as after a power cut, so the node's former ID is lost", "dir", n.config.Dir)
+	}
 	if err := Init(n.config); err != nil {
 		return err
 	}
@@ -211,9 +215,10 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	}
 	// Cancel this context if NewNode fails, because NewNode leaves a goroutine waiting for it.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
-	extended := extendedRepo{Repo: repo, serves: n.denylistFilter(), members: n.membersOf(repo.store)}
+	names := ipnssync.NewNames(n.ipnsCluster())
+	extended := extendedRepo{Repo: repo, names: names, serves: n.denylistFilter(), members: n.membersOf(repo.store)}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: true, Permanent: true, Repo: extended, Routing: n.routing(repo.config), Host: n.peers.buildHost,
+		Online: true, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
@@ -222,11 +227,12 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	}
 	context.AfterFunc(kubo.Context(), cancel) // Kubo's context ends after it has closed
 	kubo.IsDaemon = true
+	publishForUsers(kubo)
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
 	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
-		repoID: id, marker: marker, missingRoot: missing}
+		repoID: id, marker: marker, missingRoot: missing, names: names}
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself
@@ -268,7 +274,7 @@ func (n *Node) routing(k *kuboconfig.Config) libp2p.RoutingOption {
 	case RoutingAuto:
 		return dhtsearch.Option(k)
 	default:
-		return ipnssync.Option(n.ipnsCluster())
+		return nil // only the members are asked
 	}
 }
 

@@ -30,8 +30,9 @@ func (s *server) nameOperations() []operation {
 			Params: []route.Param{
 				{Name: "cid", Kind: route.Cid, Description: "the new target; omit it to only create the key"},
 				{Name: "previous", Kind: route.Text, Description: "the path that the name points to now; omit it if there is none"},
+				{Name: "name", Kind: route.Text, Description: "the `/ipns/` name that the key must have; a peer without that key changes nothing"},
 			},
-			Responses: []any{api.Name{}}, Errors: []api.Code{api.CodeConflict}}),
+			Responses: []any{api.Name{}}, Errors: []api.Code{api.CodeNotFound, api.CodeConflict}}),
 	}
 }
 
@@ -41,7 +42,7 @@ func (s *server) getName(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) publishName(w http.ResponseWriter, r *http.Request, q *query) {
-	update := api.NameUpdate{Cid: q.cid("cid"), Previous: api.Path(q.text("previous"))}
+	update := api.NameUpdate{Cid: q.cid("cid"), Previous: api.Path(q.text("previous")), Name: api.Path(q.text("name"))}
 	if q.rejectUnread(r); q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -94,6 +94,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		MountAllowOther:    c.MountAllowOther,
 		GatewayFetch:       c.GatewayFetch,
 		GatewayDomains:     c.GatewayDomains,
+		Wall:               d.now,
 		Denied:             denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))

@@ -24,6 +24,7 @@ const (
 
 // Names distributes signed IPNS records.
 type Names interface {
+	NameRecord(ctx context.Context, name string) ([]byte, error)
 	PutNameRecord(ctx context.Context, name string, data []byte) error
 }
 

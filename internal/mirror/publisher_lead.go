@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -25,8 +26,9 @@ const (
 	recordTTL      = time.Minute
 	renewInterval  = time.Hour
 	// A node that has just started may have no DHT peers, and then stores a record only locally without an error.
-	firstRenewal = time.Minute
-	putTimeout   = time.Minute
+	firstRenewal  = time.Minute
+	putTimeout    = time.Minute
+	lookupTimeout = 10 * time.Second
 )
 
 // Lead keeps every publication current until ctx is cancelled.
@@ -133,6 +135,11 @@ func (w *worker) publish(ctx context.Context, publication api.Publication) error
 	if w.builder == nil {
 		w.builder = &builder{Deps: w.Deps, namespace: w.namespace, base: publication.Root.Cid}
 	}
+	if publication.Root != w.announced { // an update would unpin the index to which the name still points
+		if err := w.announce(ctx); err != nil {
+			return err
+		}
+	}
 	err := w.builder.update(ctx, func(index pinindex.Index) error { return w.commit(ctx, publication.Root.Cid, index) })
 	if failed := w.announce(ctx); err == nil {
 		err = failed
@@ -187,7 +194,10 @@ func (w *worker) announce(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, putTimeout)
 	defer cancel()
-	if err := w.names.PutNameRecord(ctx, name, record); err != nil {
+	if err = w.names.PutNameRecord(ctx, name, record); err != nil || !w.announced.Defined() {
+		err = cmp.Or(w.readBack(ctx, publication), err)
+	}
+	if err != nil {
 		return fmt.Errorf("publish the IPNS record: %w", err)
 	}
 	if w.repeatAt.IsZero() {
@@ -197,4 +207,19 @@ func (w *worker) announce(ctx context.Context) error {
 		w.renewAt = w.repeatAt
 	}
 	return nil
+}
+
+// readBack fails if a record with another root supersedes the publication's, as one signed before a
+// restore or under a wrong clock can. It then raises the sequence for the next attempt.
+func (w *worker) readBack(ctx context.Context, publication api.Publication) error {
+	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	data, _ := w.names.NameRecord(bounded, publication.Name) // an absent record fails verification
+	found, err := ipnsrecord.Verify(publication.Name, data)
+	if err != nil || found.Sequence < publication.Sequence ||
+		found.Sequence == publication.Sequence && found.Value == api.Path("/ipfs/"+publication.Root.String()) {
+		return nil
+	}
+	_, err = w.change(ctx, func(p *api.Publication) { p.Sequence = max(p.Sequence, found.Sequence+1) })
+	return cmp.Or(err, fmt.Errorf("an earlier record, for %s, has the sequence %d; continuing after it", found.Value, found.Sequence))
 }

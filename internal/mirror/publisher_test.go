@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinindex"
+	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
 // lead starts a new leader's loop.
@@ -111,5 +112,24 @@ func TestFirstRecordIsRepeatedOnce(t *testing.T) {
 		if signed := w.wantPublished(t).Expires.Add(-recordLifetime).Sub(start); signed < firstRenewal || signed > 2*firstRenewal {
 			t.Errorf("the last record was signed after %s, want about %s", signed, firstRenewal)
 		}
+	})
+}
+
+// The name moves although a leader whose clock was ahead has signed a higher sequence number.
+func TestPublisherSupersedesEarlierRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx, future := newWorld(), t.Context(), time.Now().AddDate(2, 0, 0)
+		_, _ = w.Pin(ctx, api.PinRequest{Cid: api.NewCid(w.content(100)), Options: api.PinOptions{Name: "a"}})
+		p, stop := w.lead(t)
+		defer stop()
+		key, name, _ := p.key(api.DefaultNamespace)
+		earlier, _ := ipnsrecord.Sign(key, "/ipfs/bafkqaaa", uint64(future.UnixMilli()), future, recordTTL)
+		if err := w.PutNameRecord(ctx, name, earlier); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := p.Publish(ctx); err != nil {
+			t.Fatal(err)
+		}
+		w.wantPublished(t, "a")
 	})
 }

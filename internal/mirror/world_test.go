@@ -27,7 +27,8 @@ type world struct {
 	sizeOf   map[cid.Cid]uint64
 	missing  map[cid.Cid]bool
 	record   api.NameRecord
-	failFrom int // the number of changes from which writes fail; 0 means never
+	signed   []byte // the encoding of record
+	failFrom int    // the number of changes from which writes fail; 0 means never
 	scans    int
 
 	second   map[cid.Cid]api.PinInfoShort // the status on a second peer
@@ -196,6 +197,14 @@ func (w *world) PutBlocks(_ context.Context, batch []blocks.Block) error {
 
 func (w *world) PutNameRecord(_ context.Context, name string, data []byte) (err error) {
 	defer w.lock()()
-	w.record, err = ipnsrecord.Verify(name, data)
+	record, err := ipnsrecord.Verify(name, data)
+	if record.Sequence >= w.record.Sequence { // the network ignores an outdated record without an error
+		w.record, w.signed = record, data
+	}
 	return err
+}
+
+func (w *world) NameRecord(context.Context, string) ([]byte, error) {
+	defer w.lock()()
+	return w.signed, nil
 }

@@ -71,11 +71,14 @@ func (s *Service) PublishName(ctx context.Context, key string, update api.NameUp
 		return api.Name{}, ctx.Err()
 	}
 	name, err := s.Name(ctx, key)
-	if errors.Is(err, api.ErrNotFound) && update.Previous == "" {
+	if errors.Is(err, api.ErrNotFound) && update.Previous == "" && update.Name == "" {
 		var created kuboKey
 		if err = s.call(ctx, "key/gen", url.Values{"arg": {key}, "type": {"ed25519"}}, &created); err == nil {
 			name, err = s.resolve(ctx, created)
 		}
+	}
+	if err == nil && update.Name != "" && update.Name != name.Name {
+		return api.Name{}, api.Errorf(api.CodeNotFound, "the key %q of this peer has the name %s, which differs from the parameter name", key, name.Name)
 	}
 	if err != nil || !update.Cid.Defined() {
 		return name, err
@@ -84,11 +87,21 @@ func (s *Service) PublishName(ctx context.Context, key string, update api.NameUp
 		return api.Name{}, api.Errorf(api.CodeConflict, "%s points to %q, which differs from the parameter previous; read the name again",
 			name.Name, name.Path)
 	}
-	name.Path = api.Path("/ipfs/" + update.Cid.String())
+	return s.publish(ctx, name, api.Path("/ipfs/"+update.Cid.String()))
+}
+
+// publish points a name to target and reads it back, because Kubo reports success even if its routing
+// has rejected the record.
+func (s *Service) publish(ctx context.Context, before api.Name, target api.Path) (api.Name, error) {
 	// The content may be on other peers only, so the node must not try to resolve it.
-	err = s.call(ctx, "name/publish", url.Values{"arg": {string(name.Path)}, "key": {key}, "ttl": {recordTTL}, "resolve": {"false"}}, &struct{}{})
-	if err != nil {
-		return api.Name{}, err
+	failure := s.call(ctx, "name/publish", url.Values{"arg": {string(target)}, "key": {before.Key}, "ttl": {recordTTL}, "resolve": {"false"}}, &struct{}{})
+	name, err := s.Name(ctx, before.Key)
+	if err == nil && name.Path != target && (failure == nil || name.Path != before.Path) {
+		return api.Name{}, api.Errorf(api.CodeConflict, "%s points to %q after the update, because another node has published a newer record; "+
+			"read the name again", name.Name, name.Path)
 	}
-	return name, nil
+	if failure != nil {
+		return api.Name{}, failure
+	}
+	return name, err
 }

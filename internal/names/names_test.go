@@ -11,8 +11,8 @@ import (
 
 // fakeNode answers like a Kubo with at most the key "site". The process tests use a real one.
 type fakeNode struct {
-	hasKey, down bool
-	target       string
+	hasKey, down, stuck bool
+	target              string
 }
 
 func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -27,6 +27,8 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case command == "key/gen":
 		n.hasKey = true
 		fmt.Fprint(w, key)
+	case command == "name/publish" && n.stuck:
+		fmt.Fprint(w, "{}")
 	case command == "name/publish":
 		n.target = r.FormValue("arg")
 		fmt.Fprint(w, "{}")
@@ -59,6 +61,15 @@ func TestPublishName(t *testing.T) {
 	}
 	if _, err := s.PublishName(t.Context(), "site", api.NameUpdate{Cid: root, Previous: path}); err != nil {
 		t.Errorf("the second update: %v", err)
+	}
+	node.stuck, node.target = true, "/ipfs/other"
+	if _, err := s.PublishName(t.Context(), "site", api.NameUpdate{Cid: root, Previous: "/ipfs/other"}); !errors.Is(err, api.ErrConflict) {
+		t.Errorf("an update that the node's routing ignores: %v", err)
+	}
+	for _, key := range []string{"site", "absent"} {
+		if _, err := s.PublishName(t.Context(), key, api.NameUpdate{Cid: root, Name: "/ipns/other"}); !errors.Is(err, api.ErrNotFound) {
+			t.Errorf("an update of another name with the key %s: %v", key, err)
+		}
 	}
 	node.down = true
 	if _, err := s.Name(t.Context(), "site"); !errors.Is(err, api.ErrUnavailable) {

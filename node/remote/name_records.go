@@ -15,13 +15,17 @@ import (
 
 // NameRecord returns the newest signed record of /ipns/KEY that the node's routing system finds.
 func (n *Node) NameRecord(ctx context.Context, name string) ([]byte, error) {
-	ctx, done, err := n.begin(ctx, "look up "+name)
+	return n.nameRecord(ctx, name)
+}
+
+func (c *conn) nameRecord(ctx context.Context, name string) ([]byte, error) {
+	ctx, done, err := c.begin(ctx, "look up "+name)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	var found struct{ Extra string }
-	err = n.call(ctx, "routing/get", []string{name}, nil, &found)
+	err = c.call(ctx, "routing/get", []string{name}, nil, &found)
 	switch {
 	case api.CodeOf(err) == api.CodeInternal, api.CodeOf(err) == api.CodeNotFound: // Kubo has no distinct error for a name without a record
 		return nil, api.Errorf(api.CodeNotFound, "the external node found no unexpired IPNS record of %s: %w", name, err)

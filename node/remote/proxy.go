@@ -35,7 +35,10 @@ func (p proxy) RPC() http.Handler {
 		case !ok:
 			kuborpc.NotFound(w)
 		case call.By == kuborpc.Node:
-			p.forward(w, call.Request(r))
+			if r = call.Request(r); call.Name == "name/publish" {
+				p.continueSequence(r)
+			}
+			p.forward(w, r)
 			if call.Locks && strings.HasPrefix(call.Name, "files/") {
 				notify(p.mfsChanged)
 			}

@@ -214,3 +214,5 @@ func (s *store) ReadFile(ctx context.Context, path string, _, _ uint64) (api.Dow
 	file, err := uio.NewDagReader(ctx, at, s.dag)
 	return api.Download{ReadCloser: file}, err
 }
+
+func (fakeCluster) Now(context.Context) (time.Time, error) { return time.Now(), nil }

@@ -8,12 +8,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// readName returns the name of the site's key, or the zero value if the peer has no such key.
+const (
+	// keyAttempts is how often a request is sent to reach a peer with the site's key. Behind a load
+	// balancer, each goes to another peer.
+	keyAttempts = 24
+	// maxPointings limits how often an update points the name to one root.
+	maxPointings = 8
+)
+
+// askKeyHolder repeats a request until a peer with the site's key answers, or fails with not_found.
+func (u *update) askKeyHolder(request func() (api.Name, error)) (name api.Name, err error) {
+	for range keyAttempts {
+		if name, err = request(); err == nil && u.name != "" && name.Name != u.name {
+			err = api.Errorf(api.CodeNotFound, "the peer's key %q belongs to another name, %s", name.Key, name.Name)
+		}
+		if !errors.Is(err, api.ErrNotFound) {
+			break
+		}
+	}
+	return name, err
+}
+
+// readName returns the name of the site's key, or the zero value if no peer with that key answers.
 func (u *update) readName(ctx context.Context) (api.Name, error) {
 	if u.options.IPNSKey == "" {
 		return api.Name{}, nil
 	}
-	name, err := u.Cluster.Name(ctx, u.options.IPNSKey)
+	name, err := u.askKeyHolder(func() (api.Name, error) { return u.Cluster.Name(ctx, u.options.IPNSKey) })
 	if errors.Is(err, api.ErrNotFound) {
 		return api.Name{}, nil
 	}
@@ -28,6 +49,7 @@ func (u *update) claimName(ctx context.Context, name api.Name, c *catalog) (_ ap
 		return name, nil
 	}
 	if c.Name != "" && c.Name != name.Name && !u.options.NewName {
+		u.name = c.Name
 		if name, err = u.readName(ctx); err != nil { // a concurrent publisher may just have created the key
 			return name, err
 		}
@@ -40,16 +62,27 @@ func (u *update) claimName(ctx context.Context, name api.Name, c *catalog) (_ ap
 		name, err = u.Cluster.PublishName(ctx, key, api.NameUpdate{})
 		name.Path = "" // a target that was read after the pins may be newer than the head
 	}
-	c.Name = name.Name
+	c.Name, u.name = name.Name, name.Name
 	return name, explainNameError(err)
 }
 
 // pointName updates the name, unless its target has changed since it was read.
 func (u *update) pointName(ctx context.Context, name api.Name, root api.Cid) error {
-	if name.Name == "" || string(name.Path) == "/ipfs/"+root.String() {
-		return nil
+	if root != u.pointed {
+		u.pointed, u.pointings = root, 0
 	}
-	if _, err := u.Cluster.PublishName(ctx, name.Key, api.NameUpdate{Cid: root, Previous: name.Path}); err != nil {
+	if u.pointings++; u.pointings > maxPointings {
+		return fmt.Errorf("the new root %s is pinned, but %s still points to %q, so the older roots stay pinned; "+
+			"check that no other node publishes with its key, and run the command again", root, name.Name, name.Path)
+	}
+	_, err := u.askKeyHolder(func() (api.Name, error) {
+		updated, err := u.Cluster.PublishName(ctx, name.Key, api.NameUpdate{Cid: root, Previous: name.Path, Name: name.Name})
+		if api.CodeOf(err) == api.CodeUnsupported { // an older peer cannot check the name
+			return u.Cluster.PublishName(ctx, name.Key, api.NameUpdate{Cid: root, Previous: name.Path})
+		}
+		return updated, err
+	})
+	if err != nil && !errors.Is(err, api.ErrConflict) {
 		return fmt.Errorf("the new root %s is pinned, but %s may still point to the old one; run the command again: %w", root, name.Name, err)
 	}
 	return nil

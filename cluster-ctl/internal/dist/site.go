@@ -42,6 +42,7 @@ type Cluster interface {
 	Unpin(ctx context.Context, id api.Cid) (api.PinResult, error)
 	Name(ctx context.Context, key string) (api.Name, error)
 	PublishName(ctx context.Context, key string, update api.NameUpdate) (api.Name, error)
+	Now(ctx context.Context) (time.Time, error)
 }
 
 // Site is a distribution site in the namespace of its Cluster.

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// maxRounds limits how often an update reads the site. It takes two rounds without other publishers.
+// maxRounds limits how often an update reads the site. It takes three rounds without other publishers.
 const maxRounds = 30
 
 // Options apply to every change of a site.
@@ -65,6 +65,10 @@ type update struct {
 	newKey  bool       // see Publication
 	result  Result
 	pinned  api.Cid // the root that this update added last
+
+	name      api.Path // the site's IPNS name, once it is known
+	pointed   api.Cid  // the root to which this update last pointed the name
+	pointings int      // how often it did
 }
 
 func (u *update) run(ctx context.Context) (Result, error) {
@@ -76,7 +80,8 @@ func (u *update) run(ctx context.Context) (Result, error) {
 	return u.result, errors.New("other publishers keep changing the site; run the command again")
 }
 
-// round adds a root if the site lacks the change or has several heads. Otherwise it finishes the update.
+// round adds a root if the site lacks the change or has several heads, or else points the name to the head.
+// Only a round that finds both done finishes the update, so no root expires before the name is read back.
 func (u *update) round(ctx context.Context) (done bool, err error) {
 	// The name is read before the pins, so that its target is never newer than the head.
 	name, err := u.readName(ctx)
@@ -102,11 +107,10 @@ func (u *update) round(ctx context.Context) (done bool, err error) {
 	if changed || next.Name != state.catalog.Name || len(state.heads) != 1 || expires(state.heads[0]) || u.changesReplication(state.heads[0]) {
 		return false, u.addRoot(ctx, state, next)
 	}
-	err = u.finish(ctx, state, name)
-	if errors.Is(err, api.ErrConflict) {
-		return false, nil
+	if head := state.heads[0].Cid; name.Name != "" && string(name.Path) != "/ipfs/"+head.String() {
+		return false, u.pointName(ctx, name, head)
 	}
-	return true, err
+	return true, u.finish(ctx, state, name)
 }
 
 // changesReplication reports whether the options ask for factors that no root has been given yet.
@@ -145,7 +149,7 @@ func (u *update) withdraw(ctx context.Context, state snapshot) error {
 	return nil
 }
 
-// finish points the name to the only head, and then gives the other roots an expiry.
+// finish gives an expiry to the roots other than the only head.
 func (u *update) finish(ctx context.Context, state snapshot, name api.Name) error {
 	head := state.heads[0].Cid
 	root, err := u.Cluster.Stat(ctx, head.String())
@@ -153,7 +157,8 @@ func (u *update) finish(ctx context.Context, state snapshot, name api.Name) erro
 		return err
 	}
 	u.result.Root, u.result.SharedBytes = head, root.Size-min(root.Size, u.result.NewBytes)
-	if err := u.pointName(ctx, name, head); err != nil {
+	now, err := u.Cluster.Now(ctx)
+	if err != nil {
 		return err
 	}
 	if u.result.Name = name.Name; name.Name != state.catalog.Name {
@@ -164,7 +169,7 @@ func (u *update) finish(ctx context.Context, state snapshot, name api.Name) erro
 		if pin.Cid == head || expires(pin) {
 			continue
 		}
-		pin.ExpireAt = time.Now().Add(u.options.KeepOld)
+		pin.ExpireAt = now.Add(u.options.KeepOld)
 		if _, err := u.Cluster.Pin(ctx, pin.Cid, pin.PinOptions); err != nil {
 			u.warnf("the old root %s stays pinned until the next change, because its expiry cannot be set: %v", pin.Cid, err)
 		}

@@ -45,7 +45,10 @@ type Cluster struct {
 	// Connect, if not nil, tries to connect to all of the cluster's nodes. It bounds its own time.
 	Connect func(context.Context)
 	// Begin registers an incoming request. It fails if the node is closing.
-	Begin  func() (ctx context.Context, done func(), err error)
+	Begin func() (ctx context.Context, done func(), err error)
+	// Lookup returns the newest record of a name that the node's routing finds.
+	Lookup func(ctx context.Context, name string) ([]byte, error)
+	Wall   func() time.Time // the cluster's agreed time; may be nil
 	Logger *slog.Logger
 }
 
@@ -68,20 +71,18 @@ type Router struct {
 	lastPrune       time.Time     // when expired records were last deleted, or when the router was created
 }
 
-// Option returns a Kubo routing option that creates a Router. Records are stored where Kubo's DHT
+// newRouter returns a Router that answers the other members. Records are stored where Kubo's DHT
 // stores them, so they remain available if the DHT is enabled later.
-func Option(cluster Cluster) libp2p.RoutingOption {
-	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
-		null, err := libp2p.NilRouterOption(args)
-		if err != nil {
-			return nil, err
-		}
-		r := &Router{Routing: null, records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(args.Datastore), args.Validator),
-			published: args.Datastore, validator: args.Validator, host: args.Host, cluster: cluster,
-			writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
-		r.host.SetStreamHandler(protocol, r.serve)
-		return r, nil
+func newRouter(cluster Cluster, args libp2p.RoutingOptionArgs) (*Router, error) {
+	null, err := libp2p.NilRouterOption(args)
+	if err != nil {
+		return nil, err
 	}
+	r := &Router{Routing: null, records: offline.NewOfflineRouter(kuborouting.DHTValueDatastore(args.Datastore), args.Validator),
+		published: args.Datastore, validator: args.Validator, host: args.Host, cluster: cluster,
+		writeLock: make(chan struct{}, 1), lastPrune: time.Now()}
+	r.host.SetStreamHandler(protocol, r.serve)
+	return r, nil
 }
 
 // PutValue stores a record on this node and the reachable members. Other members get it on lookup,
