@@ -18,6 +18,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // browserTimeout bounds one step in the browser on a busy machine.
@@ -41,7 +43,7 @@ func findChromium(t *testing.T) string {
 		}
 	}
 	fmt.Print("\n*** NOT TESTED: the dashboard in a browser. Install the package chromium\n\n")
-	t.Skip("Chromium is not installed")
+	fixture.Missing(t, "Chromium is not installed")
 	return ""
 }
 

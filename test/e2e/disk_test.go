@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // onSmallDisk mounts a small file system on the peer's data directory.
@@ -28,7 +29,7 @@ func (p *testPeer) onSmallDisk(megabytes int) {
 		p.t.Fatal(err)
 	}
 	if err := syscall.Mount("tmpfs", p.dir, "tmpfs", 0, fmt.Sprintf("size=%dm,mode=0700", megabytes)); err != nil {
-		p.t.Skipf("this test mounts a small disk, which is not permitted here: %v", err)
+		fixture.Missing(p.t, "this test mounts a small disk, which is not permitted here: %v", err)
 	}
 	p.t.Cleanup(func() {
 		p.cleanup() // a busy file system cannot be unmounted

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/follow"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // namePublisher is a Kubo daemon on loopback that publishes versions under its own key.
@@ -188,7 +189,7 @@ func TestFollowDNSLink(t *testing.T) {
 	program, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/dnsmasq"); err != nil {
-			t.Skip("dnsmasq is not installed; on Debian it is in the package dnsmasq-base")
+			fixture.Missing(t, "dnsmasq is not installed; on Debian it is in the package dnsmasq-base")
 		}
 	}
 	const name = "/ipns/site.test"

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // grafanaDashboard is the part of deploy/grafana/holdfast.json that the test checks.
@@ -214,7 +215,7 @@ func TestGrafanaDashboard(t *testing.T) {
 	promtool, _ := exec.LookPath("promtool")
 	program := filepath.Join(filepath.Dir(promtool), "prometheus")
 	if _, err := os.Stat(program); promtool == "" || err != nil {
-		t.Skip("Prometheus is not installed: there is no prometheus next to a promtool on PATH")
+		fixture.Missing(t, "Prometheus is not installed: there is no prometheus next to a promtool on PATH")
 	}
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPLICATION_MIN": "2", "CLUSTER_REPLICATION_MAX": "2"})
 	server, leader := startPrometheus(t, program, c), c.leader()

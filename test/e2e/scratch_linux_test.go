@@ -11,13 +11,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -57,11 +56,11 @@ func newScratchRoot(t *testing.T, tools ...string) *scratchRoot {
 	t.Helper()
 	for _, tool := range append(tools, "nsenter", "unshare", "setpriv", "chroot", "ip") {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("NOT TESTED: %v", err)
+			fixture.Missing(t, "%v", err)
 		}
 	}
 	if out, err := exec.Command("unshare", "--mount", "--net", "true").CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: a scratch root needs root and namespaces: %v: %s", err, out)
+		fixture.Missing(t, "a scratch root needs root and namespaces: %v: %s", err, out)
 	}
 	s := &scratchRoot{t: t, root: t.TempDir()}
 	holder := exec.Command("unshare", "--mount", "--net", "sh", "-c", scratchSetup, "sh", s.root)
@@ -141,20 +140,7 @@ func (s *scratchRoot) inNetwork(listen func()) {
 // inNamespace calls f on a thread in a network namespace.
 func inNamespace(t testing.TB, path string, f func()) {
 	t.Helper()
-	namespace, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer namespace.Close()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
-		if err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err == nil {
-			f()
-		}
-	}()
-	if <-done; err != nil {
+	if err := fixture.InNamespace(path, func() error { f(); return nil }); err != nil {
 		t.Fatal(err)
 	}
 }

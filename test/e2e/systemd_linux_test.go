@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // fakeSudo resets the environment as sudo does. Its PATH has no Go.
@@ -157,7 +159,7 @@ func TestSystemdRecipe(t *testing.T) {
 	t.Parallel()
 	first, second := newSystemdMachine(t), newSystemdMachine(t)
 	if out, err := exec.Command("nsenter", "--target", first.pid, "--net", "ip", "link", "add", "name", "eth0", "type", "veth", "peer", "name", "eth0", "netns", second.pid).CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: two machines need a veth pair: %v: %s", err, out)
+		fixture.Missing(t, "two machines need a veth pair: %v: %s", err, out)
 	}
 	first.sh("ip address add 10.0.0.1/24 dev eth0; ip link set eth0 up")
 	second.sh("ip address add 10.0.0.2/24 dev eth0; ip link set eth0 up")

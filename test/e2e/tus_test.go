@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // randomUpload writes a file of pseudo-random bytes and returns its path.
@@ -89,12 +91,18 @@ except exceptions.TusCommunicationError:
     print("cut")
 `
 
+const debianPython = "/usr/bin/python3"
+
+func needTuspy(t *testing.T) {
+	t.Helper()
+	if out, err := exec.Command(debianPython, "-c", "import tusclient.client").CombinedOutput(); err != nil {
+		fixture.Missing(t, "install the Debian package python3-tuspy: %v %s", err, out)
+	}
+}
+
 // An independent tus client resumes an upload that was cut in the middle of a request, after the peer was killed.
 func TestTuspy(t *testing.T) {
-	const python = "/usr/bin/python3"
-	if out, err := exec.Command(python, "-c", "import tusclient.client").CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: install the Debian package python3-tuspy: %v %s", err, out)
-	}
+	needTuspy(t)
 	t.Parallel()
 	const size, cutAt = 10 << 20, 6 << 20
 	p := newCluster(t, 1, nil).peers[0]
@@ -102,7 +110,7 @@ func TestTuspy(t *testing.T) {
 	token := p.mustCtl(time.Minute, "token", "create", "--namespace", "acme", "--scope", "add", "-Q")
 	path, relay := randomUpload(t, 1, size), newUploadRelay(t, p, cutAt, func() {})
 	upload := func(url string) (at string, offset int, result string) {
-		out, err := exec.CommandContext(t.Context(), python, "-c", tuspyScript, relay.url, token, path, url).CombinedOutput()
+		out, err := exec.CommandContext(t.Context(), debianPython, "-c", tuspyScript, relay.url, token, path, url).CombinedOutput()
 		if _, scanErr := fmt.Sscan(string(out), &at, &offset, &result); err != nil || scanErr != nil {
 			t.Fatalf("tuspy: %v\n%s", err, out)
 		}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // zone is a network namespace whose only link is a TUN device. The test carries the packets between
@@ -40,7 +41,7 @@ type link struct {
 func newZones(t testing.TB, n int, between link) []*zone {
 	t.Helper()
 	if _, err := os.Stat("/dev/net/tun"); err != nil || os.Getuid() != 0 {
-		t.Skip("zones need root and /dev/net/tun")
+		fixture.Missing(t, "zones need root and /dev/net/tun")
 	}
 	var routers sync.WaitGroup
 	t.Cleanup(routers.Wait) // after the devices are closed
@@ -64,7 +65,7 @@ func newZone(t testing.TB, ip, congestion string) *zone {
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET}
 	if err := holder.Start(); err != nil {
-		t.Skip("cannot create a network namespace:", err)
+		fixture.Missing(t, "cannot create a network namespace: %v", err)
 	}
 	t.Cleanup(func() { _ = holder.Process.Kill(); _ = holder.Wait() })
 	z := &zone{t: t, ip: ip, namespace: fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid)}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/version"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 const (
@@ -56,7 +57,7 @@ func needTools(t *testing.T, tools ...string) {
 	t.Helper()
 	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("NOT TESTED: %v", err)
+			fixture.Missing(t, "%v", err)
 		}
 	}
 }
@@ -65,7 +66,7 @@ func needNamespaces(t *testing.T) {
 	t.Helper()
 	needTools(t, "unshare", "ip")
 	if out, err := exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "true").CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: a scratch root needs root and namespaces: %v: %s", err, out)
+		fixture.Missing(t, "a scratch root needs root and namespaces: %v: %s", err, out)
 	}
 }
 

@@ -251,8 +251,11 @@ func TestEveryMethod(t *testing.T) {
 	}
 }
 
-// build builds cluster-service into dir.
+// build builds cluster-service into dir, unless E2E_BIN has it.
 func build(t *testing.T, dir string) (program string) {
+	if bin := os.Getenv("E2E_BIN"); bin != "" {
+		return filepath.Join(bin, "cluster-service")
+	}
 	program = filepath.Join(dir, "cluster-service")
 	build := exec.Command("go", "build", "-o", program, "./cluster-service")
 	build.Dir = root

@@ -278,7 +278,9 @@ func start(t *testing.T) string {
 	program := filepath.Join(dir, "cluster-service")
 	build := exec.Command("go", "build", "-o", program, "./cluster-service")
 	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
+	if bin := os.Getenv("E2E_BIN"); bin != "" {
+		program = filepath.Join(bin, "cluster-service")
+	} else if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	var said bytes.Buffer
