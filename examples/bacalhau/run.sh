@@ -13,6 +13,7 @@ if [ "${1:-}" != --isolated ]; then
 	exec unshare --net --map-root-user sh -c 'ip link set lo up && exec "$0" --isolated' "$here/run.sh"
 fi
 
+unset CLUSTER_CTL_HOST CLUSTER_URL CLUSTER_TOKEN
 work=$(mktemp -d)
 cluster-service dev --json >"$work/ready" &
 dev=$!

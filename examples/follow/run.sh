@@ -3,7 +3,7 @@
 set -eu
 PATH=$(cd "$(dirname "$0")/../.." && pwd)/bin:$PATH
 key=follow-example-$$
-kubo() { command=$1; shift; curl -fsS -X POST "$@" "http://127.0.0.1:9095/api/v0/$command"; }
+kubo() { command=$1; shift; curl -fsS -X POST "$@" ${CLUSTER_TOKEN:+--oauth2-bearer "$CLUSTER_TOKEN"} "${PROXY_URL:-http://127.0.0.1:9095}/api/v0/$command"; }
 
 # publish TEXT adds TEXT without pinning it, points the name to it, and prints its CID.
 publish() {

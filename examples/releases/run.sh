@@ -6,7 +6,7 @@ export CLUSTER_DIST_SITE=example-$$
 work=$(mktemp -d)
 cleanup() {
 	cluster-ctl pin ls --name "dist:$CLUSTER_DIST_SITE" | while read -r root _; do cluster-ctl pin rm "$root" >/dev/null; done
-	curl -sS -o /dev/null -X POST "http://127.0.0.1:9095/api/v0/key/rm?arg=dist-$CLUSTER_DIST_SITE"
+	curl -sS -o /dev/null -X POST ${CLUSTER_TOKEN:+--oauth2-bearer "$CLUSTER_TOKEN"} "${PROXY_URL:-http://127.0.0.1:9095}/api/v0/key/rm?arg=dist-$CLUSTER_DIST_SITE"
 	rm -rf "$work"
 }
 trap cleanup EXIT

@@ -15,7 +15,7 @@ trap cleanup EXIT
 
 (cd "$here" && go build -o "$work/service")
 admin=$(cluster-ctl --enc json token create --namespace default --scope admin)
-CLUSTER_TOKEN=$(echo "$admin" | jq -r .secret) "$work/service" &
+CLUSTER_TOKEN=$(echo "$admin" | jq -r .secret) "$work/service" ${CLUSTER_URL:+-peers "$CLUSTER_URL"} &
 service=$!
 
 # Wait until the service listens. If it never does, the next command says so.

@@ -5,7 +5,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$here/../../bin:$PATH
 export CLUSTER_NAMESPACE=webhooks-$$
-work=$(mktemp -d) receiver=''
+address=${RECEIVER_IP:-127.0.0.1}:8001 work=$(mktemp -d) receiver=''
 cleanup() {
 	[ -z "$receiver" ] || kill "$receiver" || true
 	cluster-ctl namespace rm "$CLUSTER_NAMESPACE" --force --yes >/dev/null || true
@@ -15,9 +15,9 @@ trap cleanup EXIT
 
 (cd "$here" && go build -o "$work/receiver")
 cluster-ctl namespace create "$CLUSTER_NAMESPACE" >/dev/null
-secret=$(cluster-ctl webhook add -Q http://127.0.0.1:8001/ --type pin.pinned)
+secret=$(cluster-ctl webhook add -Q "http://$address/" --type pin.pinned)
 : >"$work/log"
-WEBHOOK_SECRET=$secret "$work/receiver" -listen 127.0.0.1:8001 2>>"$work/log" &
+WEBHOOK_SECRET=$secret "$work/receiver" -listen "$address" 2>>"$work/log" &
 receiver=$!
 
 cid=$(echo "Hello from $CLUSTER_NAMESPACE" | cluster-ctl add -Q -)

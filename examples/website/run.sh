@@ -5,7 +5,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$here/../../bin:$PATH
 site=website-$$ work=$(mktemp -d)
-ipfs() { curl -fsS -X POST "http://127.0.0.1:9095/api/v0/$1"; }
+ipfs() { curl -fsS -X POST ${CLUSTER_TOKEN:+--oauth2-bearer "$CLUSTER_TOKEN"} "${PROXY_URL:-http://127.0.0.1:9095}/api/v0/$1"; }
 cleanup() {
 	ipfs "key/rm?arg=$site" >/dev/null || true
 	cluster-ctl namespace rm "$site" --force --yes >/dev/null || true

@@ -32,43 +32,63 @@ const (
 	testCommand  = "go test ./..."
 )
 
-// TestCommandsOfPages runs the sh blocks of each page in one shell, against a dev cluster.
-func TestCommandsOfPages(t *testing.T) {
-	bin, err := filepath.Abs(filepath.Join(root, "bin"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
+// TestPagesThatStartDev runs the sh blocks of the pages that start a dev cluster themselves.
+func TestPagesThatStartDev(t *testing.T) {
 	startDev(t)
-	pages := pagesWithCommands(t)
-	if len(pages) < 10 {
-		t.Fatalf("only %v have commands", pages)
-	}
-	for _, page := range pages {
+	for _, page := range devPages {
 		t.Run(page, func(t *testing.T) {
-			var script strings.Builder
-			for _, c := range commandsOf(t, page) {
-				// CI runs the test command itself, and startDev has run the other two.
-				if c != testCommand && c != buildCommand && c != devCommand {
-					fmt.Fprintf(&script, "echo %s >&2\n%s\n", quote("$ "+c), c)
-				}
-			}
-			shell := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script.String())
-			shell.Dir = root
-			before, _ := filepath.Glob(root + "/*")
-			out, err := shell.CombinedOutput()
-			if err != nil {
-				t.Fatalf("the last command failed: %v\n%s", err, out)
-			}
-			if after, _ := filepath.Glob(root + "/*"); !slices.Equal(after, before) {
-				t.Errorf("the commands leave files in the checkout; use mktemp. It has %v", after)
-			}
-			t.Logf("%s", out)
-			if page == "README.md" && !bytes.Contains(out, []byte("PINNED")) {
+			out := runPage(t, exec.CommandContext(t.Context(), "bash", "-c", scriptOf(t, page)))
+			if !bytes.Contains(out, []byte("PINNED")) {
 				t.Errorf("nothing is PINNED")
 			}
 		})
 	}
+}
+
+var devPages = []string{"README.md", "docs/quickstart.md"}
+
+// scriptOf returns the commands of a page as one bash script.
+func scriptOf(t *testing.T, page string) string {
+	t.Helper()
+	script := "set -euo pipefail\n"
+	for _, c := range commandsOf(t, page) {
+		// CI runs the test command itself, and startDev runs the other two.
+		if c != testCommand && c != buildCommand && c != devCommand {
+			script += fmt.Sprintf("echo %s >&2\n%s\n", quote("$ "+c), c)
+		}
+	}
+	return script
+}
+
+// runPage runs a page's script in the checkout and returns its output.
+func runPage(t *testing.T, shell *exec.Cmd) []byte {
+	t.Helper()
+	shell.Dir = root
+	before, _ := filepath.Glob(root + "/*")
+	out, err := shell.CombinedOutput()
+	if err != nil {
+		t.Fatalf("the last command failed: %v\n%s", err, out)
+	}
+	if after, _ := filepath.Glob(root + "/*"); !slices.Equal(after, before) {
+		t.Errorf("the commands leave files in the checkout; use mktemp. It has %v", after)
+	}
+	t.Logf("%s", out)
+	return out
+}
+
+// build runs the README's build command and returns the directory of the programs.
+func build(t *testing.T) string {
+	t.Helper()
+	shell := exec.CommandContext(t.Context(), "bash", "-c", buildCommand)
+	shell.Dir = root
+	if out, err := shell.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", buildCommand, err, out)
+	}
+	bin, err := filepath.Abs(filepath.Join(root, "bin"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bin
 }
 
 // pagesWithCommands returns the README and every page with an sh block, except the tutorial, which
@@ -121,11 +141,7 @@ func startDev(t *testing.T) {
 		t.Fatalf("something listens where the first peer should: %s", devReady)
 	}
 	var out bytes.Buffer
-	build := exec.CommandContext(t.Context(), "bash", "-c", buildCommand)
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", buildCommand, err, out)
-	}
+	t.Setenv("PATH", build(t)+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	dev := exec.Command("bash", "-c", "exec "+devCommand)
 	dev.Dir, dev.Stdout, dev.Stderr = root, &out, &out
 	dev.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

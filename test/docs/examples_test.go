@@ -19,8 +19,18 @@ const (
 	exitSkipped = 77              // an optional program is missing
 )
 
-// TestExamples runs every examples/*/run.sh against one dev cluster, and requires each in the index.
-func TestExamples(t *testing.T) {
+// The examples work with their defaults.
+func TestExamplesOnDev(t *testing.T) {
+	t.Setenv("CLUSTER_WEBHOOKS_ALLOW", "127.0.0.1")
+	startDev(t)
+	runExamples(t, func(ctx context.Context, script string) *exec.Cmd { return exec.CommandContext(ctx, script) })
+}
+
+// launcher prepares the command that runs an example's script.
+type launcher func(ctx context.Context, script string) *exec.Cmd
+
+// runExamples runs every examples/*/run.sh, and requires each in the index.
+func runExamples(t *testing.T, launch launcher) {
 	tree, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
@@ -34,9 +44,6 @@ func TestExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("PATH", filepath.Join(tree, "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	t.Setenv("CLUSTER_WEBHOOKS_ALLOW", "127.0.0.1")
-	startDev(t)
 	for _, entry := range entries {
 		if !entry.IsDir() {
 			continue
@@ -47,17 +54,17 @@ func TestExamples(t *testing.T) {
 			if row := "| [" + name + "](" + name + "/README.md) |"; !strings.Contains(string(index), "\n"+row) {
 				t.Errorf("examples/README.md needs a row that begins with %q", row)
 			}
-			runExample(t, filepath.Join(dir, name, "run.sh"))
+			runExample(t, launch, filepath.Join(dir, name, "run.sh"))
 		})
 	}
 }
 
 // runExample runs a script from an empty directory. A timeout also ends the processes that it started.
-func runExample(t *testing.T, script string) {
+func runExample(t *testing.T, launch launcher, script string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), exampleTime)
 	defer cancel()
-	run := exec.CommandContext(ctx, script)
+	run := launch(ctx, script)
 	run.Dir = t.TempDir()
 	run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	run.Cancel = func() error { return syscall.Kill(-run.Process.Pid, syscall.SIGKILL) }

@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
@@ -59,83 +58,21 @@ func (u kuboUser) run(stdin []byte, args ...string) string {
 	return out
 }
 
-// An unmodified ipfs command works through the proxy, and what it pins is
-// pinned by the cluster.
-func TestIPFSCommand(t *testing.T) {
-	t.Parallel()
-	bin, home := kuboCLI(t), t.TempDir()
-	c := newCluster(t, 2, nil)
-	one := kuboUser{t, bin, home, loopback(c.peers[0].ports.proxy)}
-	two := kuboUser{t, bin, home, loopback(c.peers[1].ports.proxy)}
-	alone := kuboUser{t, bin, home, ""}
-	alone.run(nil, "init", "--empty-repo", "--profile", "test")
-
-	folder := writeTestDir(t, home)
-	for _, options := range [][]string{{}, {"--cid-version", "1"}, {"--raw-leaves"}, {"--trickle"}, {"--chunker", "size-1000"}, {"--chunker", "rabin"},
-		{"--wrap-with-directory"}, {"--hidden"}, {"--hash", "blake2b-256"}, {"--inline"}, {"--inline", "--inline-limit", "128", "--cid-version", "1"},
-		{"--preserve-mode", "--preserve-mtime"}, {"--mode", "0640", "--mtime", "1700000000", "--mtime-nsecs", "7"}, {"--max-file-links", "3", "--chunker", "size-10000"},
-		{"--max-directory-links", "2", "--max-hamt-fanout", "16"}, {"--empty-dirs=false"}} {
-		args := append([]string{"add", "--recursive", "--quiet"}, options...)
-		want := alone.run(nil, append(args, folder)...) // some options give other directory CIDs with only-hash
-		got := one.run(nil, append(args, folder)...)
-		if got != want {
-			t.Errorf("add %v through the proxy:\n%s\nipfs alone:\n%s", options, got, want)
-		}
-	}
-	root := one.run(nil, "add", "--recursive", "--quieter", folder)
-	cid, err := api.DecodeCid(root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	waitStatus(t, c.peers[0], cid, api.StatusPinned)
-	waitStatus(t, c.peers[1], cid, api.StatusPinned)
-	if got := two.run(nil, "cat", root+"/a.txt"); got != "text of a" {
-		t.Errorf("cat: %q", got)
-	}
-	if got := two.run(nil, "ls", root); !strings.Contains(got, "a.txt") || !strings.Contains(got, "sub/") {
-		t.Errorf("ls: %q", got)
-	}
-	out := filepath.Join(home, "out")
-	two.run(nil, "get", "--output", out, root)
-	if data, err := os.ReadFile(filepath.Join(out, "sub", "b.txt")); err != nil || string(data) != "text of b" {
-		t.Errorf("get: %q %v", data, err)
-	}
-	two.checkPinned(root, true)
-	two.checkIndirect(one.run(nil, "resolve", "/ipfs/"+root+"/sub/b.txt"), root)
-	if got := two.run(nil, "pin", "rm", root); got != "unpinned "+root {
-		t.Errorf("pin rm: %q", got)
-	}
-	two.checkPinned(root, false)
-	if _, problems, err := one.try(nil, "pin", "rm", root); err == nil || !strings.Contains(problems, "not pinned") {
-		t.Errorf("pin rm of nothing: %v %q", err, problems)
-	}
-	if got := one.run(nil, "pin", "add", root); got != "pinned "+root+" recursively" {
-		t.Errorf("pin add: %q", got)
-	}
-	two.checkPinned(root, true)
-	if _, _, err := one.try(nil, "pin", "add", "notacid"); err == nil {
-		t.Error("pin add of what is no CID succeeded")
-	}
-	one.checkNodeCommands(t, two, root)
-	one.checkPinEdgeCases(t, two)
-	checkBrowserRequests(t, c.peers[0].ports.proxy)
-}
-
 // checkNodeCommands runs commands that the node handles, and similar ones that the cluster handles.
-func (u kuboUser) checkNodeCommands(t *testing.T, two kuboUser, root string) {
+func (u kuboUser) checkNodeCommands(t *testing.T, root string) {
 	t.Helper()
 	var id struct{ ID string }
 	if err := json.Unmarshal([]byte(u.run(nil, "id")), &id); err != nil || id.ID == "" {
 		t.Errorf("id: %+v %v", id, err)
 	}
 	block := u.run([]byte("a block"), "block", "put", "--pin")
-	two.checkPinned(block, true)
-	if got := two.run(nil, "block", "get", block); got != "a block" {
+	u.checkPinned(block, true)
+	if got := u.run(nil, "block", "get", block); got != "a block" {
 		t.Errorf("block get: %q", got)
 	}
 	node := u.run([]byte(`{"link":{"/":"`+block+`"}}`), "dag", "put", "--pin")
-	two.checkPinned(node, true)
-	if got := two.run(nil, "dag", "get", node+"/link"); !strings.Contains(got, "bytes") {
+	u.checkPinned(node, true)
+	if got := u.run(nil, "dag", "get", node+"/link"); !strings.Contains(got, "bytes") {
 		t.Errorf("dag get: %q", got)
 	}
 	if got := u.run(nil, "repo", "stat"); !strings.Contains(got, "NumObjects") || !strings.Contains(got, "RepoSize") {
@@ -146,8 +83,8 @@ func (u kuboUser) checkNodeCommands(t *testing.T, two kuboUser, root string) {
 		t.Errorf("cat: %q", got)
 	}
 	u.run(nil, "pin", "update", root, piped)
-	two.checkPinned(piped, true)
-	two.checkPinned(root, false)
+	u.checkPinned(piped, true)
+	u.checkPinned(root, false)
 	u.run(nil, "repo", "gc", "--quiet")
 	if got := u.run(nil, "version", "--number"); got == "" {
 		t.Error("version says nothing")
@@ -184,7 +121,7 @@ func (u kuboUser) checkIndirect(path, root string) {
 
 // checkPinEdgeCases checks that a pin of missing content waits until its timeout, that an identity
 // CID needs no blocks, and that adding content again keeps its name.
-func (u kuboUser) checkPinEdgeCases(t *testing.T, two kuboUser) {
+func (u kuboUser) checkPinEdgeCases(t *testing.T) {
 	t.Helper()
 	const nobodys = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 	// The client's timer starts before the peer's, and on a busy machine it may fire first.
@@ -198,20 +135,21 @@ func (u kuboUser) checkPinEdgeCases(t *testing.T, two kuboUser) {
 		}
 		return nil
 	})
-	two.checkPinned(nobodys, true)
-	two.run(nil, "pin", "rm", nobodys)
+	u.checkPinned(nobodys, true)
+	u.run(nil, "pin", "rm", nobodys)
 
 	little := u.run([]byte("little"), "add", "--quieter", "--inline", "--raw-leaves")
-	two.run(nil, "pin", "add", "--progress", "--name", "mine", little)
+	u.run(nil, "pin", "add", "--progress", "--name", "mine", little)
 	u.run([]byte("little"), "add", "--quieter", "--inline", "--raw-leaves")
-	if got := two.run(nil, "pin", "ls", "--names", little); got != little+" recursive mine" {
+	if got := u.run(nil, "pin", "ls", "--names", little); got != little+" recursive mine" {
 		t.Errorf("added again: %q", got)
 	}
 }
 
-// checkBrowserRequests sends the proxy requests with browser headers.
-func checkBrowserRequests(t *testing.T, port int) {
-	t.Helper()
+// A proxy without credentials serves only its own origin and IPFS Companion.
+func TestProxyBrowserOrigins(t *testing.T) {
+	t.Parallel()
+	port := newCluster(t, 1, nil).peers[0].ports.proxy
 	own := fmt.Sprintf("http://127.0.0.1:%d", port)
 	for origin, want := range map[string]int{own: 200, fmt.Sprintf("http://localhost:%d", port): 200, "chrome-extension://nibjojkomfdiaoajekhjakgkdhaomnch": 200,
 		"http://evil.example": 403, fmt.Sprintf("http://127.0.0.1:%d", port+1): 403} {

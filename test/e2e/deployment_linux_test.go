@@ -58,6 +58,15 @@ func TestNginxConfiguration(t *testing.T) {
 	lost.Kill()
 	d.Heal()
 	d.Alice.Shell(readAll)
+
+	d.Peers[0].Kill()
+	d.Peers[1].Kill()
+	for accept, want := range map[string]string{"text/event-stream": "200 text/event-stream", "*/*": "502 text/html"} {
+		got := d.Alice.Run("curl", "-sS", "-o", os.DevNull, "-w", "%{http_code} %{content_type}", "-H", "Accept: "+accept, d.URL.REST+"/events")
+		if got != want {
+			t.Errorf("events as %s without peers: %s, want %s", accept, got, want)
+		}
+	}
 }
 
 // checkCuts checks that each fault of the network takes effect, since tests would also pass without it.
@@ -89,12 +98,7 @@ func TestDeploymentByHand(t *testing.T) {
 	d := deploy(t)
 	for _, m := range []*fixture.Machine{d.Admin.Machine, d.Alice.Machine, d.Bob.Machine, d.Outside.Machine,
 		d.Peers[0].Machine, d.Peers[1].Machine, d.Peers[2].Machine} {
-		words := m.Command(ctx, "env", append([]string{"-i"}, m.Env...)...).Args
-		script := "#!/bin/sh\nexec '" + strings.Join(words, "' '") + `' "TERM=$TERM" "${@:-bash}"` + "\n"
-		if err := os.WriteFile(m.Home+".sh", []byte(script), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		fmt.Printf("%-12s %s.sh [COMMAND]\n", m.IP, m.Home)
+		fmt.Printf("shell on %s: %s\n", m.IP, m.Wrapper("bash"))
 	}
 	fmt.Printf("%+v\noutside Kubo: %s\nlogin: %s:%s\nready after %.1f s; end it with Ctrl-C or kill %d\n",
 		d.URL, d.Outside.Addr, fixture.AdminUser, fixture.AdminPassword, time.Since(begun).Seconds(), os.Getpid())
