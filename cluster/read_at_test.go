@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -67,5 +68,26 @@ func TestReadAt(t *testing.T) {
 			}
 			late.reached = make(chan struct{})
 		}
+	})
+}
+
+// Refresh waits for entries only while there is a leader.
+func TestRefresh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3, nil)
+		late := &lateLog{Log: w, reached: make(chan struct{}), barrier: 1 << 20}
+		w.restart(func(d *Deps) { d.Log = late })
+		refresh := func(what string, want bool, least, most time.Duration) {
+			began := time.Now()
+			if got, took := w.cluster.Refresh(t.Context()), time.Since(began); got != want || took < least || took > most {
+				t.Errorf("%s: %t after %s", what, got, took)
+			}
+		}
+		time.AfterFunc(time.Second, func() { w.setLeader("") })
+		refresh("the leader is lost", false, time.Second, 1100*time.Millisecond)
+		refresh("no leader", false, 0, 0)
+		w.setLeader(testPeer(0))
+		time.AfterFunc(5*time.Second, func() { close(late.reached) })
+		refresh("the entries are late", true, 5*time.Second, 5*time.Second)
 	})
 }

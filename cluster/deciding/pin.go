@@ -46,6 +46,8 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	c.overReplicated.track(result.Pin)
 	if isNew {
 		c.Unpins.credit(req.By, 1, c.deps.Wall())
+	} else {
+		result.Warning = c.supersededWarning(&req, &result)
 	}
 	if req.Reallocate {
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)

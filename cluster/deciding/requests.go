@@ -2,6 +2,7 @@ package deciding
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -58,6 +59,32 @@ func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
 			"The Pinning Service API lists the requests, and 'cluster-ctl pin rm' removes all"
 	}
 	return fmt.Sprintf("%s keeps %s. The requested values are not in effect, because %s", result.Pin.Cid, strings.Join(kept, ", "), cause)
+}
+
+// supersededWarning tells a request that should leave unnamed options alone how it has changed the pin that its
+// namespace sees: that has the name and metadata of the newest claim, and the most replicas of any.
+func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) string {
+	claim, now := result.Claim, &result.Pin
+	if claim == nil || !req.Keep && !claim.ID.IsRequest() {
+		return ""
+	}
+	earlier, err := c.deps.State.ClaimsOf(claim.Namespace, req.Cid.Cid)
+	if earlier = slices.DeleteFunc(earlier, func(other api.Claim) bool { return other.ID == claim.ID }); err != nil || len(earlier) == 0 {
+		return ""
+	}
+	before, _ := api.MergeClaims(earlier)
+	var changes []string
+	if before.Name != "" && now.Name == "" || len(withoutKeys(before.Metadata, slices.Collect(maps.Keys(now.Metadata))...)) > 0 {
+		changes = append(changes, "shows only the name and metadata of this request")
+	}
+	if claim.Inherited.Replication && (before.ReplicationFactorMin != now.ReplicationFactorMin || before.ReplicationFactorMax != now.ReplicationFactorMax) {
+		changes = append(changes, "has at least the default replication")
+	}
+	if len(changes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The pin of %s %s. Earlier requests keep their own options, and the Pinning Service API lists them.",
+		req.Cid, strings.Join(changes, " and "))
 }
 
 // overridden describes the options of got that differ from those that asked sets.

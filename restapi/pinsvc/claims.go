@@ -108,10 +108,13 @@ func (s *server) removeClaim(w http.ResponseWriter, r *http.Request) {
 // namespace. It returns "" if nothing else is known to keep it.
 func (s *server) stillPinned(ctx context.Context, gone api.ClaimID) string {
 	claims, err := s.claims.ClaimsOn(ctx, gone.Cid)
-	claims = slices.DeleteFunc(claims, func(c api.Claim) bool { return c.ID == gone || isReplaced(c) })
+	others := slices.DeleteFunc(claims, func(c api.Claim) bool { return c.ID == gone })
+	claims = slices.DeleteFunc(slices.Clone(others), isReplaced)
 	switch {
-	case err != nil || len(claims) == 0:
+	case err != nil || len(others) == 0:
 		return ""
+	case len(claims) == 0:
+		return fmt.Sprintf("%s stays pinned until the cluster has removed a request that was replaced", gone.Cid)
 	case slices.ContainsFunc(claims, func(c api.Claim) bool { return c.Options.Protect }):
 		return fmt.Sprintf("%s stays pinned because it is protected; 'cluster-ctl pin rm --force' unpins it", gone.Cid)
 	}
@@ -171,7 +174,9 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 	if old.ID.Cid != nextID.Cid {
 		route.Warn(w.Header(), s.stillPinned(ctx, old.ID))
 	}
-	route.Warn(w.Header(), result.Warning)
+	if claims, _ := s.claims.ClaimsOn(ctx, nextID.Cid); slices.ContainsFunc(claims, func(c api.Claim) bool { return c.ID != nextID && !isReplaced(c) }) {
+		route.Warn(w.Header(), result.Warning) // otherwise it is about the request that was just replaced
+	}
 	s.respond(w, r, http.StatusAccepted, s.acceptedStatus(ctx, *result.Claim))
 }
 
