@@ -165,9 +165,6 @@ func TestOptionsThatTenantsCannotUse(t *testing.T) {
 		} {
 			wantCode(t, what, w.tryPin("a", 1, options), api.CodeForbidden)
 		}
-		w.pin(defaultNS, 2, api.PinOptions{Mode: "recursive-1"})
-		w.maxBytes("a", 1000)
-		wantCode(t, "deepening a depth-limited pin", w.tryPin("a", 2, api.PinOptions{}), api.CodeForbidden)
 	})
 }
 

@@ -119,9 +119,9 @@ func TestQuotaOfSharedContent(t *testing.T) {
 		w.provide(3, 5000)
 		defer w.lead()()
 		time.Sleep(time.Second)
-		w.wantUsage("a", api.NamespaceUsage{})
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Pending: 1})
 		w.wantUsage("b", api.NamespaceUsage{Pins: 2, Bytes: 10000})
-		if got := w.audit(api.AuditQuery{Namespace: "a", Cid: testCid(3)}); !slices.Equal(got, []string{"pin a of-a", "over_quota a "}) {
+		if got := w.audit(api.AuditQuery{Namespace: "a", Cid: testCid(3)}); !slices.Equal(got, []string{"pin a of-a"}) {
 			t.Errorf("audit log %q", got)
 		}
 	})
@@ -137,7 +137,7 @@ func TestMaxSizeOfSharedContent(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Pending: 1})
 		w.wantUsage("b", api.NamespaceUsage{Pins: 1, Bytes: 5000})
-		w.unpin("b", 1) // now it is stored for a alone
+		w.unpin("b", 1) // these holders, like those of earlier releases, keep it for a alone
 		time.Sleep(time.Second)
 		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 5000})
 		w.wantMaxSize(1, 0)
@@ -155,13 +155,13 @@ func TestDirectClaims(t *testing.T) {
 		w.provide(2, 100)
 		w.pin("a", 2, direct)
 		time.Sleep(time.Second)
-		w.wantUsage("a", api.NamespaceUsage{Pins: 2, Bytes: block + 100})
+		w.wantUsage("a", api.NamespaceUsage{Pins: 2, Pending: 1, Bytes: 100}) // these holders do not measure the root of a deeper pin
 
 		// Neither the size nor the missing limit of a direct claim carries over to a recursive one.
 		w.provide(2, huge)
 		w.write("a", api.PinRequest{Cid: testCid(2), Claim: "deep"})
-		w.wantMaxSize(2, 9*block-100)
-		if got := w.pin("a", 2, api.PinOptions{}).Claim; !got.Pending || got.Limit != 9*block {
+		w.wantMaxSize(2, 10*block-100)
+		if got := w.pin("a", 2, api.PinOptions{}).Claim; !got.Pending || got.Limit != 10*block {
 			t.Errorf("claim %+v", got)
 		}
 		wantCode(t, "deepened", w.tryPin("a", 1, api.PinOptions{}), api.CodeOverQuota)
@@ -214,7 +214,7 @@ func TestMeteringIsFair(t *testing.T) {
 	})
 }
 
-// A claim stays if the quota removes its replacement, before or after it is marked.
+// A claim stays while its replacement exceeds the quota, even if another namespace has that content.
 func TestReplacementOverQuota(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
 		defer w.lead()()
@@ -225,9 +225,7 @@ func TestReplacementOverQuota(t *testing.T) {
 		w.remove("a", replace)
 		wantCode(t, "add", w.add("b", 2, 5000), "")
 		time.Sleep(time.Minute)
-		_, err := w.cluster.Unpin(w.as("a"), replace)
-		wantCode(t, "replaced by a removed claim", err, api.CodeConflict)
-		if old := w.claim("a", 1); old.ReplacedBy.Defined() || len(w.claims("a", 2)) > 0 {
+		if old := w.claim("a", 1); !old.ReplacedBy.Defined() || !w.claim("a", 2).Pending {
 			t.Errorf("old claim %+v, new claims %+v", old, w.claims("a", 2))
 		}
 	})

@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Source is the replicated pinset, which says what this peer should have pinned.
+// Source is the replicated pinset, which says what this peer should have pinned. If it also has
+// the method ClaimsOn of state.Pinset, each claim is kept at its own depth and all their origins are used.
 type Source interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 	GetMany([]cid.Cid, []api.Pin) error           // fills the second slice in order; Revision is 0 for a missing pin

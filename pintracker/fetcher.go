@@ -24,6 +24,7 @@ type fetcher struct {
 	holders    Holders
 	workers    *workerPool
 	pinner     *pinner
+	shallow    *shallowCopies
 	outage     *nodeOutage
 	wake       signal
 
@@ -211,8 +212,8 @@ func (f *fetcher) awaitWorker(ctx context.Context, waiter *fetch) error {
 	return nil
 }
 
-// fetchBlocks has the node fetch a pin. If the pin updates one that is complete on this peer, only
-// the difference is fetched.
+// fetchBlocks has the node fetch a pin, after its shallow copies. If the pin updates one that is complete
+// on this peer, only the difference is fetched.
 func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	called := false
 	more := func(ctx context.Context) error {
@@ -222,7 +223,19 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 		called = true
 		return f.awaitWorker(ctx, o.fetch)
 	}
-	holders := f.holders(o.pin)
+	claims, err := f.shallow.claimsFor(o)
+	if err != nil {
+		return fmt.Errorf("read pinset: %w", err)
+	}
+	sourced := o.pin
+	if len(claims) > 1 {
+		sourced.Origins = originsOf(claims)
+	}
+	holders := f.holders(sourced)
+	fetch := func(pin api.Pin) error { return f.node.Fetch(ctx, pin, holders, o.fetch.progress, more) }
+	if err := f.shallow.complete(ctx, o, claims, fetch); err != nil {
+		return err
+	}
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
 		losses := f.reconciler.lossCount()
 		was, complete, err := f.reconciler.basePinSize(o.pin.PinUpdate)
@@ -238,7 +251,7 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 			}
 		}
 	}
-	return f.node.Fetch(ctx, o.pin, holders, o.fetch.progress, more)
+	return fetch(o.pin)
 }
 
 // userError returns the error shown to users, given the number of blocks received before the stall.
@@ -277,6 +290,9 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 		o.copyProgress(&rec)
 		if cancelled {
 			return aborted(ctx, rec, now)
+		}
+		if rec.Claims.Lose(o.pin.Mode); rec.Rejected() && o.fetch.blocks.Load() == 0 && api.CodeOf(err) == api.CodeUnavailable {
+			rec.Blocks, rec.Bytes = 0, 0 // GC has removed what the rejected attempt fetched
 		}
 		rec = f.reconciler.policy.Failed(rec, api.StatusPinError, err, now)
 		if received := o.fetch.blocks.Load(); rec.Reason == api.ReasonNoProgress || rec.Reason == api.ReasonNoProviders {

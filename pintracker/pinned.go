@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
 
-// pinnedRecords gives the scrubber access to the records with status pinned.
+// pinnedRecords gives the scrubber access to the records with status pinned, and to the shallow copies
+// of failed pins. An attempt to pin verifies those itself.
 type pinnedRecords struct {
 	*reconciler
 	logger *slog.Logger
@@ -18,14 +19,31 @@ type pinnedRecords struct {
 
 var _ scrub.Records = pinnedRecords{}
 
-// Pinned returns the page of pinned records that follows the key after.
-func (p pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
-	page, err := p.store.Page(api.StatusPinned, after, store.PageSize)
-	out := make([]scrub.Pinned, len(page))
-	for i, e := range page {
-		out[i] = scrub.Pinned{Key: e.Cid, Since: e.Rec.Since}
+// heldMode returns the mode to verify for a record, or "" if there is nothing to verify.
+func heldMode(rec record.Record) api.PinMode {
+	switch rec.Status {
+	case api.StatusPinned:
+		return rec.Mode
+	case api.StatusPinError:
+		return rec.Claims.Deepest()
 	}
-	return out, err
+	return ""
+}
+
+// Pinned returns the page of pinned records that follows the key after.
+func (p pinnedRecords) Pinned(after string) (out []scrub.Pinned, err error) {
+	for len(out) == 0 {
+		page, err := p.store.Page(api.StatusPinned|api.StatusPinError, after, store.PageSize)
+		if err != nil || len(page) == 0 {
+			return nil, err
+		}
+		for _, e := range page {
+			if after = e.Cid; heldMode(e.Rec) != "" {
+				out = append(out, scrub.Pinned{Key: e.Cid, Since: e.Rec.Since})
+			}
+		}
+	}
+	return out, nil
 }
 
 // Lookup returns the pin of a pinned record. It reports false if the record no longer matches the
@@ -33,12 +51,12 @@ func (p pinnedRecords) Pinned(after string) ([]scrub.Pinned, error) {
 // from the record alone.
 func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, err error) {
 	rec, known, err := p.store.Get(key)
-	if err != nil || !known || rec.Status != api.StatusPinned {
+	if err != nil || !known || heldMode(rec) == "" {
 		return api.Pin{}, 0, false, err
 	}
-	if p.pinsetLags() {
+	if p.pinsetLags() || rec.Status != api.StatusPinned {
 		root, err := keyToCID(key)
-		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: rec.Mode}}, rec.Since, err == nil, err
+		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: heldMode(rec)}}, rec.Since, err == nil, err
 	}
 	pin, wanted, err := p.desired(key)
 	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err
@@ -49,7 +67,7 @@ func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, er
 func (p pinnedRecords) MarkLost(key string, since int64, why error) (lost bool, err error) {
 	err = p.update(func(b *store.Batch) error {
 		rec, known, err := p.store.Get(key)
-		if err != nil || !known || rec.Status != api.StatusPinned || rec.Since != since || p.ops[key] != nil {
+		if err != nil || !known || heldMode(rec) == "" || rec.Since != since || p.ops[key] != nil {
 			return err
 		}
 		lost = true
@@ -73,6 +91,9 @@ func (p pinnedRecords) Sync() error { return p.store.Sync(p.latest(), p.latest) 
 // markAllLost requeues every pinned record, and every failed one because the new repository may
 // have its blocks. It stops early if ctx is cancelled.
 func (p pinnedRecords) markAllLost(ctx context.Context, why error) error {
+	if err := p.loseQueuedCopies(ctx); err != nil {
+		return err
+	}
 	err := p.updateAll(ctx, api.StatusPinned, func(rec record.Record, now int64) record.Record {
 		p.losses++
 		next := record.Lost(rec, why, now)
@@ -85,8 +106,28 @@ func (p pinnedRecords) markAllLost(ctx context.Context, why error) error {
 	return p.updateAll(ctx, api.StatusPinError, func(rec record.Record, now int64) record.Record {
 		next := record.Due(rec, now)
 		next.Attempts = 0
+		next.Claims.Lose(api.ModeDirect)
 		return next
 	})
+}
+
+// loseQueuedCopies marks the shallow copies of all queued pins as incomplete.
+func (p pinnedRecords) loseQueuedCopies(ctx context.Context) (err error) {
+	for after, left := "", true; left && err == nil && ctx.Err() == nil; {
+		err = p.update(func(b *store.Batch) error {
+			page, err := p.store.Page(api.StatusPinQueued, after, store.PageSize)
+			for _, e := range page {
+				next := e.Rec
+				next.Claims.Lose(api.ModeDirect)
+				if after = e.Cid; next != e.Rec && err == nil {
+					err = b.Put(e.Cid, &e.Rec, &next)
+				}
+			}
+			left = len(page) > 0
+			return err
+		})
+	}
+	return err
 }
 
 // Size returns the pins, blocks and bytes of all pinned records. It includes pins under repair,

@@ -153,7 +153,8 @@ func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 // an obsolete fetch; finish reconciles the record afterwards. r.mu must be held.
 func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
 	if o := r.ops[key]; o != nil {
-		if !wanted || pin.Mode != o.pin.Mode || limitChanged(o.pin, pin) || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) {
+		if !wanted || pin.Mode != o.pin.Mode || limitChanged(o.pin, pin) || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) ||
+			r.needsShallowCopy(o, pin, now) {
 			o.cancelFetch()
 		}
 		return nil
@@ -190,6 +191,16 @@ func (r *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
 	queued := record.Aborted(o.rec, now)
 	next, _ := r.policy.Converge(queued, true, pin, true, now)
 	return next.Class != queued.Class
+}
+
+// needsShallowCopy reports whether a claim has arrived that must not wait for the end of a deeper fetch.
+// r.mu must be held.
+func (r *reconciler) needsShallowCopy(o *op, pin api.Pin, now int64) bool {
+	if !pin.Claimed {
+		return false
+	}
+	next, _ := r.policy.Converge(o.rec, true, pin, true, now)
+	return next.Claims.LacksSince(o.rec.Claims)
 }
 
 func (r *reconciler) newPinSince(at time.Time) bool {

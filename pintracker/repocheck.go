@@ -51,7 +51,7 @@ func (r *repoCheck) readVerified(read func() ([]store.Entry, error)) ([]store.En
 	}
 	page, err := read()
 	for _, e := range page {
-		if !known && e.Rec.Status == api.StatusPinned {
+		if !known && (e.Rec.Status == api.StatusPinned || e.Rec.Claims.Deepest() != "") {
 			return nil, errRepoUnverified
 		}
 	}

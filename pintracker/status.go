@@ -38,6 +38,7 @@ func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInf
 	}
 	infos, err := t.reconciler.pinInfos(page)
 	t.fetcher.outage.annotate(infos)
+	t.fetcher.shallow.requestSizes(infos)
 	return infos, err
 }
 

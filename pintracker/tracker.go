@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
@@ -96,21 +97,26 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
 			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout},
 		ops: map[string]*op{}}
+	if source, ok := deps.Source.(claimSource); ok {
+		r.policy.ClaimsOn = source.ClaimsOn
+	}
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
 	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
 	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}
 	pinner := &pinner{reconciler: r, node: deps.Node, outage: outage, wake: newSignal()}
+	unpinner := &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,
+		needed: deps.Needed, outage: outage, wake: r.toUnpin}
+	shallow := &shallowCopies{reconciler: r, node: deps.Node, unpinner: unpinner, unmeasured: make(chan api.Pin, maxUnmeasured)}
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
 		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},
 		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
 		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
-			pinner: pinner, outage: outage, wake: r.toFetch},
-		unpinner: &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,
-			needed: deps.Needed, outage: outage, wake: r.toUnpin},
-		orphans: &orphanScanner{reconciler: r, node: deps.Strays, current: deps.Current, logger: deps.Logger},
+			pinner: pinner, shallow: shallow, outage: outage, wake: r.toFetch},
+		unpinner: unpinner,
+		orphans:  &orphanScanner{reconciler: r, node: deps.Strays, current: deps.Current, logger: deps.Logger},
 	}, nil
 }
 
@@ -160,6 +166,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 		g.Go(func() error { return t.follower.follow(gctx, index) })
 		g.Go(func() error { return t.follower.runDiffs(gctx) })
 		g.Go(func() error { return t.fetcher.run(gctx) })
+		g.Go(func() error { return t.fetcher.shallow.run(gctx) })
 		g.Go(func() error { return t.pinner.run(gctx) })
 		g.Go(func() error { return t.unpinner.run(gctx) })
 		g.Go(func() error { return t.orphans.run(gctx) })

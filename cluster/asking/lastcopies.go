@@ -99,7 +99,7 @@ func onlyAmong(pin api.Pin, live []peer.ID, info api.GlobalPinInfo) bool {
 		if !pin.AllocatedTo(id) {
 			continue
 		}
-		if _, reported := info.PeerMap[id.String()]; !reported {
+		if short, reported := info.PeerMap[id.String()]; !reported || pin.KeptBy(short) {
 			return false
 		}
 		holders++

@@ -11,26 +11,26 @@ import (
 // restriction holds the limits of some of the claims (pin requests) on a CID. Peers report on one
 // shared pin that satisfies all claims; a restriction hides from their reports what other claims caused.
 type restriction struct {
-	since     time.Time // when the oldest claim was created
-	limit     uint64    // the largest size in bytes that a claim accepts; 0 means no limit
-	byQuota   bool      // limit comes from a quota, not from max-size
-	rootOnly  bool      // the claims want only the root block, but the shared pin keeps more
-	rootBytes uint64    // the size of the root block, if rootOnly and known
+	since   time.Time   // when the oldest claim was created
+	limit   uint64      // the largest size in bytes that a claim accepts; 0 means no limit
+	byQuota bool        // limit comes from a quota, not from max-size
+	mode    api.PinMode // the deepest mode of the claims
+	shallow bool        // the shared pin is deeper than that
 }
 
 // restrictionOf combines the limits of claims, sorted oldest first. placed is the mode of the shared pin.
 func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
-	r := restriction{since: claims[0].Created, rootOnly: placed != api.ModeDirect}
+	r := restriction{since: claims[0].Created, mode: api.ModeDirect}
 	for i, claim := range claims {
 		limit, byQuota := sizeLimit(claim)
 		if i == 0 || r.limit != 0 && (limit == 0 || limit > r.limit) {
 			r.limit, r.byQuota = limit, byQuota
 		}
-		r.rootOnly = r.rootOnly && claim.Options.Mode == api.ModeDirect
-		if !claim.Pending {
-			r.rootBytes = claim.Bytes
+		if !r.mode.Covers(claim.Options.Mode) {
+			r.mode = claim.Options.Mode
 		}
 	}
+	r.shallow = !r.mode.Covers(placed)
 	return r
 }
 
@@ -55,13 +55,13 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	if short.LastBlockAt != nil && short.LastBlockAt.Before(r.since) {
 		short.LastBlockAt = nil
 	}
-	if r.rootOnly && short.Blocks > 0 {
-		short.Blocks, short.Bytes = 1, r.rootBytes
+	if r.shallow {
+		short = short.AtDepth(r.mode)
 	}
 	// The peer's message names the shared pin's size limit, which may come from another claim.
 	overPlaced := short.Reason == api.ReasonTooLarge && strings.Contains(short.Error, "max-size")
 	switch {
-	case overPlaced && (r.limit == 0 || r.rootOnly): // the peer has not yet retried with these claims' limit
+	case overPlaced && (r.limit == 0 || r.shallow): // the peer has not yet retried with these claims' limit
 		short.Status, short.Error, short.ErrorCode, short.Reason = api.StatusPinQueued, "", "", ""
 	case overPlaced, r.limit > 0 && short.Bytes > r.limit:
 		short.Status, short.ErrorCode, short.Reason = api.StatusPinError, api.CodeTooLarge, api.ReasonTooLarge

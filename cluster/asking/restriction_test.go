@@ -17,6 +17,10 @@ func TestRestriction(t *testing.T) {
 	const all, root = api.ModeRecursive, api.ModeDirect
 	pinned := api.PinInfoShort{Status: api.StatusPinned, Blocks: 9, Bytes: 900, Timestamp: created.Add(-time.Hour)}
 	refused := api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonTooLarge, Error: "pin exceeds its max-size of 777 B"}
+	withRoot := func(short api.PinInfoShort) api.PinInfoShort {
+		short.Shallow = []api.ShallowCopy{{Mode: root, Complete: true, Measured: true, Blocks: 1, Bytes: 50}}
+		return short
+	}
 	for _, c := range []struct {
 		name     string
 		claims   []api.Claim
@@ -32,7 +36,9 @@ func TestRestriction(t *testing.T) {
 		{"already charged", []api.Claim{claim(all, 100, false, 0, 900)}, pinned, api.StatusPinned, 900, ""},
 		{"one claim without a limit", []api.Claim{claim(all, 100, true, 0, 0), claim(all, 0, true, 0, 0), claim(all, 5, true, 0, 0)},
 			pinned, api.StatusPinned, 900, ""},
-		{"only the root", []api.Claim{claim(root, 100, false, 0, 50)}, pinned, api.StatusPinned, 50, ""},
+		{"only the root", []api.Claim{claim(root, 100, false, 0, 50)}, withRoot(pinned), api.StatusPinned, 50, ""},
+		{"the root of a refused pin", []api.Claim{claim(root, 100, true, 0, 0)}, withRoot(refused), api.StatusPinned, 50, ""},
+		{"a root of unknown size", []api.Claim{claim(root, 100, true, 0, 0)}, pinned, api.StatusPinned, 0, ""},
 		{"refused under a larger limit", []api.Claim{claim(all, 100, true, 0, 0)}, refused, api.StatusPinError, 0, "max-size of 100"},
 		{"refused before this claim", []api.Claim{claim(all, 0, true, 0, 0)}, refused, api.StatusPinQueued, 0, ""},
 	} {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -120,11 +121,18 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 // adjustForLag returns a peer's status for pin, changed to pin_queued if the peer has not applied
 // the pin's latest revision. That is so if a holder denies holding it, as after all peers crashed
 // (INV-STATUS), or has pinned less depth than is now required, which does not count as a copy (INV-LAST).
+// A claimed pin that has become shallower has the status of its shallow copy.
 func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInfo) api.PinInfoShort {
 	answer := reported.PinInfoShort
+	_, held := answer.ShallowCopyOf(pin.Mode)
+	held = held && answer.Status != api.StatusPinned
 	switch {
 	case answer.Status == api.StatusPinned && !reported.Mode.Covers(pin.Mode):
+		answer.Shallow = append(slices.Clip(answer.Shallow),
+			api.ShallowCopy{Mode: reported.Mode, Complete: true, Measured: true, Blocks: answer.Blocks, Bytes: answer.Bytes})
 	case answer.Status.Match(api.StatusUnpinned|api.StatusRemote) && pin.AllocatedTo(member):
+	case pin.Claimed && (held || reported.Mode != "" && !pin.Mode.Covers(reported.Mode)):
+		return answer.AtDepth(pin.Mode)
 	default:
 		return answer
 	}
@@ -166,7 +174,7 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	}
 	pinned := 0
 	for name, short := range status.PeerMap {
-		if short.Trusted() == api.StatusPinned && name != c.cfg.Self.String() {
+		if pin.KeptBy(short) && short.Trusted() == short.Status && name != c.cfg.Self.String() {
 			pinned++
 		}
 	}

@@ -135,6 +135,9 @@ func (c *Statuses) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[a
 	if !q.Pins.SelectsAll() || !c.hasMostPins(ctx, q.Pins.Namespace) {
 		return c.statusSelected(ctx, q)
 	}
+	if q.Filter&api.StatusPinned != 0 && !c.hasAllPins(ctx, q.Pins.Namespace) {
+		return c.statusSelected(ctx, q) // the peers would omit a complete claim whose shared pin is incomplete
+	}
 	return c.statusMerged(ctx, q)
 }
 

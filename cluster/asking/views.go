@@ -191,6 +191,7 @@ func (c *Statuses) restrictSizes(namespace string, views []api.Pin, sizes []api.
 		if err != nil {
 			return err
 		}
+		own.shallow = false // the sizes are those of the views already
 		short := own.apply(api.PinInfoShort{Status: api.StatusPinned, Blocks: sizes[i].Blocks, Bytes: sizes[i].Bytes})
 		if sizes[i].Blocks, sizes[i].Bytes = short.Blocks, short.Bytes; short.Status != api.StatusPinned {
 			sizes[i] = api.Amount{}

@@ -43,6 +43,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	if err != nil {
 		return state.ClaimCommand{}, err
 	}
+	if err := checkClaimCount(set, namespace.Name, req.Claim); err != nil {
+		return state.ClaimCommand{}, err
+	}
 	old, exists := set.Find(namespace.Name, req.Claim)
 	own := api.Pin{Allocations: set.Pin.Allocations}
 	if exists {
@@ -69,7 +72,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		}
 	}
 	claim = charge(ctx, by, set, namespace, claim, req.Size)
-	if claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
+	if !set.ShallowCopies && claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
 		// Another claim on the CID is depth-limited and has no size limit, so the quota could not stop a
 		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
@@ -102,9 +105,9 @@ func (c *Decider) placeClaim(ctx context.Context, req api.PinRequest, set claims
 	if err == nil {
 		return holders, nil
 	}
-	// Too few peers for another claim's minimum are no reason to refuse this one, and the error must not
-	// state that minimum. Repair adds the missing replicas.
-	pin.ReplicationFactorMin = claim.Options.ReplicationFactorMin
+	// Too few peers for another claim's minimum or depth are no reason to refuse this one, and the error must
+	// not state that minimum. Repair adds the missing replicas.
+	pin.ReplicationFactorMin, pin.Mode = claim.Options.ReplicationFactorMin, claim.Options.Mode
 	if holders, err = c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by); err == nil {
 		return appendMissing(holders, pin.Allocations), nil
 	}

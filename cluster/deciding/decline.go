@@ -161,6 +161,9 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		unable := c.unablePeers(ctx, &request, req.Peer, attempts)
 		cmd, err := c.reallocate(ctx, pin, unable)
 		if err == nil {
+			cmd, err = c.keepShallowHolders(pin, cmd)
+		}
+		if err == nil {
 			before = pin.Allocations
 		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
@@ -218,7 +221,7 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 }
 
 // dropClaimedMaxSize returns the command that removes the max-size of the claims on a pin. It
-// leaves their quota limits, which end once the pin is complete and its size is counted.
+// leaves the limits of pending claims, which end once the pin is complete and its size is counted.
 func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 	set, err := claims.Load(c.deps.State, pin.Cid, pin)
 	if err != nil {
@@ -226,7 +229,7 @@ func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 	}
 	var put []api.Claim
 	for _, claim := range set.Claims {
-		if claim.Options.MaxSize > 0 && claim.Options.Mode == pin.Mode {
+		if claim.Options.MaxSize > 0 && claim.Options.Mode == pin.Mode && !claim.Pending {
 			claim.Options.MaxSize = 0
 			put = append(put, claim)
 		}

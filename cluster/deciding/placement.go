@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -160,8 +161,23 @@ func (c *Decider) batchHolderStatuses(batch []api.Pin) func(context.Context, api
 // If too few peers remain for the pin's minimum, it gets as many replicas as possible and keeps all
 // its holders.
 func (c *Decider) Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error) {
+	command, err := c.replaceWhole(ctx, pin, lost, copied)
+	if moved, ok := command.(state.PinCommand); ok {
+		pin = moved.Pin
+	}
+	added, failed := c.shallowHolders(pin, lost)
+	if len(added) == 0 {
+		return command, cmp.Or(err, failed)
+	}
+	pin.Allocations = appendMissing(pin.Allocations, added)
+	return state.PinCommand{Pin: pin, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: c.deps.Wall()}, nil
+}
+
+// replaceWhole is Replace with the peers that can hold the entire pin.
+func (c *Decider) replaceWhole(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error) {
 	command, err := c.replace(ctx, pin, c.Peers(lost), copied, pin.ReplicationFactorMin)
-	if len(lost) == 0 || !errors.Is(err, api.ErrNotEnoughPeers) {
+	// One claim's minimum must not keep the others from getting their replicas.
+	if len(lost) == 0 && !pin.Claimed || !errors.Is(err, api.ErrNotEnoughPeers) {
 		return command, err
 	}
 	// Pending fetch sizes are estimates and can be far too high during a bulk write. Ignore them rather

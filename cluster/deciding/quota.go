@@ -64,6 +64,16 @@ func (c *Decider) checkSharedOptions(options api.PinOptions) error {
 	return nil
 }
 
+// checkClaimCount rejects a new claim with a key beyond api.MaxClaimsPerCid. The limit is exact, because
+// every new claim changes the pin's revision.
+func checkClaimCount(set claims.Set, namespace, key string) error {
+	if _, exists := set.Find(namespace, key); exists || key == "" || len(set.Of(namespace)) < api.MaxClaimsPerCid {
+		return nil
+	}
+	return api.Errorf(api.CodeOverQuota, "namespace %s has reached the limit of %d pin requests for %s; use or delete one of them",
+		namespace, api.MaxClaimsPerCid, set.Cid)
+}
+
 // checkMFSScope rejects a change to the pin of a peer's MFS tree by a token without the scope node.
 // Other namespaces only ever change their own claims.
 func checkMFSScope(by api.Caller, pin api.Pin) error {

@@ -177,7 +177,7 @@ func (c *Duties) Lead(ctx context.Context) {
 	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.deps.Agreement.RaiseVersion(ctx) }) })
 	loops.Go(func() { c.expiry.Run(ctx) })
 	if d := &c.deps; d.Claims != nil {
-		sizes := &meter.Meter{State: d.State, Log: d.Log, Claims: d.Claims, Statuses: d.Statuses, Members: d.Peers.Members,
+		sizes := &meter.Meter{State: d.State, Log: d.Log, Statuses: d.Statuses, Members: d.Peers.Members,
 			Wall: d.Wall, Logger: d.Logger}
 		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Statuses: d.Statuses, Logger: d.Logger}
 		loops.Go(func() { sizes.Run(ctx) })

@@ -243,7 +243,7 @@ func hasBestCopy(info api.GlobalPinInfo, id peer.ID) bool {
 	for name, other := range info.PeerMap {
 		switch {
 		case name == id.String():
-		case other.Trusted() == api.StatusPinned, !complete && other.Blocks >= own.Blocks:
+		case other.Trusted() == api.StatusPinned, !complete && other.HasShallowCopiesOf(own) && (own.Abandoned() || other.Blocks >= own.Blocks):
 			return false
 		}
 	}

@@ -98,6 +98,9 @@ func (in *incomplete) apply(change api.Change) (passed floors, dropped bool, err
 		in.pins[c] = &entry{revision: pin.Revision, floors: own}
 	}
 	if exists && pin.Mode.MaxDepth() < 0 {
+		if pin.Claimed && pin.MaxSize > 0 { // the only claim that allowed its size may have been removed
+			in.unpinned[c] = change.Index
+		}
 		return floors{}, false, nil
 	}
 	in.unpinned[c] = change.Index // a non-recursive pin may have been recursive before

@@ -132,11 +132,22 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	corrupt := len(s.deps.Node.Damaged()) > 0 // GC fails at a corrupt block, and nothing repairs other peers' pins here, so check them first
 	for _, one := range batch {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
+		floor, err := s.shallowMode(one)
+		if err != nil {
+			return nil, err
+		}
+		if settled && refused && floor != "" { // the size limit does not apply to shallower claims
+			one.blocks.Mode, settled = floor, false
+		}
 		if settled || full && one.blocks.Cid != one.pin.Cid {
 			continue
 		}
 		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
+			if (err != nil || missing.Defined()) && floor.MaxDepth() > 0 {
+				one.blocks.Mode = floor
+				missing, err = s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
+			}
 			if err != nil && api.CodeOf(err) != api.CodeInvalid { // CodeInvalid means an undecodable block
 				return nil, fmt.Errorf("check the local blocks of pin %s, which its allocated peers do not have yet: %w", one.pin.Cid, err)
 			}
@@ -147,6 +158,20 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		out = append(out, one)
 	}
 	return out, nil
+}
+
+// shallowMode returns the deepest mode of the claims that need only part of a source, or "".
+func (s *sources) shallowMode(one source) (deepest api.PinMode, err error) {
+	if !one.pin.Claimed || one.blocks.Cid != one.pin.Cid {
+		return "", nil
+	}
+	claims, err := s.deps.Pinset.ClaimsOn(one.pin.Cid.Cid)
+	for _, claim := range claims {
+		if mode := claim.Options.Mode; !mode.Covers(one.pin.Mode) && mode.MaxDepth() > deepest.MaxDepth() {
+			deepest = mode
+		}
+	}
+	return deepest, err
 }
 
 // nearlyFull reports whether the repository is almost out of space. Scheduled GC starts much earlier.

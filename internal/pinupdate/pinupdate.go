@@ -354,6 +354,9 @@ func (l *List) takeOver(ctx context.Context, old, next api.Cid) error {
 // holders. A copy of old on an unreachable peer counts, because it may be the last one.
 func (l *List) hasEnoughCopies(ctx context.Context, next, old api.Pin) (bool, error) {
 	info, err := l.cluster.Status(ctx, next.Cid, false)
+	for name, holder := range info.PeerMap { // another namespace may ask for more of the DAG
+		info.PeerMap[name] = holder.AtDepth(next.Mode)
+	}
 	if err != nil || api.ServiceStatusOf(next, info) != api.ServicePinned {
 		return false, err
 	}

@@ -7,8 +7,11 @@ const MaxBlockBytes = 2 << 20
 
 // maxSize returns the max-size of a pin in the given mode: the largest size that a claim accepts, or 0
 // if one accepts any.
-func maxSize(claims []api.Claim, mode api.PinMode) (largest api.Bytes) {
+func (s Set) maxSize(claims []api.Claim, mode api.PinMode) (largest api.Bytes) {
 	for _, claim := range claims {
+		if s.ShallowCopies && !claim.Options.Mode.Covers(mode) {
+			continue
+		}
 		limit := acceptedSize(claim)
 		if claim.Options.Mode == api.ModeDirect && mode != api.ModeDirect {
 			limit = MaxBlockBytes // a direct claim must not let a recursive one fetch without limit
@@ -65,6 +68,21 @@ func CompleteSize(info api.GlobalPinInfo) (bytes uint64, complete bool) {
 		}
 	}
 	return bytes, complete
+}
+
+// SizeOf returns the size of a claim at its own depth, given the status of its pin, and whether a peer
+// has completed and measured it.
+func SizeOf(claim api.Claim, pin api.Pin, info api.GlobalPinInfo) (bytes uint64, known bool) {
+	mode := claim.Options.Mode
+	for _, short := range info.PeerMap {
+		if !mode.Covers(pin.Mode) {
+			short = short.AtDepth(mode)
+		}
+		if have, shallow := short.ShallowCopyOf(mode); short.Trusted() == api.StatusPinned && (!shallow || have.Measured && have.Mode == mode) {
+			bytes, known = max(bytes, short.Bytes), true
+		}
+	}
+	return bytes, known
 }
 
 // CapReplication lowers the replication factors of options to the quota's maximum.

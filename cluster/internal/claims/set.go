@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,6 +16,9 @@ type Set struct {
 	Cid    api.Cid
 	Pin    api.Pin     // the pin that satisfies all claims; its Revision is 0 if the CID is not pinned
 	Claims []api.Claim // oldest first; a pin without claim records appears as one claim of the default namespace
+
+	// ShallowCopies reports that every peer completes shallower claims first, without the pin's size limit.
+	ShallowCopies bool
 }
 
 // Read returns the current claims on a CID.
@@ -26,8 +30,23 @@ func Read(pinset *state.Pinset, id api.Cid) (Set, error) {
 	return Load(pinset, id, pin)
 }
 
+// ReadOwn is Read for the claims of one namespace, at a cost that does not depend on the others. The
+// result must not be used for Change.
+func ReadOwn(pinset *state.Pinset, namespace string, id api.Cid) (Set, error) {
+	own, err := pinset.ClaimsOf(namespace, id.Cid)
+	if err != nil {
+		return Set{}, err
+	}
+	pin, exists, err := pinset.Get(id.Cid)
+	if !exists {
+		own = nil
+	}
+	return Set{Cid: id, Pin: pin, Claims: own}, err
+}
+
 // Load is Read for a caller that has read the pin already. The result has a newer pin if that has changed.
 func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
+	shallow := pinset.Version() >= api.IsolationSince
 	for pin.Claimed {
 		all, err := pinset.ClaimsOn(id.Cid)
 		if err != nil {
@@ -35,14 +54,14 @@ func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
 		}
 		after, _, err := pinset.Get(id.Cid)
 		if err != nil || after.Revision == pin.Revision {
-			return Set{Cid: id, Pin: pin, Claims: all}, err
+			return Set{Cid: id, Pin: pin, Claims: all, ShallowCopies: shallow}, err
 		}
 		pin = after
 	}
 	if pin.Revision == 0 {
 		return Set{Cid: id}, nil
 	}
-	return Set{Cid: id, Pin: pin, Claims: []api.Claim{state.PlainClaim(pin)}}, nil
+	return Set{Cid: id, Pin: pin, Claims: []api.Claim{state.PlainClaim(pin)}, ShallowCopies: shallow}, nil
 }
 
 // Find returns a namespace's claim with the given key.
@@ -109,7 +128,10 @@ func refOf(claim api.Claim) state.ClaimRef {
 func (s Set) derive(claims []api.Claim) api.Pin {
 	pin := api.Pin{Cid: s.Cid, Type: api.TypeData, Claimed: true}
 	pin.PinOptions, pin.Inherited = api.MergeClaims(claims)
-	pin.MaxDepth, pin.MaxSize = pin.Mode.MaxDepth(), maxSize(claims, pin.Mode)
+	pin.MaxDepth, pin.MaxSize = pin.Mode.MaxDepth(), s.maxSize(claims, pin.Mode)
+	for _, claim := range claims { // a later claim must not cost an update its base
+		pin.PinUpdate = cmp.Or(claim.Options.PinUpdate, pin.PinUpdate)
+	}
 	if own := inNamespace(claims, api.DefaultNamespace); len(own) > 0 {
 		options, _ := api.MergeClaims(own)
 		pin.Name, pin.Metadata, pin.Protect, pin.Timestamp = options.Name, options.Metadata, options.Protect, own[len(own)-1].Created

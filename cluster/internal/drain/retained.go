@@ -141,7 +141,10 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 // compareRetained checks whether the holders of a pin have as much of it as its former holder.
 func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (relocate.Verdict, string) {
 	if has.Status.Match(api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError) {
-		has.Status, has.Reason = api.StatusPinError, "" // the status does not say whether the copy is complete, so compare blocks
+		has.Status = api.StatusPinError // the status does not say whether the copy is complete, so compare blocks
+		if len(has.Shallow) == 0 {      // the peer may keep an earlier, shallower pin even if it abandoned this one
+			has.Reason = ""
+		}
 	}
 	var holders []api.PinInfoShort
 	for _, holder := range pin.Allocations {

@@ -165,7 +165,7 @@ func (s *Settler) load(picked []int) (polls []poll, pins []api.Pin, err error) {
 	pins = make([]api.Pin, 0, len(polls)) // never grows, so pointers into it stay valid
 	for i := range polls {
 		p := &polls[i]
-		set, err := claims.Read(s.State, p.ID.Cid)
+		set, err := claims.ReadOwn(s.State, p.Namespace, p.ID.Cid)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -185,10 +185,20 @@ func (s *Settler) load(picked []int) (polls []poll, pins []api.Pin, err error) {
 // judge returns the event that a pin's status calls for, if any, and whether a holder is receiving its blocks.
 // Pinned and failed mean what they do in the Pinning Service API, for the claim's own minimum and size limit.
 func (s *Settler) judge(p poll, info api.GlobalPinInfo) (outcome state.PinOutcome, fetching bool) {
+	// A holder that lists a shallow copy measures it within moments. Until then, it may exceed the claim's limit.
+	_, measured := claims.SizeOf(p.claim, *p.pin, info)
+	awaitsSize := false
+	for _, short := range info.PeerMap {
+		have, shallow := short.ShallowCopyOf(p.claim.Options.Mode)
+		awaitsSize = awaitsSize || !measured && shallow && !have.Measured
+	}
 	info = s.Statuses.StatusOfClaim(p.claim, *p.pin, info)
 	own := api.Pin{PinOptions: p.claim.Options, Allocations: p.pin.Allocations}
 	switch api.ServiceStatusOf(own, info) {
 	case api.ServicePinned:
+		if awaitsSize {
+			return outcome, true
+		}
 		outcome.Type = api.EventPinPinned
 		outcome.Bytes, _ = claims.CompleteSize(info)
 	case api.ServiceFailed:

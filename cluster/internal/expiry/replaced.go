@@ -90,7 +90,7 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 		if err != nil {
 			return err
 		}
-		set, err := claims.Read(r.State, claim.ReplacedBy.Cid)
+		set, err := claims.ReadOwn(r.State, claim.Namespace, claim.ReplacedBy.Cid)
 		if err != nil {
 			return err
 		}
@@ -101,9 +101,9 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 			open, pins = append(open, replacement{claim, old, set.AsPin(next)}), append(pins, old, set.Pin)
 		}
 	}
-	copies := r.countCopies(ctx, pins)
+	infos := r.statusesOf(ctx, pins)
 	for _, one := range open {
-		if copies[one.next.Cid].complete >= one.needed(copies[one.old.Cid]) {
+		if countCopies(infos[one.next.Cid], one.next.Mode).complete >= one.needed(countCopies(infos[one.old.Cid], one.claim.Options.Mode)) {
 			done = append(done, one.claim)
 		}
 	}
@@ -121,25 +121,28 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 // copies counts the holders of a pin that have a complete copy, and those that do not answer.
 type copies struct{ complete, unreachable int }
 
-func (r *Replacer) countCopies(ctx context.Context, pins []api.Pin) map[api.Cid]copies {
-	out := map[api.Cid]copies{}
+func countCopies(info api.GlobalPinInfo, mode api.PinMode) (n copies) {
+	for _, short := range info.PeerMap {
+		switch short.AtDepth(mode).Trusted() {
+		case api.StatusPinned:
+			n.complete++
+		case api.StatusClusterError:
+			n.unreachable++
+		}
+	}
+	return n
+}
+
+func (r *Replacer) statusesOf(ctx context.Context, pins []api.Pin) map[api.Cid]api.GlobalPinInfo {
+	out := map[api.Cid]api.GlobalPinInfo{}
 	var distinct []api.Pin
 	for _, pin := range pins {
 		if _, seen := out[pin.Cid]; !seen && pin.Revision != 0 {
-			out[pin.Cid], distinct = copies{}, append(distinct, pin)
+			out[pin.Cid], distinct = api.GlobalPinInfo{}, append(distinct, pin)
 		}
 	}
 	for _, info := range r.Statuses.StatusOf(ctx, distinct, api.StatusQuery{}) {
-		var n copies
-		for _, short := range info.PeerMap {
-			switch short.Trusted() {
-			case api.StatusPinned:
-				n.complete++
-			case api.StatusClusterError:
-				n.unreachable++
-			}
-		}
-		out[info.Cid] = n
+		out[info.Cid] = info
 	}
 	return out
 }

@@ -29,11 +29,6 @@ type Log interface {
 	ProposeAll(ctx context.Context, commands [][]byte) (results []any, err error)
 }
 
-// Claims removes a claim unless it has changed.
-type Claims interface {
-	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
-}
-
 // Statuses queries peers for the status of pins.
 type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
@@ -44,7 +39,6 @@ type Statuses interface {
 type Meter struct {
 	State    *state.Pinset
 	Log      Log
-	Claims   Claims
 	Statuses Statuses
 	Members  func() []peer.ID
 	Wall     func() time.Time

@@ -3,6 +3,7 @@ package meter
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -12,11 +13,10 @@ import (
 
 // batch collects the changes of one round.
 type batch struct {
-	sizes     []state.ClaimSize // measured sizes of claims whose pin need not change
-	commands  [][]byte
-	oversized []api.Claim // claims to remove because they exceed their quota
-	charged   int
-	usage     map[string]api.Namespace // by name: each namespace, with this round's sizes added to its usage
+	sizes    []state.ClaimSize // measured sizes of claims whose pin need not change
+	commands [][]byte
+	charged  int
+	usage    map[string]api.Namespace // by name: each namespace, with this round's sizes added to its usage
 }
 
 // settle commits the sizes of complete pins and then new fetch limits for the others, which take
@@ -25,8 +25,8 @@ func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int,
 	b := &batch{usage: map[string]api.Namespace{}}
 	for _, wantComplete := range []bool{true, false} {
 		for _, o := range polled {
-			if size, complete := claims.CompleteSize(o.info); complete == wantComplete {
-				if err := m.plan(b, o, size, complete); err != nil {
+			if _, complete := claims.CompleteSize(o.info); complete == wantComplete {
+				if err := m.plan(b, o); err != nil {
 					return 0, err
 				}
 			}
@@ -37,15 +37,6 @@ func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int,
 	}
 	if err := m.commit(ctx, b.commands); err != nil {
 		return 0, err
-	}
-	for _, claim := range b.oversized {
-		removed, err := m.Claims.RemoveClaim(ctx, claim, "over_quota")
-		if err != nil {
-			return 0, err
-		}
-		if removed {
-			m.Logger.Info("removed a pin that is larger than its namespace's quota allows", "namespace", claim.Namespace, "cid", claim.ID.Cid)
-		}
 	}
 	return b.charged, nil
 }
@@ -75,8 +66,11 @@ func (m *Meter) namespace(b *batch, name string) api.Namespace {
 }
 
 // plan adds the changes for one pin to b.
-func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error {
-	if !complete && !slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return m.nextLimit(b, o, claim) != claim.Limit }) {
+func (m *Meter) plan(b *batch, o *observation) error {
+	if !slices.ContainsFunc(o.claims, func(claim api.Claim) bool {
+		_, known := claims.SizeOf(claim, o.pin, o.info)
+		return known || m.nextLimit(b, o, claim) != claim.Limit
+	}) {
 		return nil
 	}
 	set, err := claims.Load(m.State, o.pin.Cid, o.pin)
@@ -84,24 +78,20 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 		return err
 	}
 	var put []api.Claim
-	staying := set
-	staying.Claims = slices.Clone(set.Claims)
+	complete := true
 	for _, polled := range o.claims {
 		claim, exists := set.Find(polled.Namespace, polled.ID.Key)
-		switch {
+		switch size, known := claims.SizeOf(claim, o.pin, o.info); {
 		case !exists || !claim.Pending:
-		case !complete:
-			claim.Limit = m.nextLimit(b, o, claim)
-			put = append(put, claim)
-		case m.isOversized(b, staying, claim, size):
-			b.oversized = append(b.oversized, claim)
-			// The last remaining claim is never removed as oversized. Otherwise content that two namespaces
-			// fetched would be lost.
-			staying.Claims = slices.DeleteFunc(staying.Claims,
-				func(other api.Claim) bool { return other.Namespace == claim.Namespace && other.ID == claim.ID })
-		case exceedsOwnMaxSize(staying, claim, size): // it stays pending and uncharged, as if its fetch had stopped
+		case !known:
+			if limit := m.nextLimit(b, o, claim); limit != claim.Limit {
+				claim.Limit, complete = limit, false
+				put = append(put, claim)
+			}
+		case m.isOversized(b, o, set, claim, size), exceedsOwnMaxSize(set, claim, size):
+			// It stays pending and uncharged, as if its fetch had stopped (INV-ISOLATED).
 		default:
-			put = append(put, m.charge(b, set, claim, size))
+			put = append(put, m.charge(b, claim, size))
 		}
 	}
 	if len(put) == 0 {
@@ -122,12 +112,17 @@ func (m *Meter) plan(b *batch, o *observation, size uint64, complete bool) error
 	return nil
 }
 
-// isOversized reports whether a claim got past its Limit only because another namespace's claim let the
-// fetch go on. Content that was fetched for the namespace alone is charged even if it no longer fits.
-func (m *Meter) isOversized(b *batch, set claims.Set, claim api.Claim, size uint64) bool {
+// isOversized reports whether a claim got past its limits only because another namespace's claim let the
+// fetch go on. The holders drop such content when that claim goes. Content that was fetched for the
+// namespace alone is charged even if it no longer fits.
+func (m *Meter) isOversized(b *batch, o *observation, set claims.Set, claim api.Claim, size uint64) bool {
+	shared := slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
+	for _, short := range o.info.PeerMap {
+		shared = shared || short.Shared
+	}
 	allowed, limited := claims.Allowance(m.namespace(b, claim.Namespace), claim.Bytes)
-	return limited && claim.Limit > 0 && size > max(claim.Limit, allowed) && claim.Options.Mode == set.Pin.Mode &&
-		slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
+	own := uint64(claim.Options.MaxSize)
+	return shared && (limited && claim.Limit > 0 && size > max(claim.Limit, allowed) || own > 0 && size > own)
 }
 
 // exceedsOwnMaxSize reports whether a claim got past its max-size only because another claim has a larger one.
@@ -139,14 +134,8 @@ func exceedsOwnMaxSize(set claims.Set, claim api.Claim, size uint64) bool {
 		})
 }
 
-// charge returns claim with the size of its complete pin, and adds that to its namespace's usage in b.
-func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) api.Claim {
-	if claim.Options.Mode == api.ModeDirect {
-		size = min(size, claims.MaxBlockBytes)
-	}
-	if claim.Options.Mode != set.Pin.Mode && claim.Limit > 0 { // holders report only the total, so size is an upper bound
-		size = min(size, claim.Limit)
-	}
+// charge returns claim with its size, and adds that to its namespace's usage in b.
+func (m *Meter) charge(b *batch, claim api.Claim, size uint64) api.Claim {
 	namespace := m.namespace(b, claim.Namespace)
 	namespace.Usage.Bytes += size - min(size, claim.Bytes)
 	b.usage[claim.Namespace] = namespace
@@ -159,12 +148,18 @@ func (m *Meter) charge(b *batch, set claims.Set, claim api.Claim, size uint64) a
 // factor of two, or if the change would resume a stopped fetch or stop a running one.
 func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 	want, have := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes), claim.Limit
-	fetched, stopped := uint64(0), false
+	fetched, stopped, silent := uint64(0), false, false
 	for _, short := range o.info.PeerMap {
+		if !claim.Options.Mode.Covers(o.pin.Mode) {
+			short = short.AtDepth(claim.Options.Mode)
+		}
+		silent = silent || short.Status == api.StatusClusterError
 		fetched = max(fetched, short.Bytes)
 		stopped = stopped || short.ErrorCode == api.CodeTooLarge && short.Bytes >= have
 	}
 	switch {
+	case silent && want > 0 && (have == 0 || want < have) && !slices.ContainsFunc(slices.Collect(maps.Values(o.info.PeerMap)), isFetching):
+		return have // a silent holder may have completed the claim within its limit
 	case want == 0 || have == 0: // the quota was removed or introduced
 		return want
 	case want > have && (stopped || want/2 >= have):
@@ -173,4 +168,8 @@ func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 		return want
 	}
 	return have
+}
+
+func isFetching(short api.PinInfoShort) bool {
+	return short.Status == api.StatusPinning && short.Blocks > 0
 }

@@ -140,8 +140,8 @@ const (
 // CompareCopies checks that there are at least wanted other holders and that each has a complete
 // copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but Copied.
 //
-// The blocks of a pin that exceeds its max-size go with the next GC. They count only if all leaving
-// holders also refused the pin and never had a complete copy.
+// The blocks of a holder that abandoned the pin go with the next GC, so only its shallow copies must be
+// copied.
 func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int) (Verdict, string) {
 	if len(others) < wanted {
 		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
@@ -149,9 +149,10 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 	}
 	complete, refused, blocks := false, true, uint64(0)
 	for _, short := range leaving {
-		refused = refused && short.Status == api.StatusPinError && short.Reason == api.ReasonTooLarge
-		switch short.Status {
-		case api.StatusPinError, api.StatusUnexpectedlyUnpinned:
+		refused = refused && short.Abandoned()
+		switch {
+		case short.Abandoned():
+		case short.Status == api.StatusPinError, short.Status == api.StatusUnexpectedlyUnpinned:
 			blocks = max(blocks, short.Blocks)
 		default:
 			complete = true // assume complete: it is pinned, may be soon, or its status is unknown
@@ -160,9 +161,10 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 	out, why := Copied, ""
 	for _, short := range others {
 		tooLarge := pin.MaxSize > 0 && short.ErrorCode == api.CodeTooLarge
+		lacks := slices.ContainsFunc(leaving, func(from api.PinInfoShort) bool { return !short.HasShallowCopiesOf(from) })
 		switch {
-		case short.Status == api.StatusPinned, !complete && short.Blocks >= blocks && (refused || !tooLarge):
-		case refused && tooLarge && pin.Exceeded(short.Bytes): // no peer can fetch more of it
+		case short.Status == api.StatusPinned, !lacks && !complete && short.Blocks >= blocks && (refused || !tooLarge):
+		case !lacks && !complete && pin.KeptBy(short): // no peer may fetch more of it
 		case short.Status&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0:
 			why := fmt.Sprintf("%s does not have it: %s", short.PeerName, short.Error)
 			if tooLarge && pin.Exceeded(short.Bytes) {

@@ -13,6 +13,10 @@ func TestCompareCopies(t *testing.T) {
 	large := func(bytes uint64) []api.PinInfoShort {
 		return []api.PinInfoShort{{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Blocks: 4, Bytes: bytes, Error: "why"}}
 	}
+	withRoot := func(short api.PinInfoShort) api.PinInfoShort {
+		short.Shallow = []api.ShallowCopy{{Mode: api.ModeDirect, Complete: true}}
+		return short
+	}
 	refused := large(1000)[0]
 	refused.Blocks = 5
 	lost := refused // it was complete, and the remainder exceeds the current max-size
@@ -24,25 +28,28 @@ func TestCompareCopies(t *testing.T) {
 		wanted          int
 		want            Verdict
 	}{
-		"all have it":                 {[]api.PinInfoShort{pinned, pinned}, []api.PinInfoShort{pinned}, 2, Copied},
-		"one fetches":                 {[]api.PinInfoShort{pinned, pinning}, []api.PinInfoShort{pinned}, 2, InProgress},
-		"one cannot":                  {[]api.PinInfoShort{pinning, failed}, []api.PinInfoShort{pinned}, 2, Stuck},
-		"one does not answer":         {[]api.PinInfoShort{has(api.StatusClusterError, 0)}, []api.PinInfoShort{pinned}, 1, Stuck},
-		"too few":                     {[]api.PinInfoShort{pinned}, []api.PinInfoShort{pinned}, 2, Stuck},
-		"nobody has it":               {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed}, 1, Copied},
-		"who leaves may have it soon": {[]api.PinInfoShort{failed}, []api.PinInfoShort{pinning}, 1, Stuck},
-		"who leaves has not looked":   {[]api.PinInfoShort{has(api.StatusPinning, 0)}, []api.PinInfoShort{has(api.StatusPinning, 0)}, 1, InProgress},
-		"who leaves has more of it":   {[]api.PinInfoShort{failed}, []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Stuck},
-		"who leaves has as much":      {[]api.PinInfoShort{has(api.StatusPinError, 5)}, []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Copied},
-		"it is larger than it may be": {large(1000), []api.PinInfoShort{refused}, 1, Copied},
-		"one fetches smaller pins":    {large(999), []api.PinInfoShort{refused}, 1, Stuck},
-		"who leaves lost a block":     {large(1000), []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Stuck},
-		"who leaves lost its last":    {large(1000), []api.PinInfoShort{has(api.StatusPinError, 4)}, 1, Stuck}, // the others drop theirs
-		"one who leaves lost a block": {large(1000), []api.PinInfoShort{refused, has(api.StatusPinError, 5)}, 1, Stuck},
-		"who leaves had all of it":    {large(1000), []api.PinInfoShort{lost}, 1, Stuck},
-		"who leaves had it before":    {large(1000), []api.PinInfoShort{pinned}, 1, Stuck},
-		"one who leaves has it":       {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed, pinned}, 1, Stuck},
-		"who leaves does not answer":  {[]api.PinInfoShort{failed}, []api.PinInfoShort{has(api.StatusClusterError, 0)}, 1, Stuck},
+		"all have it":                  {[]api.PinInfoShort{pinned, pinned}, []api.PinInfoShort{pinned}, 2, Copied},
+		"one fetches":                  {[]api.PinInfoShort{pinned, pinning}, []api.PinInfoShort{pinned}, 2, InProgress},
+		"one cannot":                   {[]api.PinInfoShort{pinning, failed}, []api.PinInfoShort{pinned}, 2, Stuck},
+		"one does not answer":          {[]api.PinInfoShort{has(api.StatusClusterError, 0)}, []api.PinInfoShort{pinned}, 1, Stuck},
+		"too few":                      {[]api.PinInfoShort{pinned}, []api.PinInfoShort{pinned}, 2, Stuck},
+		"nobody has it":                {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed}, 1, Copied},
+		"who leaves may have it soon":  {[]api.PinInfoShort{failed}, []api.PinInfoShort{pinning}, 1, Stuck},
+		"who leaves has not looked":    {[]api.PinInfoShort{has(api.StatusPinning, 0)}, []api.PinInfoShort{has(api.StatusPinning, 0)}, 1, InProgress},
+		"who leaves has more of it":    {[]api.PinInfoShort{failed}, []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Stuck},
+		"who leaves has as much":       {[]api.PinInfoShort{has(api.StatusPinError, 5)}, []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Copied},
+		"it is larger than it may be":  {large(1000), []api.PinInfoShort{refused}, 1, Copied},
+		"one fetches smaller pins":     {large(999), []api.PinInfoShort{refused}, 1, Copied},
+		"its source is gone":           {[]api.PinInfoShort{failed}, []api.PinInfoShort{refused}, 1, Copied},
+		"a direct claim is not copied": {[]api.PinInfoShort{failed}, []api.PinInfoShort{withRoot(refused)}, 1, Stuck},
+		"a direct claim is copied":     {[]api.PinInfoShort{withRoot(failed)}, []api.PinInfoShort{withRoot(refused)}, 1, Copied},
+		"who leaves lost a block":      {large(1000), []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Stuck},
+		"who leaves lost its last":     {large(1000), []api.PinInfoShort{has(api.StatusPinError, 4)}, 1, Stuck}, // the others drop theirs
+		"one who leaves lost a block":  {large(1000), []api.PinInfoShort{refused, has(api.StatusPinError, 5)}, 1, Stuck},
+		"who leaves had all of it":     {large(1000), []api.PinInfoShort{lost}, 1, Stuck},
+		"who leaves had it before":     {large(1000), []api.PinInfoShort{pinned}, 1, Stuck},
+		"one who leaves has it":        {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed, pinned}, 1, Stuck},
+		"who leaves does not answer":   {[]api.PinInfoShort{failed}, []api.PinInfoShort{has(api.StatusClusterError, 0)}, 1, Stuck},
 	} {
 		if got, why := CompareCopies(&pin, test.others, test.leaving, test.wanted); got != test.want || (got == Copied) != (why == "") {
 			t.Errorf("%s: %v, %q", name, got, why)

@@ -334,7 +334,7 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 		of[i].Bytes = relocate.SizeOf(info)
 		of[i].Copied = slices.ContainsFunc(of[i].Pin.Allocations, func(id peer.ID) bool {
 			_, away := lost[id]
-			return !away && info.PeerMap[id.String()].Status == api.StatusPinned
+			return !away && of[i].Pin.KeptBy(info.PeerMap[id.String()])
 		})
 	}
 }

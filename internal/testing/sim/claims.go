@@ -37,7 +37,6 @@ type claimModel struct {
 	content      int
 	acknowledged claimState // after the last acknowledged write
 	inDoubt      []claimState
-	wasComplete  bool // a read found the claim, which has a key, complete
 }
 
 func (m *claimModel) String() string {
@@ -87,16 +86,13 @@ func (m *claimModel) check(pinset *state.Pinset, settled bool) (replicas int, er
 		return 0, err
 	}
 	s, possible := m.find(claim.Options.Name, settled)
-	if !possible && !claim.ID.Defined() {
-		possible, err = m.droppedForQuota(pinset)
-	} else if !possible {
+	if !possible && claim.ID.Defined() {
 		s = m.acknowledged
 		possible, err = m.outlivedReplacement(pinset, claim)
 	}
 	if err != nil {
 		return 0, err
 	}
-	m.wasComplete = m.wasComplete || claim.ID.Key != "" && !claim.Pending
 	switch {
 	case !possible:
 		return 0, violated("INV-CLAIM", "%s is stored as %+v", m, claim)
@@ -125,37 +121,10 @@ func (m *claimModel) checkReplacement(pinset *state.Pinset, next *claimModel) er
 	if err != nil || m.namespace == api.DefaultNamespace { // there, another replacement makes it pending again
 		return err
 	}
-	refused, err := next.droppedForQuota(pinset)
-	refused = refused && next.acknowledged.until == nil && len(next.inDoubt) == 0 // or m waited for a later replacement
-	if err != nil || !claim.Pending && !refused {
-		return err
-	}
-	if dropped, err := m.droppedForQuota(pinset); dropped || err != nil {
-		return err
+	if !claim.Pending {
+		return nil
 	}
 	return violated("INV-CLAIM", "%s is gone, but its replacement never completed: %s", m, next)
-}
-
-// mayExceedQuota reports whether the cluster may remove the claim because its content, whose size was
-// unknown, does not fit the byte quota.
-func (m *claimModel) mayExceedQuota() bool {
-	return !m.wasComplete && slices.ContainsFunc(quotas, func(n api.Namespace) bool { return n.Name == m.namespace && n.Quota.MaxBytes > 0 })
-}
-
-// droppedForQuota reports whether the cluster did that, according to the audit log.
-func (m *claimModel) droppedForQuota(pinset *state.Pinset) (dropped bool, err error) {
-	if !m.mayExceedQuota() {
-		return false, nil
-	}
-	for record, err := range pinset.Audit(context.Background(), api.AuditQuery{Namespace: m.namespace, Cid: m.id.Cid}) {
-		if err != nil {
-			return false, err
-		}
-		if record.Detail == m.id.Key && record.Action == "over_quota" {
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 // checkPin checks that the placement record satisfies a claim.
@@ -200,7 +169,7 @@ func (t *tenant) checkNothingToUnpin(request api.UnpinRequest) {
 		if m.id.Cid != request.Cid || request.Claim != nil && *request.Claim != m.id.Key {
 			continue
 		}
-		if _, possible := m.find("", false); !possible && !m.mayExceedQuota() {
+		if _, possible := m.find("", false); !possible {
 			t.world.fail("INV-CLAIM", "unpin %s did not find %s", request.RequestID, m)
 		}
 	}

@@ -92,7 +92,7 @@ func (c *Cluster) wantNoNamespaces() {
 	}
 }
 
-// A pin that the byte quota removes replaces nothing: the customer keeps the old content.
+// A pin that exceeds the byte quota replaces nothing: the customer keeps the old content.
 func TestReplacementOverQuota(t *testing.T) {
 	const old, next = 0, 1
 	simulate(t, three, func(c *Cluster) {
@@ -118,9 +118,9 @@ func TestReplacementOverQuota(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.must(c.withPinset(c.Leader(), func(pinset *state.Pinset) error {
 			kept, err1 := pinset.ClaimsOf("small", Cid(old).Cid)
-			dropped, err2 := pinset.ClaimsOf("small", Cid(next).Cid)
-			if len(kept) != 1 || len(dropped) != 0 {
-				t.Errorf("INV-CLAIM: the namespace has %d claims on the old content and %d on the new, want 1 and 0", len(kept), len(dropped))
+			waiting, err2 := pinset.ClaimsOf("small", Cid(next).Cid)
+			if len(kept) != 1 || len(waiting) != 1 {
+				t.Errorf("INV-CLAIM: the namespace has %d claims on the old content and %d on the new, want 1 of each", len(kept), len(waiting))
 			}
 			return errors.Join(err1, err2)
 		}))

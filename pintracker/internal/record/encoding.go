@@ -30,6 +30,10 @@ const (
 	fieldPart
 	fieldReason
 	fieldLane
+	fieldClaimsRevision
+	fieldNewestClaim
+	fieldShared
+	fieldShallowCopy // repeated; packed numbers: depth, complete, measured, blocks, bytes
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -66,7 +70,35 @@ func (r *Record) Encode(to []byte) []byte {
 	number(fieldPart, uint64(r.Part))
 	text(fieldReason, string(r.Reason))
 	number(fieldLane, uint64(r.Lane))
+	number(fieldClaimsRevision, r.Claims.Revision)
+	number(fieldNewestClaim, uint64(r.Claims.Newest))
+	number(fieldShared, protowire.EncodeBool(r.Claims.Shared))
+	for _, one := range r.Claims.List() {
+		text(fieldShallowCopy, string(encodeCopy(one)))
+	}
 	return to
+}
+
+func encodeCopy(c api.ShallowCopy) (data []byte) {
+	for _, v := range [...]uint64{uint64(c.Mode.MaxDepth()), protowire.EncodeBool(c.Complete), protowire.EncodeBool(c.Measured), c.Blocks, c.Bytes} {
+		data = protowire.AppendVarint(data, v)
+	}
+	return data
+}
+
+// decodeCopy parses the output of encodeCopy. It ignores a malformed copy.
+func (c *Claims) decodeCopy(data []byte) {
+	var v [5]uint64
+	for i := range v {
+		var n int
+		if v[i], n = protowire.ConsumeVarint(data); n < 0 {
+			return
+		}
+		data = data[n:]
+	}
+	if mode, err := api.ModeOfDepth(int(min(v[0], api.MaxPinDepth))); err == nil {
+		c.Copies[min(v[0], 1)] = api.ShallowCopy{Mode: mode, Complete: v[1] != 0, Measured: v[2] != 0, Blocks: v[3], Bytes: v[4]}
+	}
 }
 
 // Decode parses the output of Encode. It skips unknown fields, so that an older release can read
@@ -152,6 +184,12 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.OptionsHash = uint32(v)
 	case fieldLane:
 		r.Lane = uint8(min(v, Lanes-1))
+	case fieldClaimsRevision:
+		r.Claims.Revision = v
+	case fieldNewestClaim:
+		r.Claims.Newest = int64(v)
+	case fieldShared:
+		r.Claims.Shared = v != 0
 	case fieldPart:
 		if v < uint64(partCount) { // ignore an unknown value; the next diff sets it
 			r.Part = Part(v)
@@ -167,6 +205,8 @@ func (r *Record) setText(field protowire.Number, v []byte) {
 		r.Code = api.Code(v)
 	case fieldErrText:
 		r.ErrText = string(v)
+	case fieldShallowCopy:
+		r.Claims.decodeCopy(v)
 	case fieldLoss:
 		r.Loss = string(v)
 	case fieldReason:

@@ -42,12 +42,16 @@ func Pinned(rec Record, mode api.PinMode, now int64) Record {
 	rec.Status, rec.Since, rec.Mode = api.StatusPinned, now, mode
 	rec.Class, rec.Due = Idle, 0
 	rec.Attempts++
+	rec.Claims.Complete(mode, rec.Blocks, rec.Bytes)
 	rec.Code, rec.ErrText, rec.Reason, rec.Loss = "", "", "", ""
 	return rec
 }
 
-// Lost returns a pinned record requeued because the pin is incomplete. why is shown to users.
+// Lost returns a record requeued because what it had pinned is incomplete. why is shown to users.
 func Lost(rec Record, why error, now int64) Record {
+	if rec.Claims.Lose(api.ModeDirect); rec.Status != api.StatusPinned { // only its shallow copies were complete
+		return Recovered(rec, now)
+	}
 	rec.rank = rec.rank.aged()
 	rec.Status, rec.Since, rec.Class, rec.Due = api.StatusPinQueued, now, classOfRank[rec.rank], now
 	rec.Attempts, rec.Code, rec.ErrText, rec.Reason, rec.Loss = 0, "", "", api.ReasonOf(why), why.Error()

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -12,7 +13,7 @@ import (
 // PostponeDelay is the time until a postponed unpin is tried again.
 const PostponeDelay = 10 * time.Second
 
-// Policy computes record transitions. Its methods are pure, except that Failed uses Rand and so is
+// Policy computes record transitions. Its methods change nothing, except that Failed uses Rand and so is
 // not safe for concurrent use.
 type Policy struct {
 	RetryMin  time.Duration // initial retry backoff, doubled after each failure
@@ -23,11 +24,16 @@ type Policy struct {
 	Rand      *rand.Rand    // for jitter
 	Self      peer.ID       // this peer
 	OneLane   func() bool   // reports whether all pins must wait in lane 0; may be nil
+	// ClaimsOn returns the claims on a CID. It may be nil.
+	ClaimsOn func(cid.Cid) ([]api.Claim, error)
 }
 
-func (p *Policy) lane(pin api.Pin) uint8 {
+func (p *Policy) lane(pin api.Pin, shared bool) uint8 {
 	if p.OneLane != nil && p.OneLane() {
 		return 0
+	}
+	if shared { // it must not wait behind the backlog of any one of its namespaces
+		pin.Namespace = api.AllNamespaces
 	}
 	return laneOf(pin)
 }
@@ -43,12 +49,24 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	case !wanted:
 		return p.convergeUnwanted(rec, now)
 	case !known:
-		return p.queued(Record{}, pin, now), true
+		rec = Record{}
+		p.followClaims(&rec, pin)
+		return p.queued(rec, pin, now), true
 	}
 	old := rec
+	if rec.Status&(api.StatusUnpinQueued|api.StatusUnpinning|api.StatusUnpinError) != 0 {
+		rec.Claims.Lose(api.ModeDirect) // the node may have dropped its pin
+	}
+	if p.followClaims(&rec, pin) {
+		rec = p.queued(rec, pin, now)
+		if rec.Loss = old.Loss; rec.rank == rankOld { // the pin's timestamp may be that of an older claim
+			rec.rank, rec.Class = rankYoung, Fresh
+		}
+		return rec, true
+	}
 	rec = fixClockSkew(rec, now)
 	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // records of earlier releases lack Part, so compare it even at the same revision
-		if rec.setPin(pin, part, p.lane(pin)); rec.Lane != old.Lane && rec.Class == Fresh {
+		if rec.setPin(pin, part, p.lane(pin, rec.Claims.Shared)); rec.Lane != old.Lane && rec.Class == Fresh {
 			rec.Due = now // requeue at the current time: a queue never rereads positions behind its cursor
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
@@ -67,8 +85,7 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 		rec.Mode = pin.Mode
 	case api.StatusPinError:
 		rec.Mode = pin.Mode
-		stillTooLarge := rec.Code == api.CodeTooLarge && old.Mode == pin.Mode && pin.Exceeded(rec.Bytes) // it would be rejected again
-		if rec.Revision != old.Revision && !stillTooLarge {
+		if rec.Revision != old.Revision && !old.stillTooLarge(pin) {
 			// The pin was requested again or reallocated: retry now.
 			rec.Status, rec.Since, rec.Class, rec.Due = api.StatusPinQueued, now, Retry, now
 		}
@@ -112,11 +129,11 @@ func fixClockSkew(rec Record, now int64) Record {
 	return rec
 }
 
-// queued returns a new queued record for pin, keeping only the progress of rec.
+// queued returns a new queued record for pin, keeping only the progress and the claims of rec.
 func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode,
-		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock}
-	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin))
+		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock, Claims: rec.Claims}
+	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared))
 	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {
 		rec.rank = rankYoung
 	}

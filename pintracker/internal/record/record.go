@@ -34,6 +34,7 @@ type Record struct {
 	OptionsHash uint32 // checksum of the pin's options, to recognize a repeated request
 	Part        Part   // whether this peer is the pin's first holder, for cluster-wide totals
 	Lane        uint8  // sub-queue of the pin's group, used while Class is Fresh
+	Claims      Claims
 
 	rank rank // selects Class until the first attempt
 }
@@ -138,7 +139,7 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 	info := api.PinInfo{Cid: c, Name: r.Name, Peer: self, Mode: r.Mode, PinInfoShort: api.PinInfoShort{
 		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
 		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), Blocks: r.Blocks, Bytes: r.Bytes,
-		PriorityPin: r.rank == rankYoung || r.rank == rankHigh,
+		PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Shallow: r.Claims.List(), Shared: r.Claims.Shared,
 	}}
 	if r.Status.Match(api.StatusError) && r.Class != Idle {
 		next := time.Unix(0, r.Due).UTC()

@@ -1,0 +1,136 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Claims is what a record keeps about the claims on its pin. It is zero for a plain pin.
+type Claims struct {
+	Revision uint64 // of the pin when its claims were last read
+	Newest   int64  // creation time of the newest claim so far, in Unix microseconds
+	Shared   bool   // several namespaces have had claims at once
+	// Copies has the copy for the direct claims, and that for the deepest depth-limited claim. The mode is
+	// empty if there is no such claim.
+	Copies [2]api.ShallowCopy
+}
+
+// Deepest returns the mode of the deepest complete copy, or "".
+func (c *Claims) Deepest() (mode api.PinMode) {
+	for _, one := range c.Copies {
+		if one.Complete {
+			mode = one.Mode
+		}
+	}
+	return mode
+}
+
+// Complete records that the DAG is pinned in a mode, with the given size.
+func (c *Claims) Complete(mode api.PinMode, blocks, bytes uint64) {
+	for i := range c.Copies {
+		switch one := &c.Copies[i]; {
+		case one.Mode == "":
+		case one.Mode == mode:
+			*one = api.ShallowCopy{Mode: mode, Complete: true, Measured: true, Blocks: blocks, Bytes: bytes}
+		case mode.Covers(one.Mode):
+			one.Complete = true
+		}
+	}
+}
+
+// Lose records that a block of the DAG in a mode may be missing. api.ModeDirect thus affects every copy.
+func (c *Claims) Lose(mode api.PinMode) {
+	for i := range c.Copies {
+		if c.Copies[i].Mode.Covers(mode) {
+			c.Copies[i].Complete = false
+		}
+	}
+}
+
+// LacksSince reports whether an incomplete copy is needed that was not needed before.
+func (c *Claims) LacksSince(before Claims) bool {
+	for i, one := range c.Copies {
+		if one.Mode != "" && !one.Complete && one.Mode != before.Copies[i].Mode {
+			return true
+		}
+	}
+	return false
+}
+
+// List returns the copies that are needed, shallowest first.
+func (c *Claims) List() (copies []api.ShallowCopy) {
+	for _, one := range c.Copies {
+		if one.Mode != "" {
+			copies = append(copies, one)
+		}
+	}
+	return copies
+}
+
+// setClaims matches the record to the claims on its pin.
+func (r *Record) setClaims(pin api.Pin, claims []api.Claim) {
+	c, held := &r.Claims, r.Claims.Deepest()
+	var modes [len(c.Copies)]api.PinMode
+	for _, claim := range claims {
+		c.Newest = max(c.Newest, claim.Created.UnixMicro())
+		c.Shared = c.Shared || claim.Namespace != claims[0].Namespace
+		if depth := claim.Options.Mode.MaxDepth(); depth > modes[1].MaxDepth() || depth == 0 {
+			modes[min(depth, 1)] = claim.Options.Mode
+		}
+	}
+	for i, mode := range modes {
+		if mode != c.Copies[i].Mode {
+			c.Copies[i] = api.ShallowCopy{Mode: mode, Complete: mode != "" && held != "" && held.Covers(mode)}
+		}
+	}
+	if c.Revision = pin.Revision; r.Status == api.StatusPinned {
+		c.Complete(r.Mode, r.Blocks, r.Bytes)
+	}
+}
+
+// Oversized reports whether the content was fetched for another namespace, and exceeds the limits of all
+// claims that still ask for it. None of these has been charged for it or told that it is pinned.
+func (r *Record) Oversized(pin api.Pin, claims []api.Claim) bool {
+	size := r.Bytes
+	if depth := pin.Mode.MaxDepth(); depth >= 0 {
+		size = r.Claims.Copies[min(depth, 1)].Bytes
+	}
+	if !r.Claims.Shared || pin.MaxSize == 0 || size <= uint64(pin.MaxSize) || len(claims) == 0 {
+		return false
+	}
+	exceeds := func(limit uint64) bool { return limit > 0 && size > limit }
+	return !slices.ContainsFunc(claims, func(claim api.Claim) bool { // they may be newer than pin
+		return claim.Options.Mode.Covers(pin.Mode) && !(claim.Pending && (exceeds(claim.Limit) || exceeds(uint64(claim.Options.MaxSize))))
+	})
+}
+
+// followClaims updates rec if the claims on pin have changed. It reports whether the pin must start over,
+// so that a claim does not inherit the failures and the backoff of another namespace (INV-ISOLATED).
+func (p *Policy) followClaims(rec *Record, pin api.Pin) (startOver bool) {
+	if !pin.Claimed || p.ClaimsOn == nil {
+		rec.Claims = Claims{}
+		return false
+	}
+	if rec.Claims.Revision == pin.Revision {
+		return false
+	}
+	claims, err := p.ClaimsOn(pin.Cid.Cid)
+	if err != nil {
+		return false // the revision still differs, so the next call tries again
+	}
+	before := rec.Claims
+	switch rec.setClaims(pin, claims); {
+	case rec.Status == api.StatusPinned:
+		return rec.Oversized(pin, claims)
+	case rec.Attempts == 0:
+		return false
+	}
+	arrived := rec.Claims.Shared && rec.Claims.Newest > before.Newest
+	return rec.Claims.LacksSince(before) || arrived && !rec.stillTooLarge(pin) || rec.Claims.Shared && rec.Mode != pin.Mode
+}
+
+// stillTooLarge reports whether a pin that was rejected for its size would be rejected again.
+func (r *Record) stillTooLarge(pin api.Pin) bool {
+	return r.Code == api.CodeTooLarge && r.Mode == pin.Mode && pin.Exceeded(r.Bytes)
+}
