@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -97,7 +98,12 @@ type bulkWrite struct {
 	window *bulkWindow
 	yield  func(BulkResult, error) bool
 	done   uint64 // results yielded
+	limit  int    // bytes per request, once a proxy has refused more; otherwise 0
 }
+
+// bulkPatience is how long a request stays open for more lines while it has no response. Behind most
+// proxies the results come only after the last line.
+const bulkPatience = 250 * time.Millisecond
 
 // run sends lines, reconnecting as needed, until each has a result.
 func (b *bulkWrite) run(ctx context.Context) error {
@@ -114,6 +120,7 @@ func (b *bulkWrite) run(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
+			attempt, since = 0, time.Now()
 			continue
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -139,15 +146,20 @@ func (b *bulkWrite) run(ctx context.Context) error {
 func (b *bulkWrite) session(ctx context.Context, t target) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	body, first := b.window.open()
+	body, first := b.window.open(b.limit)
 	defer body.Close()
 	query := url.Values{"line": {strconv.Itoa(first)}}
 	setBool(query, "dry-run", b.dry)
 	k := call{method: http.MethodPost, path: "/pins", query: query,
 		upload: &upload{r: body}, contentType: "application/x-ndjson"}
+	unanswered := time.AfterFunc(bulkPatience, body.endSoon)
 	resp, _, err := b.client.try(ctx, t, k, b.key)
+	unanswered.Stop()
 	var apiErr *api.Error
-	switch {
+	switch sent, _ := body.progress(); {
+	case api.CodeOf(err) == api.CodeTooLarge && sent > minRequestBytes && (b.limit == 0 || b.limit > minRequestBytes):
+		b.limit = min(sent, cmp.Or(b.limit, sent)) / 2
+		return nil
 	case errors.As(err, &apiErr):
 		return apiErr
 	case err != nil:
@@ -158,13 +170,13 @@ func (b *bulkWrite) session(ctx context.Context, t target) error {
 	for {
 		line, err := readLine(in)
 		if errors.Is(err, io.EOF) && len(line) == 0 {
-			return b.checkEnd(checkTrailers(k, resp))
+			return b.checkEnd(body, checkTrailers(k, resp))
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return responseError(ctx, k, err)
 		}
 		if ended, end := parseEndMark(line); ended {
-			return b.checkEnd(end)
+			return b.checkEnd(body, end)
 		}
 		if err := b.handleResult(line); err != nil {
 			return err
@@ -183,15 +195,15 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 	return bytes.TrimSpace(line), err
 }
 
-// checkEnd is called when a response ends with err. It returns nil only if every line has a result.
-func (b *bulkWrite) checkEnd(err error) error {
+// checkEnd is called when a response ends with err. It returns nil only if every line of body has a result.
+func (b *bulkWrite) checkEnd(body *bulkBody, err error) error {
 	if err != nil {
 		if api.CodeOf(err) == api.CodeUnknownOutcome {
 			err = api.Errorf(api.CodeUnavailable, "%w", err) // the pending lines will be resent
 		}
 		return err
 	}
-	if b.window.waitPending() {
+	if _, answered := body.progress(); !answered && b.window.waitPending() {
 		return api.Errorf(api.CodeUnavailable, "the peer ended the response before all lines had a result")
 	}
 	return nil

@@ -133,11 +133,11 @@ func (w *bulkWindow) stop() {
 }
 
 // open returns a request body that starts at the oldest pending line, and that line's number. The
-// window must not be empty.
-func (w *bulkWindow) open() (*bulkBody, int) {
+// window must not be empty. Unless limit is 0, the body ends with the line that reaches that many bytes.
+func (w *bulkWindow) open(limit int) (*bulkBody, int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.reader, w.next = &bulkBody{window: w}, 0
+	w.reader, w.next = &bulkBody{window: w, limit: limit}, 0
 	return w.reader, w.lines[0].number
 }
 
@@ -146,6 +146,25 @@ type bulkBody struct {
 	window *bulkWindow
 	rest   []byte // unread part of the current line
 	begun  bool
+	limit  int
+	sent   int  // bytes read
+	ending bool // the body ends instead of waiting for more lines
+	ended  bool // Read has returned io.EOF
+}
+
+// endSoon makes the body end once the pending lines are sent.
+func (b *bulkBody) endSoon() {
+	b.window.mu.Lock()
+	defer b.window.mu.Unlock()
+	b.ending = true
+	b.window.changed.Broadcast()
+}
+
+// progress returns the bytes sent, and whether the body has ended and each of its lines has a result.
+func (b *bulkBody) progress() (sent int, answered bool) {
+	b.window.mu.Lock()
+	defer b.window.mu.Unlock()
+	return b.sent, b.ended && b.window.next == 0
 }
 
 // Read blocks until lines are available. It returns io.EOF after the last line, and fails once
@@ -154,7 +173,7 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 	w := b.window
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for w.reader == b && len(b.rest) == 0 && w.next >= len(w.lines) && !w.inputDone && !w.stopped {
+	for w.reader == b && len(b.rest) == 0 && w.next >= len(w.lines) && !w.inputDone && !b.ending && !w.stopped {
 		w.changed.Wait()
 	}
 	if w.reader != b || w.stopped {
@@ -163,7 +182,7 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 	n := 0
 	for n < len(p) {
 		if len(b.rest) == 0 {
-			if w.next >= len(w.lines) {
+			if w.next >= len(w.lines) || b.ended || b.limit > 0 && b.sent+n >= b.limit {
 				break
 			}
 			sent := w.lines[w.next]
@@ -176,8 +195,9 @@ func (b *bulkBody) Read(p []byte) (int, error) {
 		k := copy(p[n:], b.rest)
 		n, b.rest = n+k, b.rest[k:]
 	}
-	if n == 0 && len(p) > 0 {
-		return 0, io.EOF // the input is exhausted
+	if b.sent += n; n == 0 && len(p) > 0 {
+		b.ended = true
+		return 0, io.EOF
 	}
 	return n, nil
 }

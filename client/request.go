@@ -111,7 +111,7 @@ func (s *sender) do(ctx context.Context, k call) (*http.Response, error) {
 			return &http.Response{Body: http.NoBody}, nil
 		}
 		if k.bodyConsumed() || k.once && uncertain || attempt >= s.retry.attempts || time.Since(began) >= s.retry.maxElapsed ||
-			!(errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome)) {
+			!(errors.Is(err, api.ErrNoLeader) || errors.Is(err, api.ErrUnknownOutcome) || errors.Is(err, errBalanced)) {
 			return nil, err
 		}
 		if !delay.Wait(ctx) {
@@ -239,7 +239,7 @@ func (s *sender) send(ctx context.Context, t target, k call, key string) (resp *
 	resp.Body = &responseBody{ReadCloser: resp.Body, cause: func() error { return context.Cause(ctx) }, cancel: cancel, timer: timer}
 	if resp.StatusCode >= 300 {
 		defer resp.Body.Close()
-		return nil, true, readError(resp)
+		return nil, true, readBalancedError(k.method, resp)
 	}
 	return resp, true, nil
 }
@@ -275,6 +275,9 @@ func readError(resp *http.Response) error {
 			return api.Errorf(api.CodeInvalid, "the peer requires TLS on this address; use https (--https)")
 		}
 		body.Message = "the server responded with " + strconv.Itoa(resp.StatusCode) + " " + http.StatusText(resp.StatusCode)
+		if resp.StatusCode == http.StatusRequestEntityTooLarge {
+			body.Message += "; raise the reverse proxy's limit (client_max_body_size in nginx), or use a resumable upload"
+		}
 		if resp.StatusCode == http.StatusNotFound {
 			body.Message += "; check that this is a peer's REST API (port 9094, unless restapi.listen sets another)"
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
@@ -26,6 +27,8 @@ type responseWriter struct {
 	call   kuborpc.Call // the forwarded command; zero if the cluster handles it
 	quota  *limitedBody // the request body, if a quota limits it
 	status int
+	// proxied is the request body if it may come through a proxy. The response is then buffered until its end.
+	proxied *lookahead
 }
 
 // maxHTTP10Buffer is how many bytes of a response are buffered for an HTTP/1.0 client. A longer
@@ -40,16 +43,28 @@ func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Sto
 	o := &responseWriter{ResponseWriter: w, r: r, body: trackBody(r)}
 	if r.ProtoMajor == 1 && r.ProtoMinor == 0 {
 		o.buffer, o.limit = spools.New(o.r.Context()), maxHTTP10Buffer
+	} else if o.body != nil && forwarded.Likely(r) {
+		o.buffer, o.proxied = spools.New(r.Context()), newLookahead(r.Body)
+		r.Body = o.proxied
 	}
 	return o
 }
+
+// awaitsBody reports whether the response must not begin yet.
+func (o *responseWriter) awaitsBody() bool { return o.proxied != nil && !o.body.ended.Load() }
 
 // expect records which command is forwarded to the node, and turns on buffering if its output is a
 // final result rather than a stream.
 func (o *responseWriter) expect(call kuborpc.Call, spools *spool.Store) {
 	o.call = call
-	if o.buffer == nil && call.Output() == kuborpc.Result {
-		o.buffer, o.limit = spools.New(o.r.Context()), maxResultBuffer
+	if o.proxied != nil {
+		o.proxied.fill() // the command may ignore the body
+	}
+	if call.Output() == kuborpc.Result {
+		o.limit = max(o.limit, maxResultBuffer)
+		if o.buffer == nil {
+			o.buffer = spools.New(o.r.Context())
+		}
 	}
 }
 
@@ -78,6 +93,9 @@ func (o *responseWriter) statusFor(status int) int {
 func (o *responseWriter) Write(p []byte) (int, error) {
 	o.WriteHeader(http.StatusOK)
 	if o.buffer != nil {
+		if o.awaitsBody() {
+			return o.buffer.Write(p)
+		}
 		if o.buffer.Len()+int64(len(p)) <= o.limit {
 			if n, err := o.buffer.Write(p); err == nil {
 				return n, nil
@@ -104,6 +122,12 @@ func (o *responseWriter) release() error {
 
 // Flush implements http.Flusher, which Kubo requires. It does nothing while the response is buffered.
 func (o *responseWriter) Flush() {
+	if o.buffer != nil && o.limit == 0 && !o.awaitsBody() {
+		o.WriteHeader(http.StatusOK)
+		if err := o.release(); err != nil {
+			o.Header().Set(streamErrorTrailer, err.Error())
+		}
+	}
 	if o.buffer == nil {
 		o.WriteHeader(http.StatusOK)
 		_ = http.NewResponseController(o.ResponseWriter).Flush() // not every writer can flush

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
@@ -33,7 +34,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	switch {
 	case !params.StreamChannels:
 		out.hold, out.array = true, true
-	case !params.Progress || isProxied(r):
+	case !params.Progress || forwarded.Likely(r):
 		// No client is watching progress, so buffer the response. A failure then gets its own HTTP status,
 		// and clients and proxies that read only after sending work too.
 		out.hold = true
@@ -46,17 +47,6 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	out.end(s.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
 		return writeItem(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
 	}))
-}
-
-// isProxied reports whether r appears to come through a proxy. Many proxies do not read a response
-// before they have sent the entire request, or stop sending once they do.
-func isProxied(r *http.Request) bool {
-	for _, name := range []string{"Via", "Forwarded", "X-Forwarded-For", "X-Real-Ip"} {
-		if r.Header.Get(name) != "" {
-			return true
-		}
-	}
-	return !r.ProtoAtLeast(1, 1)
 }
 
 // addParams parses the parameters of POST /add, including the pin options.

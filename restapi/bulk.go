@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 const mediaNDJSON = "application/x-ndjson"
 
 // bulk serves POST /pins. Results are streamed in order while lines are still arriving. A client
-// that does not read its results gets backpressure.
+// that does not read its results gets backpressure. Behind a proxy they are spooled until the last line.
 func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	first, dry := max(q.count("line"), 1), q.boolean("dry-run", false)
 	if q.err != nil {
@@ -43,11 +44,16 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	defer context.AfterFunc(ctx, func() { _ = control.SetReadDeadline(time.Unix(1, 0)) })()
 	defer cancel()
 
-	in := newBulkReader(r.Body, id, first)
+	gate := newBodyGate(w, r)
+	in := newBulkReader(gate, id, first)
 	lines := permittedLines(api.CallerOf(ctx), in.lines())
 	var index uint64
-	out := s.newStreamWriter(w, r)
+	out := s.newStreamWriter(gate, r)
 	defer out.close()
+	defer gate.open()
+	if out.spill = forwarded.Likely(r); !out.spill {
+		gate.open()
+	}
 	out.hold = out.hold || !r.ProtoAtLeast(1, 1) // buffer for HTTP/1.0 clients, which do not read while they send
 	out.header = func(h http.Header) {
 		if !out.hold {
@@ -68,6 +74,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	if err == nil {
 		err = errors.Join(in.err, ctx.Err())
 	}
+	gate.open()
 	out.end(err)
 }
 

@@ -68,7 +68,8 @@ var errStopping = api.Errorf(api.CodeUnavailable, "this peer is shutting down; c
 // the past ones are known to be available, so that the client sees that it is connected.
 func (s *server) followChanges(ctx context.Context, w http.ResponseWriter, r *http.Request, since uint64) {
 	out := s.newStreamWriter(w, r)
-	out.hold = false // the stream never ends
+	out.hold = false                          // the stream never ends
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would otherwise hold back changes
 	defer out.close()
 	begin := func() {
 		if out.lines == nil {

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 // Limits on discarding the rest of a body after an early response. They matter only for clients
@@ -13,6 +15,8 @@ const (
 	maxBytes = 1 << 30
 	maxTime  = 30 * time.Second
 	maxIdle  = 5 * time.Second // per read
+	// maxProxyIdle is short because nginx stops sending at the response, and then waits for its end.
+	maxProxyIdle = 500 * time.Millisecond
 )
 
 // Handler is middleware that lets next respond before it has read the request body. Closing a
@@ -30,7 +34,7 @@ func Handler(next http.Handler) http.Handler {
 		own := *r
 		own.Body = b
 		returned := false
-		defer func() { b.drain(control, returned) }()
+		defer func() { b.drain(r, control, returned) }()
 		next.ServeHTTP(&closingWriter{ResponseWriter: w, body: b}, &own)
 		returned = true
 	})
@@ -66,7 +70,7 @@ func (b *body) Read(p []byte) (int, error) {
 func (b *body) Close() error { return nil }
 
 // drain discards the rest of the body, first flushing the response if flush is set.
-func (b *body) drain(control *http.ResponseController, flush bool) {
+func (b *body) drain(r *http.Request, control *http.ResponseController, flush bool) {
 	if b.ended.Load() {
 		return
 	}
@@ -76,10 +80,14 @@ func (b *body) drain(control *http.ResponseController, flush bool) {
 	if b.expectsContinue && !b.begun.Load() {
 		return // the client will see the response and not send the body
 	}
+	idle := maxIdle
+	if flush && forwarded.Announced(r) {
+		idle = maxProxyIdle
+	}
 	last := time.Now().Add(maxTime)
 	buf := make([]byte, 32<<10)
 	for left := maxBytes; left > 0; {
-		deadline := time.Now().Add(maxIdle)
+		deadline := time.Now().Add(idle)
 		if deadline.After(last) {
 			deadline = last
 		}
