@@ -110,7 +110,7 @@ func Open(a API, shared Shared) (*Server, error) {
 	}
 	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s)))
 	s.server = &http.Server{
-		Handler:           s.behindProxies(s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner))),
+		Handler:           a.keepReconnecting(s.behindProxies(s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner)))),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
