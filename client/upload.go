@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -21,7 +22,13 @@ func (c *Client) CreateUploadURL(ctx context.Context, params api.AddParams, expi
 		q.Set("expiry", expiry.String())
 	}
 	// A retry is harmless: it leaves a URL that is known to no one and expires.
-	return fetch[api.UploadURL](ctx, c.sender, call{method: http.MethodPost, path: "/upload-urls", query: q, recent: true})
+	link, err := fetch[api.UploadURL](ctx, c.sender, call{method: http.MethodPost, path: "/upload-urls", query: q, recent: true})
+	// The peer may not know that a proxy adds TLS or a path prefix.
+	base := c.targets[c.last.Load()].base
+	if err == nil && (strings.Count(base, "/") > 2 || strings.HasPrefix(base, "https:") && !strings.HasPrefix(link.URL, "https:")) {
+		link.URL = base + link.Path
+	}
+	return link, err
 }
 
 // deferredAddQuery encodes the add options of an upload URL or resumable upload, which stream no output.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 // view says how to show a page.
@@ -83,10 +84,11 @@ func renderWithStatus[T any](v *request, status int, how view, data T) error {
 		v.Logger.Error("cannot render a page", "template", how.Template, "error", err)
 		return api.Errorf(api.CodeInternal, "the page cannot be rendered; the peer's log has the reason")
 	}
+	page := forwarded.RewriteLinks(v.r, out.Bytes(), "ui/", "href", "src", "action", "data-address")
 	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	v.w.Header().Set("Content-Length", strconv.Itoa(out.Len()))
+	v.w.Header().Set("Content-Length", strconv.Itoa(len(page)))
 	v.w.WriteHeader(status)
-	_, _ = out.WriteTo(v.w) // fails only if the browser has disconnected
+	_, _ = v.w.Write(page) // fails only if the browser has disconnected
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
@@ -97,7 +98,8 @@ func (v *request) redirect(to, notice string) error {
 	if notice != "" {
 		to = withParams(to, "done", notice)
 	}
-	http.Redirect(v.w, v.r, to, http.StatusSeeOther)
+	v.w.Header().Set("Location", forwarded.Root(v.r)+strings.TrimPrefix(to, "/")) // http.Redirect would make it absolute
+	v.w.WriteHeader(http.StatusSeeOther)
 	return nil
 }
 

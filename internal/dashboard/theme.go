@@ -1,6 +1,10 @@
 package dashboard
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+)
 
 const (
 	themeCookie = "holdfast_theme"
@@ -23,7 +27,7 @@ func validTheme(name string) string {
 }
 
 func (v *request) setTheme() error {
-	http.SetCookie(v.w, &http.Cookie{Name: themeCookie, Value: validTheme(v.field("theme")), Path: Path, MaxAge: themeMaxAge,
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: v.r.TLS != nil})
+	http.SetCookie(v.w, &http.Cookie{Name: themeCookie, Value: validTheme(v.field("theme")), Path: forwarded.CookiePath(v.r, Path),
+		MaxAge: themeMaxAge, HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: v.r.TLS != nil})
 	return v.redirect(localURL(v.field("next")), "")
 }

@@ -11,6 +11,11 @@
   // Reloading should neither repeat a form nor show its notice again.
   const address = new URL(document.body.dataset.address ?? location.href, location.href);
   address.searchParams.delete('done');
+  if (address.pathname !== location.pathname) { // relative links must keep their targets
+    for (const name of ['href', 'src', 'action']) {
+      for (const node of document.querySelectorAll(`[${name}^="."]`)) node.setAttribute(name, new URL(node.getAttribute(name), location.href));
+    }
+  }
   history.replaceState(null, '', address);
 
   // update makes an element equal to fresh. It keeps the nodes that still exist, and with them the

@@ -26,6 +26,15 @@ func Root(r *http.Request) string {
 	return cmp.Or(strings.Repeat("../", max(0, strings.Count(r.URL.EscapedPath(), "/")-1)), "./")
 }
 
+// CookiePath returns the Path of a cookie for dir, which must be the directory of r's path. Behind a
+// proxy it is empty, so the browser takes that directory with any prefix.
+func CookiePath(r *http.Request, dir string) string {
+	if Likely(r) {
+		return ""
+	}
+	return dir
+}
+
 // RewriteLinks applies Root to those values of the named attributes that start with "/" and then below.
 // page must come from html/template, which escapes the quotes in text.
 func RewriteLinks(r *http.Request, page []byte, below string, attributes ...string) []byte {

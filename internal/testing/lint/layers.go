@@ -54,7 +54,7 @@ var layers = []layer{
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/dag", "internal/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
-		"internal/dag", "internal/denylist", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
+		"internal/dag", "internal/denylist", "internal/httpx/forwarded", "internal/httpx/recorder", "internal/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/readahead")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},

@@ -63,7 +63,8 @@ func New(c Config) (http.Handler, error) {
 	paths, handler := http.NewServeMux(), backend.checkRequestPath(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)
 	paths.Handle("/ipns/", handler)
-	return acceptConnect(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(boxo.NewHostnameHandler(config, backend, paths))), nil
+	hosts := relativeListings(boxo.NewHostnameHandler(config, backend, paths))
+	return acceptConnect(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts)), nil
 }
 
 // acceptConnect lets browsers use the gateway as their HTTP proxy, to reach subdomains without DNS.
