@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"net/url"
 	"path"
@@ -22,7 +23,7 @@ type Resumable struct {
 	Content io.ReaderAt // must not change until the upload is finished
 	Size    int64
 	// Upload, unless zero, is the upload of an earlier call with the same content and parameters. It
-	// is continued if its peer still has it.
+	// is continued if the cluster still has it.
 	Upload UploadRef
 	// Created, if set, is called with each new upload before any content is sent, so that the caller
 	// can save it. Its error ends the add.
@@ -31,14 +32,14 @@ type Resumable struct {
 	Progress func(bytes int64)
 }
 
-// UploadRef identifies a resumable upload, which exists only on the peer that created it.
+// UploadRef identifies a resumable upload.
 type UploadRef struct {
-	Peer string `json:"peer"` // URL of the peer's API
+	Peer string `json:"peer"` // URL of the API through which it was created; may be empty
 	ID   string `json:"id"`
 }
 
 const (
-	// resumeChunk is the most bytes sent in one request. Many reverse proxies limit the size of a body.
+	// resumeChunk is the most bytes sent in one request. It is halved while a proxy refuses it.
 	resumeChunk = 64 << 20
 	// resumeAttempts is the number of failures without progress at which an upload is given up. With
 	// the default backoff that takes about a minute, enough for a peer to restart.
@@ -51,11 +52,9 @@ const (
 // It continues after broken connections and restarts of the peer. If the peer stays unreachable, it
 // starts over on another one. After an error, a call with the last UploadRef continues the upload.
 func (c *Client) AddResumable(ctx context.Context, file Resumable, params api.AddParams) (api.AddedOutput, error) {
-	u := &resumer{sender: c.sender, file: file, query: deferredAddQuery(params)}
+	u := &resumer{sender: c.sender, file: file, query: deferredAddQuery(params), chunkBytes: resumeChunk,
+		peer: c.peerOf(file.Upload), id: file.Upload.ID}
 	setText(u.query, "filename", file.Name)
-	if at := c.peerOf(file.Upload); at >= 0 {
-		u.peer, u.id = at, file.Upload.ID
-	}
 	root, err := u.run(ctx)
 	if err != nil && u.unreachable && u.id != "" && len(c.targets) > 1 && ctx.Err() == nil {
 		c.last.Store(int32((u.peer + 1) % len(c.targets)))
@@ -70,18 +69,31 @@ func (c *Client) AddResumable(ctx context.Context, file Resumable, params api.Ad
 
 // CancelUpload discards a resumable upload, which frees the quota and disk space that it reserves.
 func (c *Client) CancelUpload(ctx context.Context, upload UploadRef) error {
-	at := c.peerOf(upload)
-	if at < 0 {
-		return api.Errorf(api.CodeInvalid, "the upload is on %s, which is not one of the client's peers", upload.Peer)
+	if upload.ID == "" {
+		return api.Errorf(api.CodeInvalid, "the ID of the upload is empty")
 	}
-	u := &resumer{sender: c.sender, peer: at, id: upload.ID}
-	_, err := u.request(ctx, http.MethodDelete, nil, nil)
+	var err error
+	for i := range c.targets {
+		u := &resumer{sender: c.sender, peer: (c.peerOf(upload) + i) % len(c.targets), id: upload.ID}
+		if _, err = u.request(ctx, http.MethodDelete, nil, nil); !u.unreachable {
+			break
+		}
+	}
 	return err
 }
 
-// peerOf returns the index in s.targets of the peer that has the upload, or -1.
+// Uploads yields the namespace's unfinished resumable uploads on all peers that respond.
+func (c *Client) Uploads(ctx context.Context) iter.Seq2[api.Upload, error] {
+	return listing[api.Upload](ctx, c.sender, call{method: http.MethodGet, path: "/uploads", recent: true})
+}
+
+// peerOf returns the index in s.targets of the address through which the upload was created, or else of
+// the one that responded last.
 func (s *sender) peerOf(upload UploadRef) int {
-	return slices.IndexFunc(s.targets, func(t target) bool { return t.base == upload.Peer && upload.ID != "" })
+	if at := slices.IndexFunc(s.targets, func(t target) bool { return t.base == upload.Peer }); at >= 0 {
+		return at
+	}
+	return int(s.last.Load())
 }
 
 // resumer is the state of one resumable upload.
@@ -94,8 +106,13 @@ type resumer struct {
 	id          string // empty until the upload is created
 	reached     int64  // highest offset that the peer has confirmed
 	unreachable bool   // the last request got no response
+	chunkBytes  int64  // the most bytes to send in one request
+	away        bool   // the last response said that the peer with the upload cannot be reached
 	fatal       error  // a failure of the caller's file or callback, which is not retried
 }
+
+// errChunkShrunk means that a proxy refused the size of a request, and that the next one is smaller.
+var errChunkShrunk = errors.New("the request is too large for a proxy")
 
 // run makes attempts until one succeeds, fails permanently, or too many make no progress.
 func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
@@ -112,9 +129,12 @@ func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
 		}
 		code := api.CodeOf(err)
 		switch {
-		case failures >= resumeAttempts:
+		case errors.Is(err, errChunkShrunk):
+			failures--
+		// Wait longer for a peer that is away: after two minutes the cluster gives it up, and responds with not_found.
+		case failures >= resumeAttempts && !u.away, failures >= 3*resumeAttempts:
 			return root, err
-		case code == api.CodeNotFound && u.id != "" && !restarted: // the upload expired: start over once; a second not_found means requests reach different peers
+		case code == api.CodeNotFound && u.id != "" && !restarted: // the upload is gone: start over, but only once
 			u.id, u.reached, restarted = "", 0, true
 		case u.id == "" && u.unreachable: // there is nothing to resume, and the address may be wrong
 			return root, err
@@ -143,7 +163,7 @@ func (u *resumer) attempt(ctx context.Context) (api.AddedOutput, error) {
 				"check that a proxy passes the Upload-* and X-Cluster-* headers", header.Get("Upload-Offset"), u.file.Size)
 		}
 		u.reached, sent = max(u.reached, offset), offset
-		body := &chunk{file: u.file, offset: offset, end: min(offset+resumeChunk, u.file.Size)}
+		body := &chunk{file: u.file, offset: offset, end: min(offset+u.chunkBytes, u.file.Size)}
 		header, err = u.request(ctx, http.MethodPatch, http.Header{"Upload-Offset": {strconv.FormatInt(offset, 10)}}, body)
 		u.fatal = body.stop()
 	}
@@ -200,13 +220,22 @@ func (u *resumer) request(ctx context.Context, method string, header http.Header
 	if body != nil {
 		req.Body, req.ContentLength = io.NopCloser(body), body.end-body.offset
 		req.Header.Set("Content-Type", "application/offset+octet-stream")
+		req.Header.Set("Expect", "100-continue")
 	}
 	resp, err := t.http.Do(req)
+	u.away = err == nil && resp.StatusCode == http.StatusLocked && resp.Header.Get("Retry-After") != ""
 	if u.unreachable = err != nil; err != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "%s %s%s: %w", method, t.base, at, explainTransportError(err))
 	}
 	defer resp.Body.Close()
 	switch {
+	case u.away:
+		return nil, api.Errorf(api.CodeUnavailable, "the peer that has the upload cannot be reached")
+	case resp.StatusCode == http.StatusRequestEntityTooLarge && resp.Header.Get("Tus-Resumable") == "" && req.ContentLength > minRequestBytes:
+		for u.chunkBytes >= req.ContentLength {
+			u.chunkBytes /= 2
+		}
+		return nil, errChunkShrunk
 	case resp.StatusCode == http.StatusBadGateway: // a reverse proxy has lost the peer
 		return nil, api.Errorf(api.CodeUnavailable, "%w", readError(resp))
 	case resp.StatusCode >= 300:

@@ -113,6 +113,7 @@ func (p *program) commands() []*cli.Command {
 		proofCommand(p),
 		policyCommand(p),
 		addCommand(p),
+		group("upload", "List and cancel unfinished resumable uploads", uploadLsCommand(p), uploadCancelCommand(p)),
 		uploadURLCommand(p),
 		getCommand(p),
 		catCommand(p),

@@ -8,6 +8,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 )
 
 func uploadURLCommand(p *program) *cli.Command {
@@ -37,4 +39,40 @@ func uploadURLCommand(p *program) *cli.Command {
 			return printResult(&p.Screen, created, err, func(w io.Writer, u api.UploadURL) { fmt.Fprintln(w, u.URL) })
 		},
 	})
+}
+
+func uploadLsCommand(p *program) *cli.Command {
+	return p.withCSV(&cli.Command{
+		Name:  "ls",
+		Usage: "List unfinished resumable uploads",
+		Description: "Each reserves its size from the namespace's quota until it finishes, expires or is cancelled. Uploads on a peer " +
+			"that does not respond are omitted, and reserve nothing.\n\nExample:\n  cluster-ctl upload ls --namespace acme",
+		Flags: []cli.Flag{allNamespacesFlag("list the uploads of every namespace")},
+		Action: func(c *cli.Context) error {
+			if _, err := p.applyAllNamespaces(c); err != nil {
+				return err
+			}
+			return show.List(&p.Screen, p.cluster.Uploads(c.Context), show.UploadListing())
+		},
+	})
+}
+
+func uploadCancelCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "cancel",
+		Usage:     "Discard a resumable upload and free its quota",
+		ArgsUsage: "ID",
+		Description: "ID is shown by 'cluster-ctl upload ls'. An administrator must name the upload's namespace.\n\n" +
+			"Example:\n  cluster-ctl upload cancel --namespace acme ID",
+		Action: func(c *cli.Context) error {
+			id, err := oneArg(c, "upload ID")
+			if err != nil {
+				return err
+			}
+			err = p.cluster.CancelUpload(c.Context, client.UploadRef{ID: id})
+			return printResult(&p.Screen, map[string]string{"cancelled": id}, err, func(w io.Writer, _ map[string]string) {
+				fmt.Fprintf(w, "cancelled upload %s\n", show.Name(id))
+			})
+		},
+	}
 }

@@ -13,7 +13,10 @@ type ErrorBody = errorBody
 func Routes() []route.Route {
 	var out []route.Route
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
-		Uploads: struct{ Uploads }{}}
+		Uploads: struct {
+			Uploads
+			UploadLister
+		}{}}
 	config.OrbitDB = struct{ OrbitDB }{}
 	config.Events = struct{ Events }{}
 	config.Names = struct{ Names }{}

@@ -131,7 +131,7 @@ func (s *server) serve(w http.ResponseWriter, r *http.Request) {
 	if at := r.URL.EscapedPath(); at != "/" && strings.HasSuffix(at, "/") {
 		redirectSlash(rec, r)
 	} else {
-		s.router.ServeHTTP(rec, r)
+		s.router.ServeHTTP(rec, overrideMethod(r))
 	}
 }
 

@@ -54,7 +54,11 @@ func (s *server) usageReport(w http.ResponseWriter, r *http.Request, q *query) {
 		s.respondCSV(w, r, func(yield func(api.UsageReport, error) bool) { yield(report, err) })
 		return
 	}
-	report.Days = nonNil(report.Days)
+	var reserved map[string]uint64
+	if err == nil {
+		reserved, err = s.reservedBytes(r.Context())
+	}
+	report.Days, report.ReservedBytes = nonNil(report.Days), reserved[report.Namespace]
 	s.respond(w, r, report, err)
 }
 
@@ -73,6 +77,10 @@ func (s *server) usageReports(w http.ResponseWriter, r *http.Request, q *query) 
 func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.UsageReport, error] {
 	return func(yield func(api.UsageReport, error) bool) {
 		all, err := s.config.Tenancy.Namespaces(ctx)
+		var reserved map[string]uint64
+		if err == nil {
+			reserved, err = s.reservedBytes(ctx)
+		}
 		if err != nil {
 			yield(api.UsageReport{}, err)
 			return
@@ -85,7 +93,7 @@ func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.
 			if errors.Is(err, api.ErrNotFound) { // removed since it was listed
 				continue
 			}
-			report.Days = nonNil(report.Days)
+			report.Days, report.ReservedBytes = nonNil(report.Days), reserved[namespace.Name]
 			if !yield(report, err) || err != nil {
 				return
 			}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -28,6 +29,17 @@ type Uploads interface {
 // IsUploadURL reports whether r is for an upload URL. Such a request needs no credentials and may
 // come from any origin, because its handler checks the secret in the path.
 func IsUploadURL(r *http.Request) bool { return api.IsUploadURL(r.URL.Path) }
+
+// overrideMethod applies X-HTTP-Method-Override to a request of the tus protocol, for clients that
+// cannot send PATCH or DELETE. Other routes ignore it, so that it cannot bypass a proxy's rules.
+func overrideMethod(r *http.Request) *http.Request {
+	if r.URL.Path != "/uploads" && !strings.HasPrefix(r.URL.Path, "/uploads/") {
+		return r
+	}
+	r = r.WithContext(r.Context())
+	r.Method = cmp.Or(strings.ToUpper(r.Header.Get("X-HTTP-Method-Override")), r.Method)
+	return r
+}
 
 // Default and maximum time for which an upload URL is valid.
 const (
@@ -56,7 +68,7 @@ func (s *server) uploadOperations() []operation {
 	}
 	u := uploadAPI{s.responder, s.config.Uploads, s.now}
 	addErrors := withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge)
-	return []operation{
+	return append([]operation{
 		op("POST", "/upload-urls", u.createURL, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Creates a URL that adds content once, with the options given here and without other credentials. " +
@@ -78,14 +90,15 @@ func (s *server) uploadOperations() []operation {
 			Summary: "Lists the supported version and extensions of the [tus protocol](https://tus.io/protocols/resumable-upload) in headers."}),
 		op("POST", "/uploads", u.createResumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
-			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. " +
+			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes, and returns in `Location` its path, which every peer serves. " +
 				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
 			Params: append([]route.Param{filenameParam}, dagParams...), Sets: []route.Set{pinParams},
 			Status: http.StatusCreated, Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
 		op("HEAD", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
-			Summary: "Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.",
-			Status:  http.StatusOK, Errors: []api.Code{api.CodeNotFound}}),
+			Summary: "Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`. " +
+				"While the peer that stores an upload cannot be reached, requests about it get status 423 with the reason `unavailable`.",
+			Status: http.StatusOK, Errors: []api.Code{api.CodeNotFound}}),
 		op("PATCH", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
@@ -94,7 +107,7 @@ func (s *server) uploadOperations() []operation {
 		op("DELETE", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Discards a resumable upload. If it was added, its pin stays.", Errors: []api.Code{api.CodeNotFound}}),
-	}
+	}, s.uploadListOperations()...)
 }
 
 // ParseAddQuery parses the query string of POST /add, ignoring unknown parameters. Upload URLs and

@@ -42,3 +42,8 @@ func (f fakeUploads) ServeResumable(w http.ResponseWriter, r *http.Request, _ st
 	}
 	return nil
 }
+
+func (f fakeUploads) ListUploads(ctx context.Context, _ string) ([]api.Upload, error) {
+	return []api.Upload{{ID: "example", Namespace: "acme", Peer: peerA, Filename: "video.mp4", Size: 1 << 20, Offset: 1 << 10,
+		ExpiresAt: time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)}}, f.err(ctx)
+}

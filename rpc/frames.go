@@ -163,11 +163,17 @@ func frames[In, T any](ctx context.Context, c *Client, to peer.ID, service, meth
 // receive passes the frames of a stream to take until it returns false.
 func receive[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, in In,
 	timeout time.Duration, take func(Frame[T]) bool) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	requests := make(chan In, 1)
 	requests <- in
 	close(requests)
+	return exchange(ctx, c, to, service, method, requests, timeout, take)
+}
+
+// exchange is like receive for a stream of requests, which the caller must close.
+func exchange[In, T any](ctx context.Context, c *Client, to peer.ID, service, method string, requests chan In,
+	timeout time.Duration, take func(Frame[T]) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	replies := make(chan Frame[T])
 	done := make(chan error, 1)
 	go func() { done <- c.transport.Stream(ctx, to, service, method, requests, replies) }()

@@ -117,6 +117,7 @@ type Services struct {
 	Tracing Tracing // nil if tracing is off
 	Follows Follows // may be nil
 	Reads   Reads   // may be nil
+	Relay   Relay   // may be nil
 }
 
 // Reply carries a result or a coded error.

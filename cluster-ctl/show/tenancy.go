@@ -52,6 +52,9 @@ func usageAndQuota(u api.NamespaceUsage, q api.Quota) string {
 // UsageReport writes the current usage of a namespace, followed by one line per day.
 func UsageReport(w io.Writer, r api.UsageReport) {
 	fmt.Fprintf(w, "%s | %s\n", Name(r.Namespace), usageAndQuota(r.Usage, r.Quota))
+	if r.ReservedBytes > 0 {
+		fmt.Fprintf(w, "    unfinished uploads reserve %s; see 'cluster-ctl upload ls'\n", humanize.IBytes(r.ReservedBytes))
+	}
 	for _, day := range r.Days {
 		fmt.Fprintf(w, "    > %s : %d byte-hours (%s for 24 hours)\n", Name(day.Day), day.ByteHours, humanize.IBytes(day.ByteHours/24))
 	}

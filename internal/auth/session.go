@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hmac"
@@ -72,12 +73,14 @@ func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) 
 	return api.Caller{}, refuse(api.CodeUnauthorized, "unauthorized: the user was removed or the password has changed; log in again")
 }
 
-// Logout makes this peer refuse a session until the peer restarts.
-func (p *Policy) Logout(r *http.Request, session string) {
-	if caller, refusal := p.Resume(r, session); refusal == nil {
+// Logout makes this peer refuse a session until the peer restarts. It reports whether the session was valid.
+func (p *Policy) Logout(ctx context.Context, session string) bool {
+	caller, refusal := p.Resume(new(http.Request).WithContext(ctx), session)
+	if refusal == nil {
 		_, key, _ := p.openSession(session, p.shared.tokens.now())
 		p.shared.ended.add(key, caller.Principal(), p.shared.tokens.now())
 	}
+	return refusal == nil
 }
 
 // SessionCookie returns the name of the cookie that holds a session. It differs between clusters,

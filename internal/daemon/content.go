@@ -67,6 +67,7 @@ func (d *Daemon) contentReader(service *tenancy.Service) *content.Reader {
 }
 
 func (d *Daemon) startOverview(g *group) {
-	d.overview = overview.New(overview.Deps{Self: d.ID(), Cluster: d.cluster, Pinset: d.state, Raft: d.log, View: d.monitor.View, Wall: d.seams.Wall})
+	d.overview = overview.New(overview.Deps{Self: d.ID(), Cluster: d.cluster, Pinset: d.state, Raft: d.log, View: d.monitor.View,
+		HistoryOf: d.remote.History, Wall: d.seams.Wall})
 	g.start("overview", d.overview.Run)
 }

@@ -342,6 +342,7 @@ func (d *Daemon) openCluster() (err error) {
 		Tracing: d.rpcTracing(),
 		Follows: d.followLeader,
 		Reads:   reads,
+		Relay:   relayHandler{d},
 	}, d.roleOf)
 	return err
 }
@@ -363,6 +364,10 @@ func (d *Daemon) openAdder() (err error) {
 		Wall:       d.now,
 	}, adder.Config{})
 	d.uploads, err = upload.Open(upload.Deps{
+		Self:    d.ID(),
+		Members: d.members,
+		View:    d.monitor.Lookup,
+		Remote:  d.remote,
 		FS:      d.seams.FS,
 		Dir:     filepath.Join(d.opts.Dir, "uploads"),
 		Cluster: d.cluster,

@@ -16,7 +16,7 @@ const (
 	corsExposedHeaders = "Retry-After, X-Chunked-Output, X-Cluster-Index, X-Content-Length, X-Request-Id, X-Stream-End, X-Stream-Error, " +
 		"X-Cluster-Warning, X-Stream-Error-Code, X-Stream-Output, X-Total-Count, " +
 		"Location, Tus-Extension, Tus-Max-Size, Tus-Resumable, Tus-Version, Upload-Expires, Upload-Length, Upload-Metadata, " +
-		"Upload-Offset, X-Cluster-Cid, X-Cluster-Copies, X-Cluster-Size"
+		"Upload-Offset, X-Cluster-Cid, X-Cluster-Copies, X-Cluster-Ignored-Metadata, X-Cluster-Size"
 	corsMaxAge = "600" // seconds for which a browser caches a preflight response
 )
 

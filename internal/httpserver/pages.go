@@ -1,11 +1,13 @@
 package httpserver
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 // Pages is a web interface on the listener of an API. Its requests pass the Host and Origin checks and
@@ -15,6 +17,8 @@ type Pages struct {
 	Path string
 	// New returns the handler of the pages. api serves the API to the caller in a request's context.
 	New func(api http.Handler, sessions *Sessions) http.Handler
+	// LoggedOut, if set, is called with each session that a browser ends, to end it on the other peers.
+	LoggedOut func(ctx context.Context, session string)
 }
 
 // selects reports whether r is for the pages. A browser that opens the listener's root is sent there too.
@@ -24,8 +28,11 @@ func (p *Pages) selects(r *http.Request) bool {
 }
 
 func (g *guard) servePages(w http.ResponseWriter, r *http.Request) {
-	err := checkHost(g.auth.Policy(), r)
-	if err == nil {
+	policy := g.auth.Policy()
+	err := checkHost(policy, r)
+	// The browser knows its origin even if a proxy changes Host. That does not rule out DNS rebinding,
+	// so it suffices only where credentials are required.
+	if err == nil && (!policy.Required() || r.Header.Get("Sec-Fetch-Site") != "same-origin") {
 		err = g.api.checkOrigin(r)
 	}
 	if err != nil {
@@ -68,7 +75,10 @@ func (s *Sessions) Login(w http.ResponseWriter, r *http.Request, user, secret st
 // Logout ends the session of r and removes its cookie.
 func (s *Sessions) Logout(w http.ResponseWriter, r *http.Request) {
 	for _, cookie := range s.cookies(r) {
-		s.guard.auth.Policy().Logout(r, cookie.Value)
+		ended := s.guard.auth.Policy().Logout(r.Context(), cookie.Value)
+		if tell := s.guard.api.Pages.LoggedOut; ended && tell != nil {
+			tell(r.Context(), cookie.Value)
+		}
 	}
 	s.setCookie(w, r, "", -1)
 }
@@ -76,7 +86,7 @@ func (s *Sessions) Logout(w http.ResponseWriter, r *http.Request) {
 // setCookie sets a cookie that lasts until the browser closes. It outlives its session, so that on a
 // listener without users an expired token leads to the login page and not to full access.
 func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value string, maxAge int) {
-	http.SetCookie(w, &http.Cookie{Name: s.guard.auth.Policy().SessionCookie(), Value: value, Path: s.guard.api.Pages.Path,
+	http.SetCookie(w, &http.Cookie{Name: s.guard.auth.Policy().SessionCookie(), Value: value, Path: forwarded.CookiePath(r, s.guard.api.Pages.Path),
 		MaxAge: maxAge, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://")}) // a proxy may terminate TLS
 }

@@ -38,6 +38,14 @@ type counter struct {
 
 func newHistory() *history { return &history{hour: []api.Sample{}, day: []api.Sample{}} }
 
+// begin fills an empty history with the samples of another peer.
+func (h *history) begin(hour, day []api.Sample) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.hour = append(h.hour, hour[max(0, len(hour)-hourSamples):]...)
+	h.day = append(h.day, day[max(0, len(day)-daySamples):]...)
+}
+
 // record adds the sample that ends at wall. The first call only begins an interval.
 func (h *history) record(wall time.Time, pins uint64, views []api.PeerView) {
 	h.mu.Lock()

@@ -45,6 +45,8 @@ type Deps struct {
 	Raft    Raft
 	View    func() []api.PeerView // the state and last report of every peer
 	Wall    func() time.Time
+	// HistoryOf returns the history that another peer has recorded. It may be nil.
+	HistoryOf func(context.Context, peer.ID, api.HistoryRange) ([]api.Sample, error)
 }
 
 // Service answers health checks and overviews. It is safe for concurrent use.
@@ -66,6 +68,7 @@ func (s *Service) Run(ctx context.Context) error {
 	// The first interval begins with the first reports.
 	for len(s.deps.View()) == 0 && backoff.Sleep(ctx, firstViewPoll) {
 	}
+	s.inheritHistory(ctx)
 	backoff.Every(ctx, sampleInterval, func() {
 		s.history.record(s.deps.Wall(), s.deps.Pinset.Stats().Pins, s.deps.View())
 	})
@@ -83,7 +86,7 @@ const (
 
 // Overview returns the current summary of the cluster. It works without a leader.
 func (s *Service) Overview(ctx context.Context, span api.HistoryRange) (api.Overview, error) {
-	samples, err := s.history.samples(span)
+	samples, err := s.sharedHistory(ctx, span)
 	if err != nil {
 		return api.Overview{}, err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -32,6 +33,7 @@ type world struct {
 	tokens     map[string]api.StoredToken
 	namespaces map[string]api.Namespace
 	added      []addition
+	peers      []*testPeer                 // the members
 	beforePin  func(context.Context) error // may be nil
 }
 
@@ -86,7 +88,7 @@ func (w *world) Check(ctx context.Context, params api.AddParams, size uint64) er
 	if left, limited := n.BytesLeft(); limited && size > left {
 		return api.Errorf(api.CodeOverQuota, "no space left")
 	}
-	if params.Chunker == "none" {
+	if params.Chunker == "none" || len(params.HashFun) > 20 {
 		return api.Errorf(api.CodeInvalid, "invalid chunker")
 	}
 	return nil
@@ -141,17 +143,21 @@ func noise(n int) []byte {
 
 // testPeer serves the REST API. The header As names the caller's token, which is also its namespace.
 type testPeer struct {
-	t       *testing.T
-	world   *world
-	fs      *vfs.MemFS
-	free    uint64 // bytes of disk space
-	log     bytes.Buffer
-	service *Service
-	handler http.Handler
+	t         *testing.T
+	world     *world
+	id        peer.ID
+	downSince time.Time // zero while other peers can reach it
+	fs        *vfs.MemFS
+	free      uint64 // bytes of disk space
+	log       bytes.Buffer
+	service   *Service
+	handler   http.Handler
 }
 
 func (w *world) peer(t *testing.T) *testPeer {
 	p := &testPeer{t: t, world: w, fs: vfs.NewCrashableMem(), free: 1 << 40}
+	p.id = peer.ID(cidOf([]byte{byte(len(w.peers))}).Hash())
+	w.peers = append(w.peers, p)
 	p.open()
 	return p
 }
@@ -161,6 +167,7 @@ func (p *testPeer) open() {
 	logger := slog.New(slog.NewTextHandler(&p.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	var err error
 	p.service, err = Open(Deps{FS: p.fs, Dir: "/uploads", Cluster: p.world, Pinset: p.world, Adder: p.world, Parse: restapi.ParseAddQuery,
+		Self: p.id, Members: p.world.members, View: p.world.view, Remote: p.world,
 		DiskSpace: func() (uint64, uint64, error) { return p.free, 0, nil }, Logger: logger})
 	if err != nil {
 		p.t.Fatal(err)

@@ -2,11 +2,9 @@ package upload
 
 import (
 	"context"
-	"crypto/rand"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -17,17 +15,26 @@ import (
 // basePath precedes the ID in the path of a resumable upload.
 const basePath = "/uploads/"
 
-var errNoUpload = api.Errorf(api.CodeNotFound, "this peer has no such upload; an upload exists only on the peer that created it, "+
-	"and expires a day after its last write: start a new one")
+var errNoUpload = api.Errorf(api.CodeNotFound, "there is no such upload in this namespace: it was cancelled, its peer was removed, "+
+	"or it expired a day after its last write; start a new one")
 
 var errStopping = api.Errorf(api.CodeUnavailable, "this peer is stopping; resume the upload when it is back")
 
 // ServeResumable serves a request of the tus protocol as the caller in its context. id is empty for
 // the collection. If it returns an error, it has set only headers.
 func (s *Service) ServeResumable(w http.ResponseWriter, r *http.Request, id string) error {
-	ctx := r.Context()
 	w.Header().Set("Tus-Resumable", tusVersion)
-	x := &exchange{service: s, request: r, control: http.NewResponseController(w)}
+	if id != "" && s.store.find(id, s.ownerOf(r.Context())) == nil {
+		return s.relay(w, r, id)
+	}
+	// If the writer supports no deadline, another request for the upload waits.
+	return s.serveLocal(w, r, id, func() { _ = http.NewResponseController(w).SetReadDeadline(time.Now()) })
+}
+
+// serveLocal is ServeResumable for the uploads on this peer. interrupt ends a read of r's body.
+func (s *Service) serveLocal(w http.ResponseWriter, r *http.Request, id string, interrupt func()) error {
+	ctx := r.Context()
+	x := &exchange{service: s, request: r, interrupt: interrupt}
 	if id != "" {
 		var err error
 		if x.entry, err = s.acquire(ctx, id); err != nil {
@@ -79,8 +86,9 @@ func describe(h http.Header, r *http.Request, e *entry) {
 }
 
 // ownerOf identifies the caller's namespace.
-func (s *Service) ownerOf(ctx context.Context) owner {
-	name := api.CallerOf(ctx).In()
+func (s *Service) ownerOf(ctx context.Context) owner { return s.ownerNamed(api.CallerOf(ctx).In()) }
+
+func (s *Service) ownerNamed(name string) owner {
 	if name == api.DefaultNamespace {
 		return owner{Namespace: name}
 	}
@@ -98,46 +106,57 @@ func (s *Service) acquire(ctx context.Context, id string) (*entry, error) {
 	if err := e.lock(ctx); err != nil {
 		return nil, err
 	}
-	if s.store.find(id, o) == nil || !time.Now().Before(e.record.Expires) {
+	if s.store.find(id, o) == nil || !s.deps.Wall().Before(e.record.Expires) {
 		e.unlock()
 		return nil, errNoUpload
 	}
 	return e, nil
 }
 
-// create stores a new upload of size bytes and returns it locked. The options of its add come from
-// query, and from metadata for keys that query lacks.
+// create stores a new upload of size bytes and returns it locked. query has the options of its add.
 func (s *Service) create(ctx context.Context, size int64, query url.Values, metadata map[string]string) (*entry, error) {
-	for key, value := range metadata {
-		if !query.Has(key) {
-			query.Set(key, value)
-		}
-	}
 	r := record{owner: s.ownerOf(ctx), Size: size, Query: query.Encode(), Metadata: metadata}
 	if err := s.checkOptions(ctx, r.Query, uint64(size)); err != nil {
 		return nil, err
 	}
-	s.creating.Lock()
-	defer s.creating.Unlock()
-	if err := s.checkReservation(r); err != nil {
+	e := newEntry(newID(s.deps.Self), r)
+	e.tryLock()
+	earlier, err := s.reserve(e)
+	if err != nil {
 		return nil, err
 	}
-	e := newEntry(strings.ToLower(rand.Text()), r)
-	e.tryLock()
-	if err := s.store.create(e); err != nil {
+	// Ask the others only now, so that of two uploads created at once on two peers, one sees the other.
+	if namespace, _ := s.deps.Pinset.Namespace(r.Namespace); namespace.Quota.MaxBytes > 0 {
+		others, _ := s.askOthers(ctx, api.UploadQuery{Namespace: r.Namespace})
+		for _, other := range others {
+			earlier += other.Size
+		}
+	}
+	if err := s.checkReservation(r, earlier); err != nil {
+		s.store.remove(e)
+		e.unlock()
 		return nil, err
 	}
 	return e, nil
 }
 
-// checkReservation fails if the upload and the namespace's other unfinished uploads exceed its
-// remaining quota. The adder checked that before, but others may have been created since.
-func (s *Service) checkReservation(r record) error {
+// reserve stores a new upload, and returns the bytes that its namespace had reserved on this peer before.
+func (s *Service) reserve(e *entry) (earlier uint64, err error) {
+	s.creating.Lock()
+	defer s.creating.Unlock()
+	earlier = s.store.reservedBy(e.record.owner)
+	if err := s.checkReservation(e.record, earlier); err != nil {
+		return 0, err
+	}
+	return earlier, s.store.create(e)
+}
+
+// checkReservation fails if an upload and the bytes that others reserve exceed the remaining quota.
+func (s *Service) checkReservation(r record, reserved uint64) error {
 	namespace, _ := s.deps.Pinset.Namespace(r.Namespace)
-	left, limited := namespace.BytesLeft()
-	if reserved := s.store.reservedBy(r.owner); limited && reserved+uint64(r.Size) > left {
+	if left, limited := namespace.BytesLeft(); limited && reserved+uint64(r.Size) > left {
 		return api.Errorf(api.CodeOverQuota, "the upload needs %d bytes, but namespace %s has %d left, of which unfinished resumable "+
-			"uploads reserve %d; finish or delete those, or have max-bytes raised", r.Size, r.Namespace, left, reserved)
+			"uploads reserve %d; finish or cancel those ('cluster-ctl upload ls'), or have max-bytes raised", r.Size, r.Namespace, left, reserved)
 	}
 	return nil
 }

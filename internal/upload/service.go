@@ -3,12 +3,14 @@ package upload
 import (
 	"context"
 	"crypto/rand"
+	"io"
 	"log/slog"
 	"mime/multipart"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
@@ -37,6 +39,12 @@ type Adder interface {
 	Check(ctx context.Context, params api.AddParams, size uint64) error
 }
 
+// Remote reaches the uploads on other peers.
+type Remote interface {
+	RelayUpload(ctx context.Context, to peer.ID, request api.UploadRequest, body io.Reader) (api.UploadResponse, error)
+	Uploads(ctx context.Context, to peer.ID, q api.UploadQuery) ([]api.Upload, error)
+}
+
 // Deps holds the dependencies of a Service.
 type Deps struct {
 	FS      vfs.FS
@@ -44,6 +52,10 @@ type Deps struct {
 	Cluster Cluster
 	Pinset  Pinset
 	Adder   Adder
+	Self    peer.ID
+	Members func() []peer.ID
+	View    func(peer.ID) (api.PeerView, bool) // whether a member is down, and for how long
+	Remote  Remote
 	// Parse parses the parameters of an add from a query string, and ignores unknown ones.
 	Parse func(query string) (api.AddParams, error)
 	// DiskSpace returns the free and total bytes of the disk of Dir. If nil, the system is asked.

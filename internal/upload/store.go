@@ -177,7 +177,7 @@ func (s *store) insert(e *entry) {
 
 // save durably replaces the record of e and extends its life. The caller must have locked e.
 func (s *store) save(e *entry, r record) error {
-	r.Expires = time.Now().UTC().Add(lifetime)
+	r.Expires = s.deps.Wall().UTC().Add(lifetime)
 	data, err := json.Marshal(r)
 	if err == nil {
 		err = atomicfile.Replace(s.deps.FS, s.path(e.id+recordSuffix), data)
@@ -242,6 +242,20 @@ func (s *store) find(id string, o owner) *entry {
 	return nil
 }
 
+// selected returns the records that q selects, by ID.
+func (s *store) selected(q api.UploadQuery) map[string]record {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	records := map[string]record{}
+	for id, e := range s.uploads {
+		inScope := q.Namespace == api.AllNamespaces || q.Namespace == e.record.Namespace
+		if inScope && (q.UploadID == id || q.UploadID == "" && e.record.Root == nil) {
+			records[id] = e.record
+		}
+	}
+	return records
+}
+
 func (s *store) reservedBy(o owner) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,7 +264,7 @@ func (s *store) reservedBy(o owner) uint64 {
 
 // sweep removes the expired uploads and the results beyond maxFinished, unless they are in use.
 func (s *store) sweep() {
-	now, finished := time.Now(), 0
+	now, finished := s.deps.Wall(), 0
 	var stale []*entry
 	s.mu.Lock()
 	newestFirst := func(a, b *entry) int { return b.record.Expires.Compare(a.record.Expires) }

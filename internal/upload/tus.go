@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,13 +27,14 @@ const maxMetadataBytes = 8 << 10
 // the exchange as its data store and its upload. Locking, timeouts and the add are left to the
 // Service, which gets the response before the client does.
 type exchange struct {
-	service *Service
-	request *http.Request
-	control *http.ResponseController
+	service   *Service
+	request   *http.Request
+	interrupt func() // ends a read of the request's body
 
-	entry    *entry // locked; nil until a POST has created it
-	complete bool   // the request brought the last byte
-	err      error  // error from the store, kept because tusd would drop its API code
+	entry    *entry   // locked; nil until a POST has created it
+	ignored  []string // keys of the metadata that were not taken as options
+	complete bool     // the request brought the last byte
+	err      error    // error from the store, kept because tusd would drop its API code
 }
 
 // serve passes the request to tusd and returns its response. Protocol errors are in that response;
@@ -56,12 +58,18 @@ func (x *exchange) serve(id string) (*response, error) {
 	defer cancel()
 	r := x.request.Clone(ctx)
 	r.URL.Path = id
-	r.Header.Del("X-HTTP-Method-Override") // the route table has decided the method
+	r.Header.Del("X-HTTP-Method-Override")                                    // the route table has decided the method
+	if r.Method == http.MethodDelete && r.Header.Get("Tus-Resumable") == "" { // any REST client may cancel
+		r.Header.Set("Tus-Resumable", tusVersion)
+	}
 	out := &response{header: http.Header{}}
 	handler.ServeHTTP(out, r)
 	if r.Method == http.MethodOptions {
 		out.status = http.StatusNoContent
 		out.header.Set("Tus-Extension", handler.SupportedExtensions()+",expiration")
+	}
+	if len(x.ignored) > 0 {
+		out.header.Set(api.HeaderIgnoredMetadata, strings.Join(x.ignored, ", "))
 	}
 	return out, x.err
 }
@@ -74,7 +82,9 @@ func (x *exchange) NewUpload(_ context.Context, info tusd.FileInfo) (tusd.Upload
 	case r.Header.Get("Upload-Concat") != "": // tusd would ignore it, and each part would be pinned
 		x.err = api.Errorf(api.CodeUnsupported, "Upload-Concat is not supported; turn off parallel uploads in the client")
 	default:
-		x.entry, x.err = x.service.create(r.Context(), info.Size, r.URL.Query(), info.MetaData)
+		query := r.URL.Query()
+		x.ignored = x.service.mergeMetadata(r.Context(), query, info.MetaData)
+		x.entry, x.err = x.service.create(r.Context(), info.Size, query, info.MetaData)
 	}
 	return x, x.err
 }
@@ -91,7 +101,7 @@ func (x *exchange) GetInfo(context.Context) (tusd.FileInfo, error) {
 // WriteChunk implements tusd.Upload. tusd has checked the offset, and ends src cleanly if the
 // connection breaks, so the bytes up to there are kept.
 func (x *exchange) WriteChunk(_ context.Context, offset int64, src io.Reader) (written int64, err error) {
-	x.entry.setInterrupt(func() { _ = x.control.SetReadDeadline(time.Now()) }) // if unsupported, the other request waits
+	x.entry.setInterrupt(x.interrupt)
 	defer x.entry.setInterrupt(nil)
 	written, x.err = x.service.store.write(x.entry, src)
 	if x.err == nil && offset+written == x.entry.record.Size {
@@ -158,8 +168,15 @@ func (p *response) send(w http.ResponseWriter) {
 		code, p.status = api.CodeUnavailable, api.CodeUnavailable.HTTPStatus()
 		message += "; get the offset with HEAD and continue from there"
 	}
+	sendError(w, p.status, code, message)
+}
+
+// sendError writes an error of the REST API with a status that need not be its code's. The length lets
+// a proxy pass it on while the request's body is still being discarded.
+func sendError(w http.ResponseWriter, status int, code api.Code, message string) {
+	body, _ := json.Marshal(map[string]any{"code": status, "message": message, "reason": code}) // always encodes
 	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(p.status)
-	// A write fails only if the client has disconnected.
-	_ = json.NewEncoder(w).Encode(map[string]any{"code": p.status, "message": message, "reason": code})
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))
+	w.WriteHeader(status)
+	_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 }
