@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/verifcid"
 	"github.com/ipfs/go-cid"
@@ -12,7 +13,6 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 )
 
 // recentBlocks is how many CIDs each of the sets sink.recent and sink.older holds. A block in
@@ -30,7 +30,7 @@ type sink struct {
 	plan     plan
 	placed   bool
 	minimum  int // replicas that the pin requires
-	checked  int // len(failures) when replaceable last looked for replacement peers
+	checked  int // len(failures) when replace last looked for replacement peers
 	targets  []*target
 	failures []failure
 	batch    []api.Block
@@ -40,6 +40,9 @@ type sink struct {
 	meter    *meter // nil if the add is not charged to a namespace
 	recent   map[string]struct{}
 	older    map[string]struct{}
+
+	streaming bool        // batch is not the first
+	waiting   atomic.Bool // the add is waiting for a destination
 }
 
 type failure struct {
@@ -132,21 +135,18 @@ func (s *sink) place(ctx context.Context) error {
 	}
 	s.placed = true
 	for _, id := range peers {
-		s.targets = append(s.targets, s.adder.openTarget(ctx, id))
+		s.open(ctx, id)
 	}
 	return s.check(ctx)
 }
 
 func (s *sink) flush(ctx context.Context) error {
-	if len(s.batch) == 0 {
-		return nil
+	if err := s.beginStreaming(ctx); err != nil {
+		return err
 	}
-	for _, t := range s.targets {
-		select {
-		case t.batches <- s.batch:
-		case <-t.done:
-		case <-ctx.Done():
-			return fmt.Errorf("send blocks: %w", context.Cause(ctx))
+	for _, t := range slices.Clone(s.targets) {
+		if err := s.await(ctx, t, t.batches); err != nil {
+			return err
 		}
 	}
 	s.batch, s.bytes = nil, 0
@@ -157,45 +157,21 @@ func (s *sink) flush(ctx context.Context) error {
 // are fewer than the pin's minimum replicas.
 func (s *sink) check(ctx context.Context) error {
 	s.targets = slices.DeleteFunc(s.targets, func(t *target) bool {
-		select {
-		case <-t.done:
-		default:
+		if !t.ended() {
 			return false
 		}
 		if t.err != nil && ctx.Err() == nil {
-			s.failures = append(s.failures, failure{t.peer, t.err})
-			s.adder.deps.Logger.Warn("add continues without a failed peer", "peer", t.peer, "error", t.err)
+			s.fail(t.peer, t.err)
 		}
 		return t.err != nil
 	})
-	if len(s.targets) >= s.minimum || ctx.Err() == nil && s.replaceable(ctx) {
+	if len(s.targets) >= s.minimum || ctx.Err() == nil && s.replace(ctx) {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("send blocks: %w", context.Cause(ctx))
 	}
 	return s.tooFewError()
-}
-
-// replaceable reports whether enough other peers can fetch the content from the remaining
-// destinations once it is pinned. It is false if a destination ran out of space: the size of the
-// upload is unknown, and an add that fits nowhere must fail before it is pinned.
-func (s *sink) replaceable(ctx context.Context) bool {
-	cluster := s.adder.deps.Cluster
-	if _, waits := cluster.(writeack.Cluster); !waits || len(s.targets) == 0 || s.plan.params.NoPin || s.diskFull() {
-		return false
-	}
-	if s.checked > 0 && s.checked == len(s.failures) {
-		return true
-	}
-	options := s.plan.options()
-	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
-	spares, _, err := writeack.Spares(ctx, cluster, options, s.working(), s.failed())
-	if err != nil {
-		s.adder.deps.Logger.Warn("cannot find a replacement for a peer that failed during an add", "error", err)
-	}
-	s.checked = len(s.failures)
-	return len(s.targets)+len(spares) >= s.minimum
 }
 
 func (s *sink) diskFull() bool {
@@ -234,19 +210,35 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	if err := s.place(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.flush(ctx); err != nil {
-		return nil, err
+	for slices.ContainsFunc(s.targets, func(t *target) bool { return !t.sealed }) { // repeats for replacements
+		if err := s.sendLast(ctx); err != nil {
+			return nil, err
+		}
 	}
-	for _, t := range s.targets {
-		close(t.batches)
-	}
-	for _, t := range s.targets {
-		<-t.done
-	}
-	if err := s.check(ctx); err != nil {
-		return nil, err
-	}
+	s.batch = nil
 	return s.working(), nil
+}
+
+// sendLast sends the last batch to the destinations that lack it, and waits for all.
+func (s *sink) sendLast(ctx context.Context) error {
+	for _, t := range slices.Clone(s.targets) {
+		if t.sealed {
+			continue
+		}
+		if len(s.batch) > 0 {
+			if err := s.await(ctx, t, t.batches); err != nil {
+				return err
+			}
+		}
+		close(t.batches)
+		t.sealed = true
+	}
+	for _, t := range slices.Clone(s.targets) {
+		if err := s.await(ctx, t, nil); err != nil {
+			return err
+		}
+	}
+	return s.check(ctx)
 }
 
 func (s *sink) working() (ids []peer.ID) {

@@ -21,11 +21,16 @@ type target struct {
 	done    chan struct{}       // closed once the destination is flushed, or has failed and is closed
 	err     error               // valid after done; nil if the peer has every block
 	close   func() (broke bool) // closes a flushed destination
+
+	cancel       context.CancelCauseFunc
+	unresponsive chan error // receives failed probes while the sink waits for this target
+	sealed       bool       // batches is closed
 }
 
 // openTarget starts a target. It ends when batches is closed, on the first error, or when ctx is cancelled.
 func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
-	t := &target{peer: id, batches: make(chan []api.Block, a.queueLength()), done: make(chan struct{})}
+	t := &target{peer: id, batches: make(chan []api.Block, a.queueLength()), done: make(chan struct{}), unresponsive: make(chan error)}
+	ctx, t.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(t.done)
 		t.err = t.run(ctx, a.deps.Open, a.config.StallTimeout)
@@ -34,7 +39,7 @@ func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
 }
 
 func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (Destination, error), stall time.Duration) error {
-	ctx, cancel := context.WithCancelCause(ctx)
+	cancel := t.cancel
 	// Cancelling the context unblocks a stalled destination.
 	stallTimer := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%w for %v", errStalled, stall)) })
 	defer stallTimer.Stop()
@@ -55,6 +60,15 @@ func (t *target) run(ctx context.Context, open func(context.Context, peer.ID) (D
 	}
 	t.close = func() bool { defer cancel(nil); return destination.Close() }
 	return nil
+}
+
+func (t *target) ended() bool {
+	select {
+	case <-t.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // release waits for the target, closes its destination, and reports whether the peer still had

@@ -178,16 +178,18 @@ type Deps struct {
 	Tracker    Tracker
 	Node       Node
 	Remote     Remote
-	Reads      agreement.Reads               // makes consistent reads cheaper; optional
-	Key        crypto.PrivKey                // signs storage proofs; nil disables them
-	Addresses  func() []multiaddr.Multiaddr  // this peer's dialable addresses, without /p2p
-	Connected  func(peer.ID) bool            // reports whether a peer is connected or can be on demand; optional
-	Term       func() (term, leaders uint64) // the Raft term and the number of leaders seen; optional
-	Backup     func() api.BackupReport       // state of scheduled backups; nil if there are none
-	Conditions func() []api.Condition        // alerts of this peer's components; optional
-	Guard      collecting.Guard              // delays GC while unfinished pins may need the blocks; optional
-	Logger     *slog.Logger
-	Wall       func() time.Time // this peer's wall clock; nil means time.Now
+	Reads      agreement.Reads              // makes consistent reads cheaper; optional
+	Key        crypto.PrivKey               // signs storage proofs; nil disables them
+	Addresses  func() []multiaddr.Multiaddr // this peer's dialable addresses, without /p2p
+	Connected  func(peer.ID) bool           // reports whether a peer is connected or can be on demand; optional
+	// Unresponsive reports whether a peer has stopped answering pings. It is optional.
+	Unresponsive func(peer.ID) bool
+	Term         func() (term, leaders uint64) // the Raft term and the number of leaders seen; optional
+	Backup       func() api.BackupReport       // state of scheduled backups; nil if there are none
+	Conditions   func() []api.Condition        // alerts of this peer's components; optional
+	Guard        collecting.Guard              // delays GC while unfinished pins may need the blocks; optional
+	Logger       *slog.Logger
+	Wall         func() time.Time // this peer's wall clock; nil means time.Now
 	// Expedite asks the leader's log to send the entries up to index to some peers without delay, and
 	// Demand asks for this peer's. Both are optional, and matter only for learners.
 	Expedite func(index uint64, to []peer.ID)
@@ -241,7 +243,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger,
 		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
-		Connected: deps.Connected, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
+		Connected: deps.Connected, Unresponsive: deps.Unresponsive, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
 	others := peers.New(peerDeps)
 	clock := others.NewClock()
 	deps.Wall = clock.Agreed // only the health reports use this peer's own clock

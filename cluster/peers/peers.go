@@ -34,15 +34,16 @@ type Raft interface {
 
 // Deps are the dependencies of Peers and Clock.
 type Deps struct {
-	Self      peer.ID
-	State     *state.Pinset
-	Raft      Raft
-	Monitor   Monitor
-	Addresses func() []multiaddr.Multiaddr // this peer's dialable addresses, without /p2p
-	Connected func(peer.ID) bool           // reports whether a peer is connected or can be on demand; optional
-	Timeout   time.Duration                // limits a call to another peer
-	Wall      func() time.Time             // the wall clock
-	Logger    *slog.Logger
+	Self         peer.ID
+	State        *state.Pinset
+	Raft         Raft
+	Monitor      Monitor
+	Addresses    func() []multiaddr.Multiaddr // this peer's dialable addresses, without /p2p
+	Connected    func(peer.ID) bool           // reports whether a peer is connected or can be on demand; optional
+	Unresponsive func(peer.ID) bool           // reports whether a peer has stopped answering pings; optional
+	Timeout      time.Duration                // limits a call to another peer
+	Wall         func() time.Time             // the wall clock
+	Logger       *slog.Logger
 }
 
 // Peers is this peer's view of the cluster's members.
@@ -108,11 +109,14 @@ func (c *Peers) Drained() []peer.ID {
 	return slices.DeleteFunc(c.Members(), func(id peer.ID) bool { return !c.Draining(id) })
 }
 
-// Reachable returns an error if a member is down or a call to it timed out recently.
+// Reachable returns an error if a member is down or unresponsive, or a call to it timed out recently.
 func (c *Peers) Reachable(member peer.ID) error {
 	if view, ok := c.View(member); ok && view.State == api.PeerDown {
 		return api.Errorf(api.CodeUnavailable, "the peer has been down since %s: %s",
 			view.Since.UTC().Format(time.RFC3339), view.Absence().Text())
+	}
+	if c.deps.Unresponsive != nil && c.deps.Unresponsive(member) {
+		return api.Errorf(api.CodeUnavailable, "the peer does not answer pings")
 	}
 	if since, timedOut := c.timeouts.get(member); timedOut {
 		return api.Errorf(api.CodeUnavailable, "a call to the peer timed out at %s, so it is skipped for %s from then",

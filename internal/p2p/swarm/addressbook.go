@@ -23,11 +23,14 @@ import (
 // members. If dialing fails, it requests the address from another member: the stored records are
 // useless when both peers have moved, and only a leader can update them.
 type AddressBook struct {
+	liveness
 	self      peer.ID
 	known     func() ([]api.Member, error)
 	contacts  func(known []api.Member) map[peer.ID]bool
 	used      func() map[peer.ID]bool // the members dialed or called since the last call
 	down      func(peer.ID) bool      // the leader has marked the member down
+	up        func(peer.ID) bool      // the member is up and has reported to the current leader
+	transfers func(peer.ID) bool      // see carriesBlocks
 	add       func(api.Member)
 	forget    func(peer.ID)
 	connected func(peer.ID) bool
@@ -40,12 +43,14 @@ type AddressBook struct {
 
 	mu    sync.Mutex
 	links map[peer.ID]*link
+	cut   []api.Condition // see Conditions
 }
 
 // link is the state of the connection to one member.
 type link struct {
 	addrs   []multiaddr.Multiaddr // as last added to the peerstore
 	usedAt  time.Time             // only Run's goroutine uses it
+	cutAt   time.Time             // since when the member is up and unreachable; like usedAt
 	contact bool
 	dialing bool
 	failed  bool // the last dial failed
@@ -61,6 +66,12 @@ func NewAddressBook(t *Trust, h host.Host, g *Gater, members locator, c Cluster)
 			return contacts
 		},
 		down: func(id peer.ID) bool { view, _ := c.View(id); return view.State == api.PeerDown },
+		up: func(id peer.ID) bool {
+			view, _ := c.View(id)
+			return view.State == api.PeerUp && !view.Report.Wall.IsZero()
+		},
+		liveness:  liveness{signs: &g.signs, ping: func(ctx context.Context, id peer.ID) error { return ping(ctx, h, id) }},
+		transfers: func(id peer.ID) bool { return carriesBlocks(h, id) },
 		add: func(m api.Member) {
 			// The connection manager closes non-members' connections first.
 			h.ConnManager().Protect(m.ID, memberTag)
@@ -93,10 +104,10 @@ const (
 	maxDials        = 32
 )
 
-// Reaches reports whether a member is connected, or is dialed only on demand and has not failed.
+// Reaches reports whether a member is connected and responds, or is dialed only on demand and has not failed.
 func (b *AddressBook) Reaches(id peer.ID) bool {
 	if b.connected(id) {
-		return true
+		return !b.Unresponsive(id)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -115,7 +126,9 @@ func (b *AddressBook) Run(ctx context.Context) error {
 			return err
 		}
 		contacts, used := b.contacts(known), b.used()
-		for _, l := range b.update(known) {
+		links := b.update(known)
+		b.checkLinks(ctx, links, round, &dials)
+		for _, l := range links {
 			if !b.maintain(l.member, l.link, contacts[l.member.ID], used[l.member.ID]) {
 				continue
 			}
@@ -164,6 +177,7 @@ func (b *AddressBook) update(known []api.Member) []memberLink {
 		for id := range b.links {
 			if !slices.ContainsFunc(known, func(m api.Member) bool { return m.ID == id }) {
 				b.forget(id)
+				b.signs.states.Delete(id)
 				delete(b.links, id)
 			}
 		}

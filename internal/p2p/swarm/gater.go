@@ -26,6 +26,7 @@ type Gater struct {
 	trust atomic.Pointer[Trust] // nil until SetTrust
 	conns *iplimit.Set[network.Conn]
 	usage usage // for the AddressBook
+	signs signs // likewise
 }
 
 // NewGater returns a Gater. It admits every connection until SetTrust tells it who the members are.

@@ -63,6 +63,7 @@ func Open(c Config) (host.Host, error) {
 	}
 	options = append(options, limits...)
 	if c.Traffic != nil {
+		c.Traffic.gater = c.Gater
 		options = append(options, libp2p.BandwidthReporter(c.Traffic))
 	}
 	if c.Gater != nil {
@@ -127,7 +128,10 @@ func Transports(m api.Member) []multiaddr.Multiaddr {
 
 // Traffic counts the swarm's bandwidth by protocol; the zero value is ready to use. It does not
 // count per peer, because non-members can create any number of IDs.
-type Traffic struct{ metrics.BandwidthCounter }
+type Traffic struct {
+	metrics.BandwidthCounter
+	gater *Gater // is told who has sent data; may be nil
+}
 
 // LogSentMessageStream implements metrics.Reporter.
 func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
@@ -135,7 +139,10 @@ func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
 }
 
 // LogRecvMessageStream implements metrics.Reporter.
-func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
+func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, from peer.ID) {
+	if size > 0 && t.gater != nil {
+		t.gater.signs.hear(from)
+	}
 	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
 }
 

@@ -1,0 +1,160 @@
+package adder
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/writeack"
+)
+
+const (
+	// probeInterval is how often an add that waits for its destinations checks that they respond.
+	probeInterval = 250 * time.Millisecond
+	// spareInterval is the pause after a search for a peer to replace an unresponsive one.
+	spareInterval = time.Second
+)
+
+// open adds a destination, and watches it if it is another peer.
+func (s *sink) open(ctx context.Context, id peer.ID) {
+	t := s.adder.openTarget(ctx, id)
+	s.targets = append(s.targets, t)
+	if s.adder.deps.Probe != nil && id != s.adder.deps.Self {
+		go s.watch(ctx, t)
+	}
+}
+
+// watch tells await when a destination does not respond, until the destination or ctx is done.
+func (s *sink) watch(ctx context.Context, t *target) {
+	for backoff.Sleep(ctx, probeInterval) && !t.ended() {
+		if !s.waiting.Load() {
+			continue
+		}
+		if err := s.adder.deps.Probe(ctx, t.peer); err != nil && ctx.Err() == nil {
+			select {
+			case t.unresponsive <- err:
+				backoff.Sleep(ctx, spareInterval)
+			default:
+			}
+		}
+	}
+}
+
+// await waits until queue, which may be nil, has taken the current batch, or t is done or dropped.
+func (s *sink) await(ctx context.Context, t *target, queue chan<- []api.Block) error {
+	s.waiting.Store(true)
+	defer s.waiting.Store(false)
+	for {
+		select {
+		case queue <- s.batch:
+			return nil
+		case <-t.done:
+			return nil
+		case err := <-t.unresponsive:
+			if s.drop(ctx, t, err) {
+				return nil
+			}
+		case <-ctx.Done():
+			return fmt.Errorf("send blocks: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// drop gives up an unresponsive destination if the add can succeed without it. Otherwise the
+// destination keeps its StallTimeout in which to recover.
+func (s *sink) drop(ctx context.Context, t *target, cause error) bool {
+	var others []peer.ID
+	failed := s.failed()
+	for _, other := range s.targets {
+		if other == t || other.ended() && other.err != nil {
+			failed = append(failed, other.peer)
+		} else {
+			others = append(others, other.peer)
+		}
+	}
+	if len(others) < s.minimum {
+		possible := s.canResend() || len(others) > 0 && s.canRefetch()
+		if !possible || len(others)+len(s.spares(ctx, others, failed)) < s.minimum {
+			return false
+		}
+	}
+	s.targets = slices.DeleteFunc(s.targets, func(other *target) bool { return other == t })
+	s.fail(t.peer, cause)
+	t.cancel(cause)
+	go t.release() // a write to a full connection can outlast its context
+	return true
+}
+
+func (s *sink) fail(id peer.ID, err error) {
+	s.failures = append(s.failures, failure{id, err})
+	s.adder.deps.Logger.Warn("add continues without a failed peer", "peer", id, "error", err)
+}
+
+// canResend reports whether a new destination can still get every block, and may fare better than
+// those that failed.
+func (s *sink) canResend() bool {
+	return !s.streaming && !slices.ContainsFunc(s.failures, func(f failure) bool { return api.CodeOf(f.err) != api.CodeUnavailable })
+}
+
+// canRefetch reports whether other peers can fetch the content from the destinations once it is
+// pinned. It is false if a destination ran out of space: the size of the upload is unknown, and an
+// add that fits nowhere must fail before it is pinned.
+func (s *sink) canRefetch() bool {
+	_, waits := s.adder.deps.Cluster.(writeack.Cluster)
+	return waits && !s.plan.params.NoPin && !s.diskFull()
+}
+
+// replace reports whether other peers make up for the failed destinations: by fetching from the
+// remaining ones, or else as new destinations, which it opens.
+func (s *sink) replace(ctx context.Context) bool {
+	refetch := len(s.targets) > 0 && s.canRefetch()
+	if !refetch && !s.canResend() {
+		return false
+	}
+	if refetch && s.checked > 0 && s.checked == len(s.failures) {
+		return true
+	}
+	s.checked = len(s.failures)
+	spares, missing := s.spares(ctx, s.working(), s.failed()), s.minimum-len(s.targets)
+	if len(spares) < missing {
+		return false
+	}
+	if !refetch {
+		for _, id := range spares[:missing] {
+			s.open(ctx, id)
+		}
+	}
+	return true
+}
+
+// spares returns other peers with which the working ones reach the minimum, as far as there are any.
+func (s *sink) spares(ctx context.Context, working, failed []peer.ID) []peer.ID {
+	options := s.plan.options()
+	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
+	spares, _, err := writeack.Spares(ctx, s.adder.deps.Cluster, options, working, failed)
+	if err != nil {
+		s.adder.deps.Logger.Warn("cannot find a replacement for a peer that failed during an add", "error", err)
+	}
+	return spares
+}
+
+// beginStreaming makes sure that some destination responds before the first batch is discarded.
+// From then on a replacement can get the content only from another destination.
+func (s *sink) beginStreaming(ctx context.Context) error {
+	deps := s.adder.deps
+	for !s.streaming && deps.Probe != nil && !slices.Contains(s.working(), deps.Self) {
+		if err := deps.Probe(ctx, s.targets[0].peer); err == nil || ctx.Err() != nil || !s.drop(ctx, s.targets[0], err) {
+			break
+		}
+		if err := s.check(ctx); err != nil {
+			return err
+		}
+	}
+	s.streaming = true
+	return nil
+}

@@ -1,0 +1,71 @@
+package swarm
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
+)
+
+const (
+	// idleCheckRounds is the number of rounds between pings to the neighbours. Pinging all contacts
+	// would make a voter's work grow with the cluster.
+	idleCheckRounds = 5
+	// cutAfter is how long a member must be unreachable and up before an alert is raised. The leader
+	// suspects a failed peer sooner.
+	cutAfter = 6 * time.Second
+	// maxLinkAlerts limits the alerts of one peer, which all its reports carry.
+	maxLinkAlerts = 8
+)
+
+// checkLinks sends one round's pings in goroutines of pings, and updates the list of cut links.
+func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round int, pings *sync.WaitGroup) {
+	var neighbours map[peer.ID]bool
+	if round%idleCheckRounds == 0 {
+		ids := make([]peer.ID, len(links))
+		for i, l := range links {
+			ids[i] = l.member.ID
+		}
+		neighbours = ring.Neighbours(b.self, ids)
+	}
+	var cut []api.Condition
+	for _, l := range links {
+		id := l.member.ID
+		switch {
+		case b.Unresponsive(id) && !b.down(id), neighbours[id] && b.connected(id):
+			pings.Go(func() { _ = b.check(ctx, id) }) // Unresponsive has the result
+		case b.transfers(id): // show that this peer is alive, although the member's pings are stuck behind its blocks
+			pings.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, addressInterval)
+				defer cancel()
+				_ = b.ping(ctx, id) // no answer is needed
+			})
+		}
+		switch {
+		case b.Reaches(id) || !b.up(id):
+			l.link.cutAt = time.Time{}
+		case l.link.cutAt.IsZero():
+			l.link.cutAt = time.Now()
+		case time.Since(l.link.cutAt) >= cutAfter && len(cut) < maxLinkAlerts:
+			cut = append(cut, api.Condition{Name: api.AlertLink, Subject: id.String(),
+				Message: "this peer cannot reach " + cmp.Or(l.member.Name, id.String()) + ", which is up, so it cannot write or read there. " +
+					"Open the cluster port (cluster.listen, 9096) between the machines, and check cluster.announce"})
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cut = cut
+}
+
+// Conditions returns an alert for each unreachable member that keeps reporting to the leader.
+func (b *AddressBook) Conditions() []api.Condition {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.cut)
+}
