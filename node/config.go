@@ -148,7 +148,8 @@ type Config struct {
 	ShutdownTimeout time.Duration
 	// Lend, if set, requests blocks from the cluster member that runs the given IPFS node. It yields
 	// the blocks that the member has, verified against their CIDs, and ends with an error if the
-	// request fails. If it is nil, Fetch uses only bitswap.
+	// request fails, with the code not_found if the member is known to be down. If it is nil,
+	// Fetch uses only bitswap.
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 	// Nearby, if set, returns the members' IPFS nodes that Fetch prefers, such as those in the same zone.
 	Nearby func() []peer.ID

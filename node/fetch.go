@@ -80,6 +80,8 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 	}
 	if err = f.run(ctx); err == nil {
 		err = f.checkMaxSize()
+	} else if ctx.Err() != nil {
+		err = f.unlessDenied(withCause(ctx, err))
 	}
 	if err == nil {
 		err = f.waitRateLimit(ctx, 0)
@@ -128,6 +130,8 @@ type fetch struct {
 	buffered  *bufferGauge
 	base      *basePin // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
 	stalled   bool     // a bitswap session has stalled
+	denied    bool     // every member has denied having the pending blocks, and none has arrived since
+	supplier  peer.ID  // the member that a search has just found, or ""
 
 	missing     []cid.Cid          // not requested yet
 	unavailable []cid.Cid          // blocks that none of the cluster members tried could supply
@@ -175,9 +179,9 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 		f.open.bitswapPeers.restore(append(idsOf(f.holders), f.node.peers.memberIDs()...))
 		if stalls >= f.node.config.StallLimit {
-			return api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
+			return f.unlessDenied(api.Errorf(api.CodeUnavailable, "no connected peer sent block %s within %s%s",
 				f.missing[0], time.Duration(stalls)*f.node.config.StallTimeout,
-				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after))
+				f.node.peers.unadmittedHint(f.holders)).Because(api.ReasonOfSilence(after)))
 		}
 		f.node.logger.Debug("fetch stalled; retrying", "cid", f.root, "missing", len(f.missing), "stalls", stalls)
 		f.node.peers.connect(ctx, f.open, f.holders)

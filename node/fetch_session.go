@@ -44,6 +44,9 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 		from = f.node.members.LastResort
 	}
 	source := from(idsOf(f.holders), f.node.peers.memberIDs())
+	if f.supplier != "" {
+		source, f.supplier = f.node.members.Only(f.supplier), ""
+	}
 	if source == nil {
 		return nil
 	}
@@ -60,13 +63,16 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 //
 //   - nil when nothing is pending, or when rest has reported over fetchWindow unavailable blocks;
 //   - errStalled when no block arrived for StallTimeout;
-//   - errNextRound when again fires, or when the fetch must call awaitPermit.
+//   - errNextRound when again fires, when a search has found a member with the blocks, or when
+//     the fetch must call awaitPermit.
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(parent)
 	arrivals := make(chan blocks.Block, arrivalBuffer)
 	defer f.buffered.reset()
 	requests := newRequestGroup(source, arrivals, rest, f.buffered)
 	defer requests.running.Wait()
+	search := memberSearch{fetch: f, enabled: again != nil}
+	defer search.running.Wait()
 	defer cancel()
 	defer f.requeue()
 	stall := time.NewTimer(f.node.config.StallTimeout)
@@ -80,6 +86,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout) // the rate limit may have delayed the request
+			search.postpone()
 		}
 		if len(f.pending) == 0 || len(f.unavailable) > fetchWindow {
 			return nil
@@ -90,6 +97,13 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 				return err
 			}
 			stall.Reset(f.node.config.StallTimeout)
+			search.postpone()
+		case <-search.due:
+			search.start(ctx)
+		case found := <-search.result:
+			if err := f.useFinding(ctx, found); err != nil {
+				return err
+			}
 		case unsent := <-rest:
 			f.markUnavailable(unsent)
 		case <-stall.C:
@@ -165,6 +179,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 		return err
 	}
 	f.node.counters.addFetched(wanted)
+	f.denied = false
 	for _, b := range wanted {
 		if err := f.walk.Visit(b); err != nil {
 			return err

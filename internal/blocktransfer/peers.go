@@ -31,13 +31,13 @@ type Peers struct {
 }
 
 // FromNode fetches blocks from the cluster peer that runs the given IPFS node, and yields those of
-// wanted that it has.
+// wanted that it has. The error code is not_found if that peer is down.
 func (p Peers) FromNode(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	if from := p.ByNode(node); from != "" {
 		return p.fetch(ctx, from, wanted)
 	}
 	return func(yield func(blocks.Block, error) bool) {
-		yield(nil, api.Errorf(api.CodeUnavailable, "IPFS node %s belongs to no available peer", node))
+		yield(nil, api.Errorf(api.CodeNotFound, "IPFS node %s belongs to no available peer", node))
 	}
 }
 

@@ -153,7 +153,7 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 	case status.AttemptCount == 0:
 		return status.Status == api.StatusPinQueued && holder.Report.FreeBytes < minFree && age >= queuedOnFull && j.full()
 	case status.Reason != api.ReasonNoProviders && status.Reason != api.ReasonNoProgress && status.Reason != api.ReasonIncomplete:
-		return false // the failure is the holder's; the content may still be available
+		return false // the holder failed or a member did not answer; the content may still be available
 	case before.stalled && status.Blocks <= before.blocks:
 		return true
 	case failed:
@@ -162,10 +162,12 @@ func (j *stallChecker) stalledOn(holder api.PeerView, status api.PinInfoShort, b
 	return j.searching(holder, status)
 }
 
-// searching reports whether a running attempt has received no block although all members are up.
+// searching reports whether a running attempt has received no block although all members are up
+// and the holder reaches them.
 func (j *stallChecker) searching(holder api.PeerView, status api.PinInfoShort) bool {
 	received := status.LastBlockAt != nil && !status.LastBlockAt.Before(status.Timestamp)
-	return status.Status == api.StatusPinning && !received && ageOf(holder, status) >= retryGrace && j.allUp >= fairAttempt
+	return status.Status == api.StatusPinning && !received && ageOf(holder, status) >= retryGrace && j.allUp >= fairAttempt &&
+		!slices.ContainsFunc(holder.Report.Conditions, func(c api.Condition) bool { return c.Name == api.AlertLink })
 }
 
 func ageOf(holder api.PeerView, status api.PinInfoShort) time.Duration {

@@ -14,7 +14,8 @@ import (
 )
 
 // RequestFunc requests blocks from the member that runs the given IPFS node. It yields those that
-// the member has, verified and in any order. An error ends the request.
+// the member has, verified and in any order. An error ends the request. Its code is not_found if
+// the member is known to be down.
 type RequestFunc func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 
 const (
