@@ -67,6 +67,7 @@ func TestUnreachableHolderDoesNotBlock(t *testing.T) {
 		o := &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: &lopsided{answers: "here"}}}
 		n := &peerManager{logger: slog.New(slog.DiscardHandler)}
 		at := []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/1")}
+		n.members = map[peer.ID]peer.AddrInfo{"gone": {}, "here": {}}
 		began := time.Now()
 		n.connect(t.Context(), o, []peer.AddrInfo{{ID: "gone", Addrs: at}, {ID: "here", Addrs: at}})
 		if !connected(o, "here") || time.Since(began) > 0 {
@@ -75,7 +76,7 @@ func TestUnreachableHolderDoesNotBlock(t *testing.T) {
 	})
 }
 
-// All origins of a pin are dialled in turn, with backoff. A members-only node does not dial
+// All origins of a pin are dialled together, after the other holders, with backoff. A members-only node does not dial
 // non-members, and origins never bypass the address filters.
 func TestOriginsAreDialled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -86,8 +87,10 @@ func TestOriginsAreDialled(t *testing.T) {
 		dial := func(c Config, lasts time.Duration) map[peer.ID]int {
 			h, filters := &lopsided{}, multiaddr.NewFilters()
 			filters.AddFilter(net.IPNet{IP: net.IPv4(10, 0, 0, 0).To4(), Mask: net.CIDRMask(8, 32)}, multiaddr.ActionDeny)
-			n := &peerManager{config: c, logger: slog.New(slog.DiscardHandler)}
-			end := n.dialOrigins(t.Context(), &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}}, origins)
+			n := newPeerManager(c, slog.New(slog.DiscardHandler), "self")
+			n.setMembers([]peer.AddrInfo{{ID: "member"}})
+			end := n.dialOrigins(t.Context(), &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}},
+				append([]peer.AddrInfo{{ID: "member"}}, origins...))
 			time.Sleep(lasts)
 			end()
 			if !filters.AddrBlocked(origins[0].Addrs[0]) {
@@ -98,10 +101,10 @@ func TestOriginsAreDialled(t *testing.T) {
 		if dialed := dial(Config{Public: true}, originDialDelay/2); len(dialed) != 0 {
 			t.Errorf("at once: %v", dialed)
 		}
-		if dialed := dial(Config{Public: true}, 10*time.Second); len(dialed) != len(origins) {
-			t.Errorf("in ten seconds: %v", dialed)
+		if dialed := dial(Config{Public: true}, 2*originDialDelay); len(dialed) != len(origins) {
+			t.Errorf("after the delay: %v", dialed)
 		}
-		if dialed := dial(Config{Public: true}, 2*time.Hour); dialed["a"] > 120 {
+		if dialed := dial(Config{Public: true}, 2*time.Hour); dialed["a"] > 130 {
 			t.Errorf("in two hours: %v", dialed)
 		}
 		if dialed := dial(Config{Admit: []peer.ID{"friend"}}, 10*time.Second); len(dialed) != 1 || dialed["friend"] == 0 {

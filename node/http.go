@@ -76,7 +76,12 @@ func (n *Node) serveRPC(w http.ResponseWriter, r *http.Request) {
 		kuborpc.NotFound(w)
 	case call.Name == "repo/gc" && r.Header.Get("Origin") == "" && r.Referer() == "":
 		n.serveGC(w, call.Request(r))
-	case call.Name == "swarm/connect" && n.refuseConnect(w, call.Request(r)):
+	case call.Name == "swarm/connect":
+		if r = call.Request(r); !n.refuseConnect(w, r) {
+			addrs := r.URL.Query()["arg"]
+			n.serveCommand(w, r, call)
+			n.introduce(addrs)
+		}
 	case call.By == kuborpc.Node:
 		n.serveCommand(w, call.Request(r), call)
 	case call.By == kuborpc.Cluster:

@@ -68,6 +68,9 @@ func (c Config) overlay(k *kubo.Config) {
 	k.Datastore.StorageGCWatermark = int64(c.GCWatermark)
 	k.Experimental.FilestoreEnabled, k.Experimental.UrlstoreEnabled = false, false
 	k.Version.SwarmCheckEnabled = kubo.False
+	// Send wants to every connected node. Kubo would skip those outside the LAN that have sent nothing
+	// yet, such as an origin or a client that has dialled a delegate.
+	k.Internal.Bitswap = &kubo.InternalBitswap{BroadcastControl: &kubo.BitswapBroadcastControl{Enable: kubo.False}}
 	if c.Public {
 		c.overlayPublic(k)
 	} else {
@@ -91,10 +94,6 @@ func (c Config) overlayNonPublic(k *kubo.Config) {
 	k.Swarm.RelayClient.Enabled = kubo.False
 	k.Swarm.Transports.Network.Relay = kubo.False
 	k.Internal.Libp2pForceReachability = kubo.NewOptionalString("private") // no AutoNAT probes
-	// Every connected peer is a member, so broadcast wants to all of them.
-	k.Internal.Bitswap = &kubo.InternalBitswap{
-		BroadcastControl: &kubo.BitswapBroadcastControl{Enable: kubo.False},
-	}
 }
 
 func (c Config) overlayPublic(k *kubo.Config) {
@@ -116,7 +115,6 @@ func (c Config) overlayPublic(k *kubo.Config) {
 	k.Swarm.EnableHolePunching = kubo.Default
 	k.Ipns.MaxCacheTTL = nil
 	k.Internal.Libp2pForceReachability = nil
-	k.Internal.Bitswap = nil
 }
 
 // onLoopback reports whether the node listens only on loopback addresses.

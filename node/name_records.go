@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -94,19 +92,10 @@ func (n *Node) DialOrigins(ctx context.Context, origins []multiaddr.Multiaddr) {
 		return
 	}
 	defer done()
-	var dials sync.WaitGroup
+	n.Connect(ctx, infos)
 	for _, info := range infos {
-		if info.ID != o.core.Identity && n.peers.admits(info.ID) {
-			dials.Go(func() {
-				if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok { // the origin may have restarted since a dial failed
-					s.Backoff().Clear(info.ID)
-				}
-				n.peers.dial(ctx, o, info)
-				awaitRoutingTable(ctx, o, info.ID)
-			})
-		}
+		awaitRoutingTable(ctx, o, info.ID)
 	}
-	dials.Wait()
 }
 
 // routingTableWait is how long after connecting a node may take to enter a DHT routing table. Some never do.

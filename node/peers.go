@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
@@ -36,7 +36,10 @@ type peerManager struct {
 	logger      *slog.Logger
 	changed     chan struct{} // capacity 1
 	demand      demand
-	idleTimeout time.Duration // how long a connection on demand outlasts its last use
+	idleTimeout time.Duration       // how long a connection on demand outlasts its last use
+	originDials *semaphore.Weighted // see maxOriginDials
+	dialing     sync.Map            // the origins being dialled
+	introduced  introductions
 
 	mu         sync.Mutex
 	self       peer.ID                   // "" until the repository exists
@@ -47,7 +50,7 @@ type peerManager struct {
 
 func newPeerManager(c Config, logger *slog.Logger, self peer.ID) *peerManager {
 	return &peerManager{config: c, logger: logger, self: self, changed: make(chan struct{}, 1),
-		demand: demand{added: make(chan struct{}, 1)}, idleTimeout: ring.IdleTimeout}
+		demand: demand{added: make(chan struct{}, 1)}, idleTimeout: ring.IdleTimeout, originDials: semaphore.NewWeighted(maxOriginDials)}
 }
 
 // Peer replaces the set of the cluster's nodes. The node stays connected to up to six of them, and
@@ -165,6 +168,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 			p.closeUnadmitted(o)
 			links.closeIdle()
 			links.dialIfIsolated(ctx)
+			p.dialIntroduced(ctx, o, &links.dials)
 			if links.noteWants() {
 				recheck = time.After(searchDelay)
 			}
@@ -189,9 +193,7 @@ func connected(o *openNode, id peer.ID) bool {
 // fetches. A simultaneous dial is enough to trigger the backoff: over TCP it yields one connection
 // on which both sides act as the client.
 func (p *peerManager) redial(ctx context.Context, o *openNode, info peer.AddrInfo) {
-	if s, ok := o.core.PeerHost.Network().(*swarm.Swarm); ok {
-		s.Backoff().Clear(info.ID)
-	}
+	clearBackoff(o, info)
 	p.dial(ctx, o, info)
 }
 
@@ -206,21 +208,20 @@ func (p *peerManager) dial(ctx context.Context, o *openNode, info peer.AddrInfo)
 	}
 }
 
-// connect tries to establish a connection to at least one holder, and returns as soon as there is one.
-// It dials nothing if one is a member that is no neighbour and can be reached through Config.Lend.
+// connect tries to connect to at least one holder that is a member, and returns as soon as it has.
+// It dials nothing if one is no neighbour and can be reached through Config.Lend.
 func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.AddrInfo) {
 	members, neighbours := p.topology()
 	var others []peer.AddrInfo
 	lends := false
 	for _, h := range holders {
-		if h.ID == o.core.Identity || h.ID == "" {
+		if _, member := members[h.ID]; !member || h.ID == o.core.Identity {
 			continue
 		}
 		if connected(o, h.ID) {
 			return
 		}
-		_, member := members[h.ID]
-		lends = lends || member && !neighbours[h.ID] && p.config.Lend != nil
+		lends = lends || !neighbours[h.ID] && p.config.Lend != nil
 		others = append(others, h)
 	}
 	if len(others) == 0 || lends {
@@ -244,47 +245,6 @@ func (p *peerManager) connect(ctx context.Context, o *openNode, holders []peer.A
 			return
 		}
 	}
-}
-
-const (
-	// originDialDelay is how long a fetch runs before it dials the pin's origins, the nodes outside the
-	// cluster that were named as having the content. Most were users' machines and are no longer online.
-	originDialDelay = time.Second
-	// maxOriginBackoff caps the delay between dials of origins. A fetch may wait for hours.
-	maxOriginBackoff = time.Minute
-)
-
-// dialOrigins repeatedly dials the holders that are not members, a few at a time, until end is
-// called. The connected members may not have the content yet, and then only the origins do.
-func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo) (end func()) {
-	members := p.memberSet()
-	origins := slices.DeleteFunc(slices.Clone(holders), func(h peer.AddrInfo) bool {
-		_, is := members[h.ID]
-		return is || h.ID == "" || h.ID == o.core.Identity || !p.admits(h.ID)
-	})
-	if len(origins) == 0 {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	var dials sync.WaitGroup
-	dials.Go(func() {
-		next := time.NewTimer(originDialDelay)
-		defer next.Stop()
-		for delay := dialTimeout; ; delay = min(delay+dialTimeout, maxOriginBackoff) {
-			select {
-			case <-next.C:
-			case <-ctx.Done():
-				return
-			}
-			n := min(len(origins), maxHolderDials)
-			for _, h := range origins[:n] {
-				dials.Go(func() { p.dial(ctx, o, h) })
-			}
-			origins = slices.Concat(origins[n:], origins[:n])
-			next.Reset(delay)
-		}
-	})
-	return func() { cancel(); dials.Wait() }
 }
 
 // connectHolder connects to a holder. If the holder is a neighbour that is responsible for dialling,

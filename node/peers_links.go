@@ -59,7 +59,6 @@ func (l *memberLinks) update() {
 			continue
 		}
 		exemptFromFilters(kubo.Filters, info)
-		// The tag also makes a public node's bitswap include the member in its broadcasts.
 		kubo.PeerHost.ConnManager().Protect(id, peering.ConnmgrTag)
 		if neighbours[id] && shouldDial(l.open, id) {
 			kubo.Peering.AddPeer(info)

@@ -68,6 +68,9 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
 	report.Restrictions = d.opts.Config.Restrictions()
+	if n, ok := d.node.(interface{ Introduced() []string }); ok {
+		report.Introduced = n.Introduced()
+	}
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)
 	return report

@@ -107,7 +107,7 @@ func (d *Daemon) startCore(g *group) error {
 		ConnectAll: d.opts.Config.ConnectAll,
 	}
 	if embedded, ok := d.node.(*node.Node); ok { // an external node stays connected to all
-		updater.StayConnected = embedded.StayConnected
+		updater.StayConnected, updater.SetIntroduced = embedded.StayConnected, embedded.SetIntroduced
 	}
 	g.start("peering", updater.Run)
 	g.start("declines", d.declines.Run)

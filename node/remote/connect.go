@@ -15,8 +15,6 @@ func (n *Node) Connect(ctx context.Context, nodes []peer.AddrInfo) {
 	}
 	defer done()
 	var dials sync.WaitGroup
-	for _, info := range nodes {
-		dials.Go(func() { n.peering.connectAny(ctx, []peer.AddrInfo{info}) })
-	}
+	n.peering.askOrigins(ctx, nodes, &dials)
 	dials.Wait()
 }

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -97,8 +98,14 @@ func (n *Node) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	if n.config.Elsewhere != nil {
 		read = n.config.Elsewhere()
 	}
+	members, origins := n.peering.split(holders)
+	var dials sync.WaitGroup
+	defer dials.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	n.peering.askOrigins(ctx, origins, &dials)
 	relayed := false
-	if read != nil && !n.peering.connectAny(ctx, holders) {
+	if read != nil && !n.peering.connectAny(ctx, members) {
 		relayed = n.relay(ctx, walk, read, progress) == nil
 	}
 	err = n.ensurePinned(ctx, pin, progress)

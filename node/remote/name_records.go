@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -63,5 +64,9 @@ func (n *Node) LookupTXT(ctx context.Context, name string) ([]string, error) {
 	return []string{"dnslink=" + found.Path}, nil
 }
 
-// DialOrigins does nothing: the peer leaves the connections of an external node to its operator, also for pins.
-func (n *Node) DialOrigins(context.Context, []multiaddr.Multiaddr) {}
+// DialOrigins tries once to connect the node to the origins, so that a lookup can ask them.
+func (n *Node) DialOrigins(ctx context.Context, origins []multiaddr.Multiaddr) {
+	if nodes, err := peer.AddrInfosFromP2pAddrs(origins...); err == nil {
+		n.Connect(ctx, nodes)
+	}
+}

@@ -29,6 +29,7 @@ const (
 type peering struct {
 	*conn
 	changed chan struct{} // capacity 1
+	origins originList
 
 	peersMu   sync.Mutex
 	wanted    []peer.AddrInfo
@@ -63,7 +64,9 @@ func (p *peering) Connected() []peer.ID {
 func (p *peering) run(ctx context.Context) {
 	again := time.NewTicker(dialInterval)
 	defer again.Stop()
+	defer p.unlistOrigins(context.WithoutCancel(ctx), 0)
 	for {
+		p.unlistOrigins(ctx, originLease)
 		p.refresh(ctx)
 		p.peersMu.Lock()
 		wanted, self := p.wanted, p.ID()

@@ -39,6 +39,8 @@ type Updater struct {
 	Logger   *slog.Logger
 	// StayConnected, if not nil, receives the nodes that would not connect to this peer's on demand.
 	StayConnected func([]peer.ID)
+	// SetIntroduced, if not nil, receives the outside nodes to which users have connected other members.
+	SetIntroduced func([]peer.AddrInfo)
 	// ConnectAll means that some members cannot dial this peer, although the leader may.
 	ConnectAll bool
 }
@@ -56,6 +58,9 @@ func (u Updater) Run(ctx context.Context) error {
 		changed := u.Monitor.Changed()
 		u.Monitor.WithView(func(views []api.PeerView) {
 			nodes.update(views, u.Members())
+			if u.SetIntroduced != nil {
+				u.SetIntroduced(u.introduced(views))
+			}
 			if u.StayConnected != nil && len(views) > 0 {
 				u.StayConnected(u.dependents(views))
 			}
@@ -90,6 +95,39 @@ func (u Updater) dependents(views []api.PeerView) (nodes []peer.ID) {
 		earlier := r.Workload == nil // an earlier leader drops it from all reports, which only costs connections
 		if i != at && r.IPFS != "" && (own.Undialable || u.ConnectAll || earlier && own.Report.IPFS < r.IPFS) {
 			nodes = append(nodes, r.IPFS)
+		}
+	}
+	return nodes
+}
+
+// introduced returns the nodes that the other members report as introduced.
+func (u Updater) introduced(views []api.PeerView) []peer.AddrInfo {
+	var addrs []multiaddr.Multiaddr
+	for i := range views {
+		for _, text := range views[i].Report.Introduced {
+			if addr, err := multiaddr.NewMultiaddr(text); err == nil && views[i].Report.Peer != u.Self {
+				addrs = append(addrs, addr)
+			}
+		}
+	}
+	return nodesAt(addrs)
+}
+
+// maxNodeAddrs is how many dead addresses of one node a dial gets through. libp2p reorders them, so
+// further ones could displace those that were named first.
+const maxNodeAddrs = 2 * api.MaxOrigins
+
+// nodesAt groups addresses by their peer IDs, in the order of first mention. It skips those without one.
+func nodesAt(addrs []multiaddr.Multiaddr) (nodes []peer.AddrInfo) {
+	for _, addr := range addrs {
+		info, err := peer.AddrInfoFromP2pAddr(addr)
+		if err != nil {
+			continue
+		}
+		if i := slices.IndexFunc(nodes, func(n peer.AddrInfo) bool { return n.ID == info.ID }); i < 0 {
+			nodes = append(nodes, *info)
+		} else if len(nodes[i].Addrs) < maxNodeAddrs {
+			nodes[i].Addrs = append(nodes[i].Addrs, info.Addrs...)
 		}
 	}
 	return nodes
@@ -172,12 +210,7 @@ func Holders(views []api.PeerView, self peer.ID, pin api.Pin) []peer.AddrInfo {
 		}
 		out = append(out, nodeAddrInfo(r))
 	}
-	for _, origin := range pin.Origins {
-		if info, err := peer.AddrInfoFromP2pAddr(origin); err == nil {
-			out = append(out, *info)
-		}
-	}
-	return out
+	return append(out, nodesAt(pin.Origins)...)
 }
 
 func sameNode(a, b peer.AddrInfo) bool {
