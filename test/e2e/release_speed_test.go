@@ -1,0 +1,82 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// BenchmarkAgainstRelease reports the speed of this tree as a multiple of the newest release's. Two
+// clusters of three take turns in short rounds, so that changes in the machine's speed affect both.
+// Requests go to all peers in turn, as through a load balancer.
+func BenchmarkAgainstRelease(b *testing.B) {
+	pin := func(p *testPeer, n uint64) error {
+		_, err := p.rest.Pin(p.t.Context(), inlineCid(p.t, 4, n), api.PinOptions{})
+		return err
+	}
+	add := func(size int) func(*testPeer, uint64) error {
+		return func(p *testPeer, n uint64) error {
+			var seed [32]byte
+			binary.BigEndian.PutUint64(seed[:], n)
+			content := make([]byte, size)
+			_, _ = rand.NewChaCha8(seed).Read(content) // cannot fail
+			_, err := p.addBytes(p.t.Context(), content, api.NewAddParams())
+			return err
+		}
+	}
+	for _, work := range []workload{
+		{"pin/clients=1", 1, 150, pin}, {"pin/clients=64", 64, 2000, pin},
+		{"add-16KiB/clients=1", 1, 30, add(16 << 10)}, {"add-16KiB/clients=16", 16, 240, add(16 << 10)},
+		{"add-16MiB/clients=1", 1, 3, add(16 << 20)},
+	} {
+		b.Run(work.name, func(b *testing.B) {
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, claimsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
+			ratios := make([]float64, 31)
+			for round := range ratios {
+				var took [2]time.Duration
+				for _, side := range []int{round % 2, 1 - round%2} {
+					took[side] = work.run(clusters[side], uint64(round))
+				}
+				ratios[round] = float64(took[0]) / float64(took[1])
+			}
+			slices.Sort(ratios)
+			b.ReportMetric(ratios[len(ratios)/4], "p25-ratio")
+			b.ReportMetric(ratios[len(ratios)/2], "p50-ratio")
+			b.ReportMetric(ratios[len(ratios)*3/4], "p75-ratio")
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+// workload is one round of requests. send makes the request with the number n.
+type workload struct {
+	name              string
+	clients, requests uint64
+	send              func(p *testPeer, n uint64) error
+}
+
+func (w workload) run(c *testCluster, round uint64) time.Duration {
+	var sent atomic.Uint64
+	var clients sync.WaitGroup
+	began := time.Now()
+	for range w.clients {
+		clients.Go(func() {
+			for n := sent.Add(1); n <= w.requests; n = sent.Add(1) {
+				if err := w.send(c.peers[int(n)%len(c.peers)], round*w.requests+n); err != nil {
+					c.t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	clients.Wait()
+	return time.Since(began)
+}
