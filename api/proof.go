@@ -57,6 +57,8 @@ type Challenge struct {
 	// From is the block at which sampling starts, so that the bottom of a very deep DAG can be reached.
 	// If it is undefined, sampling starts at Cid. Older versions ignore it.
 	From Cid `json:",omitempty"`
+	// Mode, if set and shallower than the pin, limits the proof to the depth of one namespace's claims.
+	Mode PinMode `json:",omitempty"`
 }
 
 // Root returns the block at which sampling starts.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -33,5 +34,17 @@ func TestQuotaBesideShallowerClaims(t *testing.T) {
 			w.pin("a", i, api.PinOptions{})
 			w.wantMaxSize(i, 1000)
 		}
+	})
+}
+
+// A pin by CID is charged what the holders measure, whatever another namespace's upload was charged.
+func TestSizeOfAnotherUploadIsNotCharged(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		defer w.lead()()
+		wantCode(t, "add", w.add("b", 1, 5000), "")
+		w.provide(1, 100)
+		w.pin("a", 1, api.PinOptions{})
+		time.Sleep(time.Second)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 100})
 	})
 }

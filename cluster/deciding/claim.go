@@ -67,7 +67,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		claim.Created, claim.Creator = old.Created, old.Creator
 	}
 	if req.Revision == 0 {
-		if err := checkClaimSize(ctx, by, set, own, options); err != nil {
+		if err := checkClaimSize(ctx, by, set, namespace.Name, own, options); err != nil {
 			return state.ClaimCommand{}, err
 		}
 	}

@@ -101,7 +101,7 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 	case added > 0:
 		return claims.Completed(claim, added)
 	}
-	if size := storedSize(ctx, by, set, mode, namespace.Quota.MaxBytes > 0); size > 0 && mode == api.ModeRecursive {
+	if size := storedSize(ctx, by, set, namespace.Name, mode, namespace.Quota.MaxBytes > 0); size > 0 && mode == api.ModeRecursive {
 		return claims.Completed(claim, size)
 	}
 	claim.Pending, claim.Bytes, claim.Limit = true, old.Bytes, claims.Limit(namespace, old.Bytes)
@@ -112,12 +112,13 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 }
 
 // storedSize returns the size in bytes of content that is already complete in the given mode, or 0.
-// If no claim records the size, it asks the holders, but only if query is set.
-func storedSize(ctx context.Context, by placer, set claims.Set, mode api.PinMode, query bool) uint64 {
+// If no claim of the namespace records the size, it asks the holders, but only if query is set. Another
+// namespace's size may be that of an upload with further blocks.
+func storedSize(ctx context.Context, by placer, set claims.Set, namespace string, mode api.PinMode, query bool) uint64 {
 	if set.Pin.Revision == 0 || set.Pin.Mode != mode {
 		return 0
 	}
-	for _, claim := range set.Claims {
+	for _, claim := range set.Of(namespace) {
 		if !claim.Pending && claim.Bytes > 0 && claim.Options.Mode == api.ModeRecursive {
 			return claim.Bytes
 		}
@@ -131,11 +132,11 @@ func storedSize(ctx context.Context, by placer, set claims.Set, mode api.PinMode
 
 // checkClaimSize rejects a new or lowered max-size that is below the size of the stored content.
 // own is the caller's previous pin of the CID.
-func checkClaimSize(ctx context.Context, by placer, set claims.Set, own api.Pin, options api.PinOptions) error {
+func checkClaimSize(ctx context.Context, by placer, set claims.Set, namespace string, own api.Pin, options api.PinOptions) error {
 	if options.MaxSize == 0 || own.MaxSize != 0 && options.MaxSize >= own.MaxSize {
 		return nil
 	}
-	if size := api.Bytes(storedSize(ctx, by, set, options.Mode, true)); size > options.MaxSize {
+	if size := api.Bytes(storedSize(ctx, by, set, namespace, options.Mode, true)); size > options.MaxSize {
 		return api.Errorf(api.CodeInvalid, "%s has size %s, which exceeds max-size %s; raise or omit max-size", set.Cid, size, options.MaxSize)
 	}
 	return nil

@@ -180,8 +180,8 @@ func (c *Decider) releasePredecessors(ctx context.Context, claim api.Claim) erro
 	return nil
 }
 
-// checkReplacement rejects marking claims as replaced by one that does not exist, for example because the
-// quota has just removed it. A retry, which finds the mark, passes.
+// checkReplacement rejects marking claims as replaced by one that does not exist, for example because it
+// has just expired. A retry, which finds the mark, passes.
 func (c *Decider) checkReplacement(selected []api.Claim, next api.ClaimID) error {
 	set, err := claims.Read(c.deps.State, next.Cid)
 	if _, exists := set.Find(selected[0].Namespace, next.Key); err != nil || exists || selected[0].ReplacedBy == next {

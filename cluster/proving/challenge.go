@@ -127,7 +127,9 @@ func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 					"peer", one.Peer, "cid", pin.Cid, "err", err)
 			}
 		}
-		p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)
+		if in.Mode == "" || result[i] == failed { // a proof of part of the pin does not clear a failure
+			p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)
+		}
 	}
 	return out, result, nil
 }

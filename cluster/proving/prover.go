@@ -88,6 +88,9 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if !exists || !pin.AllocatedTo(p.deps.Self) {
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeNotFound, "this peer does not hold %s", in.Cid)
 	}
+	if !in.Mode.Covers(pin.Mode) {
+		pin.Mode = in.Mode
+	}
 	status, err := p.statusOf(pin)
 	if err != nil || status.Status != api.StatusPinned {
 		return api.ChallengeAnswer{Status: status.Status}, err
@@ -132,7 +135,9 @@ func (p *Prover) statusOf(pin api.Pin) (status api.PinInfo, err error) {
 			return status, err
 		}
 	}
-	if status.Status == api.StatusPinned && !status.Mode.Covers(modeOf(pin)) {
+	if _, held := status.ShallowCopyOf(pin.Mode); held {
+		status.PinInfoShort = status.AtDepth(pin.Mode)
+	} else if status.Status == api.StatusPinned && !status.Mode.Covers(modeOf(pin)) {
 		status.Status = api.StatusPinQueued
 	}
 	return status, nil
@@ -158,6 +163,10 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 		return api.Proof{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset", in.Cid)
 	}
 	holders := slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
-	report, _, err := p.challenge(ctx, pin, api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}, holders)
+	sent := api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}
+	if !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
+		pin.Mode, sent.Mode = in.Mode, in.Mode
+	}
+	report, _, err := p.challenge(ctx, pin, sent, holders)
 	return report, err
 }

@@ -152,7 +152,9 @@ func (s *Service) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
 func (s *Service) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	namespace, err := s.inspectScope(ctx, in.Cid)
 	if err == nil && (namespace != api.DefaultNamespace || s.pinset.HasClaims()) {
-		_, err = s.cluster.AllocationIn(ctx, namespace, in.Cid)
+		var view api.Pin
+		view, err = s.cluster.AllocationIn(ctx, namespace, in.Cid)
+		in.Mode = view.Mode
 	}
 	if err != nil {
 		return api.Proof{}, err

@@ -97,7 +97,7 @@ func (r *Replacer) removeDone(ctx context.Context, replaced []api.Claim) error {
 		switch next, exists := set.Find(claim.Namespace, claim.ReplacedBy.Key); {
 		case !exists && !r.Claims.Restoring():
 			done = append(done, claim)
-		case exists && !next.Pending: // until its size is known, the quota may still remove the replacement
+		case exists && !next.Pending: // until its size is known, the replacement may exceed the quota
 			open, pins = append(open, replacement{claim, old, set.AsPin(next)}), append(pins, old, set.Pin)
 		}
 	}

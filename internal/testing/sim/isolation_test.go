@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
 // tight is a size limit that admits the root of a trial's DAG but not all of its leaves.
@@ -53,7 +54,7 @@ func neighbours() []behaviour {
 		{name: "direct, low priority", options: api.PinOptions{Mode: api.ModeDirect, Priority: api.PriorityLow}},
 		{name: "dead origins, high priority", deadOrigins: true, options: api.PinOptions{Priority: api.PriorityHigh}},
 		{name: "four replicas", options: replicas(4, 4)},
-		{name: "one expiring replica", options: replicas(1, 1), expireIn: 90 * time.Second},
+		{name: "one expiring replica", options: replicas(1, 1), expireIn: 40 * time.Second},
 	}
 }
 
@@ -222,7 +223,7 @@ func (c *Cluster) arrive(trials []trial) []trial {
 				refused[h.namespace] = !c.hold(h)
 			}
 		}
-		time.Sleep(20 * time.Second)
+		time.Sleep(4 * time.Second)
 	}
 	return slices.DeleteFunc(slices.Clone(trials), func(one trial) bool { return refused[one.shared.namespace] })
 }
@@ -230,17 +231,16 @@ func (c *Cluster) arrive(trials []trial) []trial {
 // A claim's copies, status, events and bill do not depend on another namespace's claim on its CID,
 // through GC, a drain, the loss of every holder in turn, and the other claim's removal.
 func TestIsolation(t *testing.T) {
-	for i, subject := range subjects() {
+	slow.Test(t)
+	impatient := func(cfg *pintracker.Config) { cfg.Patience, cfg.RetryMin = 6*time.Second, time.Hour }
+	for _, subject := range subjects() {
 		t.Run(subject.name, func(t *testing.T) {
-			if i > 0 {
-				slow.Test(t)
-			}
-			simulate(t, Options{Peers: 5}, func(c *Cluster) {
+			simulate(t, Options{Peers: 5, TuneTracker: impatient}, func(c *Cluster) {
 				all := c.newTrials(subject)
 				trials := c.arrive(all)
 				c.compare("at first", trials)
 				c.must(c.Origin.GC(context.Background(), nil))
-				time.Sleep(3 * time.Minute) // unfetchable pins stall
+				time.Sleep(10 * time.Second) // unfetchable pins fail
 				c.collectAll()
 				leaving := c.Follower()
 				c.must(c.requestDrain(api.DrainRequest{Peer: leaving.ID, Begin: true}, nil))
@@ -248,11 +248,11 @@ func TestIsolation(t *testing.T) {
 				c.compare("after a drain", trials)
 				for _, p := range c.others(leaving) {
 					p.Crash(0)
-					time.Sleep(30 * time.Second)
+					time.Sleep(18 * time.Second)
 					c.compare("without "+p.Name, trials)
 					p.Disk.Wipe()
 					c.Start(p)
-					time.Sleep(10 * time.Second)
+					time.Sleep(4 * time.Second)
 				}
 				for _, one := range all {
 					c.release(one.neighbour)
@@ -342,10 +342,27 @@ func TestNeighbourThatFitsNowhere(t *testing.T) {
 		own, neighbour := c.newHolding("a", subjects()[0], dag), c.newHolding("b", behaviour{}, dag)
 		c.hold(own)
 		c.hold(neighbour)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(3 * time.Minute)
 		pin, _, err := c.Leader().proc.Load().daemon.Pinset().Get(own.root().Cid)
 		c.must(err)
 		c.ByID(pin.Allocations[0]).Crash(0)
+		time.Sleep(time.Minute)
+		if seen := c.observe(own); seen.copies != 2 {
+			t.Errorf("INV-ISOLATED: %+v", seen)
+		}
+		c.release(neighbour)
+	})
+}
+
+// The block of a direct claim is checked and repaired although the deeper pin of its CID has failed.
+func TestShallowCopyIsRepaired(t *testing.T) {
+	simulate(t, Options{Peers: 2}, func(c *Cluster) {
+		dag := c.publishTree(0, true)
+		own, neighbour := c.newHolding("a", subjects()[0], dag), c.newHolding("b", behaviour{quota: tight}, dag)
+		c.hold(neighbour)
+		c.hold(own)
+		time.Sleep(5 * time.Second)
+		c.Follower().Disk.Damage(own.root().Cid)
 		time.Sleep(time.Minute)
 		if seen := c.observe(own); seen.copies != 2 {
 			t.Errorf("INV-ISOLATED: %+v", seen)
