@@ -281,6 +281,10 @@ func (n *Node) ipnsCluster() ipnssync.Cluster {
 	return ipnssync.Cluster{Logger: n.logger, Lookup: n.NameRecord, Wall: n.config.Wall, Has: func(id peer.ID) bool {
 		_, ok := n.peers.memberSet()[id]
 		return ok
+	}, HasOthers: func() bool {
+		members := n.peers.memberSet()
+		_, self := members[n.ID()]
+		return len(members) > 1 || len(members) == 1 && !self
 	}, Connect: func(ctx context.Context) {
 		if o := n.ops.current(); o != nil {
 			n.peers.connectAll(ctx, o)

@@ -57,6 +57,5 @@ func TestNameOnSeveralPeers(t *testing.T) {
 	point(a, "1")
 	point(a, "2")
 	b.Start()
-	d.WaitHealthy()
 	resolves("through a peer that missed two updates", last.Name, point(b, "3"))
 }

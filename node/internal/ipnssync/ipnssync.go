@@ -42,6 +42,8 @@ type message struct {
 type Cluster struct {
 	// Has reports whether a node belongs to the cluster. The router talks to no others.
 	Has func(peer.ID) bool
+	// HasOthers, if not nil, reports whether the cluster has a node besides this one.
+	HasOthers func() bool
 	// Connect, if not nil, tries to connect to all of the cluster's nodes. It bounds its own time.
 	Connect func(context.Context)
 	// Begin registers an incoming request. It fails if the node is closing.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
@@ -14,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // lookupTimeout bounds the search of the network for a name's last record.
@@ -75,9 +78,35 @@ func (n *Names) newest(ctx context.Context, name ipns.Name, known []byte) (newes
 	return newest
 }
 
+// connectTimeout is how long a node that has just started may take to reach another member.
+const connectTimeout = 3 * time.Second
+
+// awaitMember waits briefly for a connection to another member, which may have a newer record. It fails
+// if a public node then has no connection at all, so that nobody would see its record.
+func (n *Names) awaitMember(ctx context.Context) error {
+	if n.cluster.HasOthers == nil || !n.cluster.HasOthers() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	swarm := n.members.host.Network()
+	for !slices.ContainsFunc(swarm.Peers(), n.cluster.Has) {
+		if !backoff.Sleep(ctx, 20*time.Millisecond) {
+			break
+		}
+	}
+	if n.network != nil && len(swarm.Peers()) == 0 {
+		return errors.New("this IPFS node is connected to no other, so the name was not published; check its port (ipfs.swarm), or use another peer")
+	}
+	return nil
+}
+
 // last returns the name of a key and its newest record in the cluster or the network, if there is one.
 func (n *Names) last(ctx context.Context, key crypto.PrivKey) (name ipns.Name, record []byte, err error) {
 	id, err := peer.IDFromPrivateKey(key)
+	if err == nil {
+		err = n.awaitMember(ctx)
+	}
 	if err != nil {
 		return name, nil, err
 	}

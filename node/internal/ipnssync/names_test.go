@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
@@ -39,7 +40,9 @@ func must[T any](value T, err error) T {
 }
 
 // A node that has missed updates renews and continues the newest record, by the cluster's clock.
-func TestStaleKeyHolder(t *testing.T) {
+func TestStaleKeyHolder(t *testing.T) { synctest.Test(t, staleKeyHolder) }
+
+func staleKeyHolder(t *testing.T) {
 	const behind = 72 * time.Hour
 	ctx, dht := t.Context(), offline.NewOfflineRouter(dssync.MutexWrap(ds.NewMapDatastore()), ipns.Validator{})
 	key, _, _ := crypto.GenerateEd25519Key(nil) // cannot fail
@@ -71,5 +74,9 @@ func TestStaleKeyHolder(t *testing.T) {
 	publish(b, "5")
 	if got := publish(a, "6"); got.sequence != 5 || time.Until(got.expiry) < behind {
 		t.Errorf("the sixth record is %+v", got)
+	}
+	a.Names.cluster.HasOthers = func() bool { return true }
+	if a.Publish(ctx, key, last.value) == nil {
+		t.Error("a member without any connection reports success")
 	}
 }
