@@ -254,8 +254,12 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	return fetch(o.pin)
 }
 
-// userError returns the error shown to users, given the number of blocks received before the stall.
-func (s stallError) userError(received uint64) error {
+// userError returns the error shown to users, given the number of blocks received before the stall
+// and the error of the cancelled fetch.
+func (s stallError) userError(received uint64, cancelled error) error {
+	if api.ReasonOf(cancelled) == api.ReasonUnanswered {
+		return api.Errorf(api.CodeUnavailable, "%s: not all members have answered whether they have the content", s.Error()).Because(api.ReasonUnanswered)
+	}
 	text := s.Error() + ": no reachable peer has the content"
 	if received > 0 {
 		text = fmt.Sprintf("received %s, then none for %s: no reachable peer has the rest", english.Plural(int(received), "block", ""),
@@ -270,7 +274,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	defer o.fetch.cancel(nil)
 	err := f.fetchBlocks(fctx, o)
 	if stall := stallError(0); err != nil && errors.As(context.Cause(fctx), &stall) {
-		err = stall.userError(o.fetch.blocks.Load())
+		err = stall.userError(o.fetch.blocks.Load(), err)
 	}
 	outage := f.outage.caused(fctx, err) && o.fetch.blocks.Load() == 0 // if blocks had arrived, this fetch may have caused the outage, so count the attempt
 	cancelled := !f.reconciler.endFetch(o) || ctx.Err() != nil || outage

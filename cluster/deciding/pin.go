@@ -204,10 +204,37 @@ func (c *Decider) chooseHolders(ctx context.Context, req api.PinRequest, current
 		if len(added) == 0 {
 			return nil, api.Errorf(api.CodeConflict, "the peers that %s was added to have since been removed; add it again", req.Cid)
 		}
+		if req.Reallocate { // the writer cannot confirm a copy on these holders, even if the leader can
+			current.Allocations = slices.DeleteFunc(slices.Clone(current.Allocations), func(id peer.ID) bool { return slices.Contains(req.Failed, id) })
+		}
 		return c.fillUp(ctx, req, options, c.keepHolders(ctx, current, added, options)), nil
 	}
 	decision, err := by.place(ctx, c.newRepinRequest(ctx, by, current, req.Cid, options, have))
+	if err == nil && req.Keep && current.Revision == 0 && len(have)+len(options.UserAllocations) == 0 {
+		return c.withinReach(req, options, decision.Allocations), nil
+	}
 	return decision.Allocations, err
+}
+
+// withinReach returns other holders for a new pin if the peer that took the request reports a cut
+// link to each of the chosen ones. That peer may have the only copy, and may be waiting for theirs.
+func (c *Decider) withinReach(req api.PinRequest, options api.PinOptions, chosen []peer.ID) []peer.ID {
+	via, _ := c.deps.Peers.View(req.By.Via)
+	cut := map[peer.ID]bool{}
+	for _, condition := range via.Report.Conditions {
+		if condition.Name == api.AlertLink {
+			id, err := peer.Decode(condition.Subject)
+			cut[id] = err == nil
+		}
+	}
+	if slices.ContainsFunc(chosen, func(id peer.ID) bool { return !cut[id] }) {
+		return chosen
+	}
+	decision, err := c.Peers(cut).Place(c.newRequest(req.Cid, options, nil))
+	if err != nil || len(decision.Allocations) < len(chosen) || len(decision.Unmet) > 0 {
+		return chosen
+	}
+	return decision.Allocations
 }
 
 // successors returns the holders that can take an updated version of their pin. It omits lost and

@@ -274,6 +274,11 @@ func (d *Daemon) openMonitor() {
 		Logger:        d.loggerFor("monitor"),
 		Wall:          d.seams.Wall,
 	})
+	if d.host != nil {
+		d.addresses = swarm.NewAddressBook(d.trust, d.host, d.gater, d.remote,
+			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup, ConnectAll: d.opts.Config.ConnectAll})
+		d.alertSources = append(d.alertSources, d.addresses.Conditions)
+	}
 	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
 	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions, d.access().Conditions)
 	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
@@ -318,9 +323,7 @@ func (d *Daemon) openCluster() (err error) {
 		deps.Backup = d.backups.Report
 	}
 	if d.host != nil {
-		d.addresses = swarm.NewAddressBook(d.trust, d.host, d.gater, d.remote,
-			swarm.Cluster{Members: d.log.Members, Leader: d.log.Leader, View: d.monitor.Lookup, ConnectAll: d.opts.Config.ConnectAll})
-		deps.Connected = d.addresses.Reaches
+		deps.Connected, deps.Unresponsive = d.addresses.Reaches, d.addresses.Unresponsive
 	}
 	if d.cluster, err = cluster.New(d.clusterConfig(), deps); err != nil {
 		return err
@@ -350,10 +353,15 @@ func (d *Daemon) openCluster() (err error) {
 // openAdder builds the adder and the service for resumable uploads. The adder counts the quota that
 // unfinished uploads have reserved as used.
 func (d *Daemon) openAdder() (err error) {
+	var probe func(context.Context, peer.ID) error
+	if d.addresses != nil {
+		probe = d.addresses.Probe
+	}
 	d.adder = adder.New(adder.Deps{
 		Self:       d.ID(),
 		Cluster:    d.cluster,
 		Open:       d.openDestination,
+		Probe:      probe,
 		Lease:      d.node.Lease,
 		Block:      d.node.Block,
 		LocalBlock: d.node.LocalBlock,

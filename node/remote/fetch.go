@@ -94,6 +94,17 @@ func (n *Node) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	}
 	defer release()
 	defer n.temp.begin()()
+	if err := n.pinFrom(ctx, pin, walk, holders, progress); err != nil {
+		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
+	}
+	n.fetchedMu.Lock()
+	defer n.fetchedMu.Unlock()
+	n.fetched[pinKey(pin)] = true
+	return nil
+}
+
+// pinFrom makes the node pin content that the holders, the origins or any member have.
+func (n *Node) pinFrom(ctx context.Context, pin api.Pin, walk *dag.Walk, holders []peer.AddrInfo, progress func(blocks, bytes uint64)) error {
 	var read contract.Reading
 	if n.config.Elsewhere != nil {
 		read = n.config.Elsewhere()
@@ -104,26 +115,25 @@ func (n *Node) fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n.peering.askOrigins(ctx, origins, &dials)
-	relayed := false
+	relayed, denied := false, false
 	if read != nil && !n.peering.connectAny(ctx, members) {
-		relayed = n.relay(ctx, walk, read, progress) == nil
+		err := n.relay(ctx, walk, read, progress)
+		relayed, denied = err == nil, api.CodeOf(err) == api.CodeNotFound
 	}
-	err = n.ensurePinned(ctx, pin, progress)
+	err := n.ensurePinned(ctx, pin, progress)
 	if err != nil && read != nil && !relayed && api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil {
-		if walk, err = dag.NewWalk(c, pin.Mode.MaxDepth()); err == nil {
+		if walk, err = dag.NewWalk(pin.Cid.Cid, pin.Mode.MaxDepth()); err == nil {
 			err = n.relay(ctx, walk, read, progress)
 		}
 		if err == nil {
 			err = n.ensurePinned(ctx, pin, progress)
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("fetch %s: %w", c, withCause(ctx, err))
+	if err != nil && read != nil && !denied && ctx.Err() != nil { // a member may have the blocks (INV-LINKED)
+		err = withCause(ctx, err)
+		return api.Errorf(api.CodeOf(err), "%w", err).Because(api.ReasonUnanswered)
 	}
-	n.fetchedMu.Lock()
-	defer n.fetchedMu.Unlock()
-	n.fetched[pinKey(pin)] = true
-	return nil
+	return err
 }
 
 // relay copies the blocks of a pin that the node lacks from other peers to the node.
