@@ -121,3 +121,17 @@ func FuzzUpload(fuzz *testing.F) {
 		}
 	})
 }
+
+func TestPartOfACARIsNotShownAsAdded(t *testing.T) {
+	for _, out := range []api.AddedOutput{{Warning: "no root"}, {Cid: testCid(1), Missing: new(testCid(2)), Warning: "add the rest"}} {
+		f := newFixture(t)
+		f.routes["POST /add"] = func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			respondAll(out)(w, r)
+		}
+		p := f.send("POST", "/ui/upload", bytes.NewReader(uploadForm("car=on", "file@a.car")), "Content-Type", formType)
+		if page := p.Body.String(); p.Code != http.StatusOK || !strings.Contains(page, out.Warning) || strings.Contains(page, ">added<") {
+			t.Errorf("status %d: %s", p.Code, page)
+		}
+	}
+}

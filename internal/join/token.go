@@ -63,7 +63,7 @@ func (t Token) Local() bool {
 
 // ParseToken parses a join token. It fails if the token has expired by this machine's clock.
 func ParseToken(text string) (Token, error) {
-	body, ok := strings.CutPrefix(strings.TrimSpace(text), TokenPrefix)
+	body, ok := strings.CutPrefix(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")), TokenPrefix)
 	if !ok {
 		return Token{}, api.Errorf(api.CodeInvalid, "not a join token (it must start with %q); "+
 			"create one with 'cluster-service token create' on a cluster member", TokenPrefix)

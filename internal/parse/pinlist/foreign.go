@@ -30,8 +30,11 @@ func (r *Reader) retryForeign(text []byte, cause error) (line api.BulkLine, _ er
 	maps.DeleteFunc(own, func(key string, _ json.RawMessage) bool { return !isLineKey(key) })
 	t := table{header: slices.Sorted(maps.Keys(fields))}
 	references := findColumns(t.header, referenceColumns)
-	if len(own) == len(fields) || len(references) != 1 {
+	switch {
+	case len(own) == len(fields), fields["unpin"] != nil, len(references) == 0 && fields["type"] != nil:
 		return line, cause
+	case len(references) != 1:
+		return line, api.Errorf(api.CodeInvalid, `an object needs exactly one key for its CID, such as "cid"; its keys are %.300q`, strings.Join(t.header, ", "))
 	}
 	t.reference = references[0]
 	ignored, err := t.mapColumns()

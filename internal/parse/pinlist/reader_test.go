@@ -54,6 +54,7 @@ func read(in io.Reader) []string {
 
 // lists maps an input to the beginnings of the lines that read returns for it.
 var lists = map[string][]string{
+	`{"id":1,"name":"a"}`: {"1 error: an object needs exactly one key for its CID"},
 	`[{"id":"1","name":"a.png","cid":"$A","size":8},{"id":"2","cid":"$B"}]`: {`1 {"cid":"$A","name":"a.png"}`, `1 {"cid":"$B"}`, `warning: the key "id"`, `warning: the key "size"`},
 	`{"ipfs_pin_hash":"$A","fileName":"a","type":"image/png","replication":"2","expires":null}`: {
 		`1 {"cid":"$A","name":"a","replication_factor_min":2,"replication_factor_max":2}`, `warning: the key "type"`},
