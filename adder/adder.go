@@ -233,7 +233,11 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 		return im.run(ctx, upload)
 	}
 	stored := &storedBlocks{deps: &a.deps}
-	im := carImporter{plan: plan, readBlock: func(c cid.Cid) ([]byte, error) { return stored.read(ctx, c) }, put: put, emit: out.emit,
+	read := func(c cid.Cid) ([]byte, error) {
+		s.meter.beginCopying()
+		return stored.read(ctx, c)
+	}
+	im := carImporter{plan: plan, readBlock: read, put: put, emit: out.emit,
 		memory: out.memory, links: newLinkChecker(out.memory), byCid: make(map[cid.Cid]int)}
 	var err error
 	out.roots, err = im.run(upload)
@@ -296,7 +300,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written,
 				Size: s.meter.size(root.Cid.Cid), Keep: true}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
-				request.Allocations, request.Size = nil, 0
+				request.Allocations = nil
 			}
 			if plan.params.RequestID != "" {
 				// Each root needs its own request ID.

@@ -186,7 +186,7 @@ func describeParts(roots []api.AddedOutput, params api.AddParams) []api.AddedOut
 		case root.Missing != nil:
 			warning = incomplete(root.Missing.Cid) + "; add the remaining parts"
 		case !root.Cid.Defined(), root.Bytes > 0 && root.Cid.String() == placeholderRoot:
-			warning = "CAR has no root, so its blocks are not pinned; add the part with the root before the next garbage collection"
+			warning = "CAR has no root, so this add pins nothing; garbage collection keeps its blocks only if another part pins their root"
 		default:
 			continue
 		}

@@ -20,6 +20,8 @@ type meter struct {
 	nodes []meteredNode
 	bytes uint64             // total size of the distinct blocks received
 	sizes map[cid.Cid]uint64 // DAG size of each root; set by measure
+
+	copying bool // further blocks come from the cluster, not from the client
 }
 
 // meteredNode is a block that was received or linked to.
@@ -28,6 +30,7 @@ type meteredNode struct {
 	size     uint32
 	walk     uint32 // number of the last walk that counted the block
 	received bool
+	uploaded bool // the client sent it
 }
 
 // newMeter returns a meter that checks an add against quota, or nil if quota is nil.
@@ -51,7 +54,7 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := m.quota.check(ctx, m.bytes, 1); err != nil {
 		return err
 	}
-	if !m.quota.pins {
+	if m.nodes[at].uploaded = !m.copying; !m.quota.pins && !m.copying {
 		if err := m.quota.deps.Unpinned.Charge(m.quota.namespace, int64(len(data))); err != nil {
 			return err
 		}
@@ -105,7 +108,7 @@ func (m *meter) receive(at uint32, c cid.Cid, data []byte) error {
 	return nil
 }
 
-// measure computes the size of each root. It fails with api.CodeOverQuota unless all of them fit
+// measure computes the size of each complete root. It fails with api.CodeOverQuota unless all of them fit
 // the quota together, so that either all or none are pinned.
 func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 	if m == nil {
@@ -113,7 +116,7 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 	}
 	var total uint64
 	for _, root := range roots {
-		if _, measured := m.sizes[root.Cid.Cid]; measured {
+		if _, measured := m.sizes[root.Cid.Cid]; measured || root.Missing != nil {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -129,7 +132,28 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 			return err
 		}
 	}
-	return nil
+	return m.chargeUnpinned()
+}
+
+// chargeUnpinned counts the blocks of a CAR that no complete root needs, like those of an add without a pin.
+func (m *meter) chargeUnpinned() error {
+	var bytes int64
+	for _, node := range m.nodes {
+		if node.uploaded && node.walk == 0 {
+			bytes += int64(node.size)
+		}
+	}
+	if bytes == 0 || !m.quota.pins || !m.quota.car {
+		return nil
+	}
+	return m.quota.deps.Unpinned.Charge(m.quota.namespace, bytes)
+}
+
+// beginCopying marks the end of the blocks that the client sends.
+func (m *meter) beginCopying() {
+	if m != nil {
+		m.copying = true
+	}
 }
 
 // walk returns the size of the DAG below root. As in dag.Walk, each block counts once.

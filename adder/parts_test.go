@@ -15,6 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 func partParams() api.AddParams {
@@ -122,6 +123,23 @@ func TestTruncatedCARIsNoPart(t *testing.T) {
 			_, err := w.added(t.Context(), Config{}, multipart.NewReader(strings.NewReader(body), "x"), partParams())
 			if api.CodeOf(err) != api.CodeInvalid || len(w.pins) > 0 {
 				t.Errorf("%d bytes and %q: %v, %d pins", size, ending, err, len(w.pins))
+			}
+		}
+	}
+}
+
+// Parts count once against the limit of unpinned bytes, also when a later part copies them.
+func TestPartsCountAsUnpinned(t *testing.T) {
+	root, one, two := sample()
+	for _, noPin := range []bool{false, true} {
+		w := newTenant(api.Quota{MaxBytes: uint64(len(root.RawData()) + len("onetwo"))}, api.NamespaceUsage{})
+		a, params := w.adder(), partParams()
+		a.deps.Unpinned, params.NoPin = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 }), noPin
+		withPeers(a, []blocks.Block{root, one})
+		for i, car := range [][]byte{carOf(nil, root, one), carOf([]cid.Cid{root.Cid()}, two), carOf(nil, root)} {
+			err := a.Add(actingIn(t, "acme"), parts(t, part{"x", bytes.NewReader(car)}), params, func(api.AddedOutput) error { return nil })
+			if api.CodeOf(err) != []api.Code{"", "", api.CodeOverQuota}[i] {
+				t.Errorf("no-pin %v, part %d: %v", noPin, i, err)
 			}
 		}
 	}

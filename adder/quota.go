@@ -16,6 +16,7 @@ type quota struct {
 	deps      Deps
 	namespace string
 	pins      bool // the add pins its roots
+	car       bool // the upload may have blocks that its roots do not need
 }
 
 // consistentReader is a Cluster that can wait until the local pinset is current.
@@ -29,7 +30,7 @@ func (a *Adder) quotaOf(ctx context.Context, params api.AddParams) *quota {
 	if a.deps.Namespace == nil || namespace == api.DefaultNamespace || params.OnlyHash {
 		return nil
 	}
-	return &quota{deps: a.deps, namespace: namespace, pins: !params.NoPin}
+	return &quota{deps: a.deps, namespace: namespace, pins: !params.NoPin, car: params.Format == "car"}
 }
 
 // check fails with api.CodeOverQuota unless the namespace can take that many more bytes and roots.
