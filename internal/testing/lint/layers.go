@@ -13,7 +13,7 @@ type layer struct {
 }
 
 // common lists the packages that every layer may import.
-var common = []string{"api", "internal/parse/syntax", "internal/util/backoff"}
+var common = []string{"api", "internal/parse/syntax", "internal/share", "internal/util/backoff"}
 
 // with returns base and more as a new list.
 func with(base []string, more ...string) []string { return append(more, base...) }
@@ -82,7 +82,7 @@ var layers = []layer{
 	{pkg: "cluster/proving", may: with(useCase, "internal/proof"), why: whyUseCase},
 
 	{pkg: "restapi", may: []string{"internal/httpx", "internal/spool"}, why: whyHandler},
-	{pkg: "ipfsproxy", may: []string{"internal/httpx", "internal/spool", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
+	{pkg: "ipfsproxy", may: []string{"internal/dag", "internal/httpx", "internal/spool", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit"}, why: whyHandler},
@@ -127,6 +127,7 @@ var layers = []layer{
 	{pkg: "internal/readahead", may: []string{"node/contract", "internal/dag"}, why: whySupport},
 	{pkg: "internal/release", may: []string{"internal/version"}, why: whySupport},
 	{pkg: "internal/reserve", why: whySupport},
+	{pkg: "internal/share", why: whySupport},
 	{pkg: "internal/spool", why: whySupport},
 	{pkg: "internal/storage", may: storage, why: whySupport},
 	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
