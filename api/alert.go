@@ -24,6 +24,8 @@ type Alert struct {
 	Message  string     `json:"message"`             // description of the problem and how to fix it
 	LastGood *time.Time `json:"last_good,omitempty"` // time of the last successful backup, in backup alerts; nil if there was none
 	Subject  string     `json:"subject,omitempty"`   // CID or file concerned, if a peer can have several alerts of this kind
+	// Tenant marks an alert that only namespaces other than the default one cause. The cluster stays healthy.
+	Tenant bool `json:"tenant,omitempty"`
 }
 
 // AlertRecord is an active or past alert in a peer's alert history.
@@ -48,7 +50,12 @@ type Condition struct {
 	// Since is when the condition began. The component that reports a condition may leave it zero; the
 	// cluster then fills it in.
 	Since time.Time
+	// Tenant is as in Alert.
+	Tenant bool `json:",omitempty"`
 }
+
+// SubjectTenants is the subject of the alerts stuck and follow if they are about tenants; see Alert.Tenant.
+const SubjectTenants = "tenants"
 
 // Alert names. docs/operations/monitoring.md explains how to respond to each.
 const (

@@ -20,6 +20,7 @@ type Reason struct {
 	Subject string    `json:"subject,omitempty"`
 	Message string    `json:"message"` // description of the problem and how to fix it
 	Since   time.Time `json:"since,omitzero"`
+	Tenant  bool      `json:"-"` // as in Condition, so that the types convert
 }
 
 // NotReady returns the readiness of a peer whose writes are blocked by the given conditions. With

@@ -206,6 +206,8 @@ type GlobalPinInfo struct {
 
 	// Namespace is the namespace that the pin belongs to; absent for the default namespace.
 	Namespace string `json:"namespace,omitempty"`
+	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
+	OtherNamespaces []string `json:"other_namespaces,omitempty"`
 	// Claimed reports that the pin is built from claims (see Claim) rather than stored as a plain pin.
 	Claimed bool `json:"-" codec:",omitempty"`
 }

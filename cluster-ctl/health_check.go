@@ -15,7 +15,8 @@ func checkCommand(p *program) *cli.Command {
 		Name:  "check",
 		Usage: "Give one verdict on the entire cluster, with reasons and remedies",
 		Description: "The contacted peer calls all others and answers within three seconds, also without a leader. The verdict is " +
-			"healthy, degraded, critical or unknown. It is followed by each problem with its remedy, and by what the cluster is doing.\n\n" +
+			"healthy, degraded, critical or unknown. It is followed by each problem with its remedy, and by what the cluster is doing. " +
+			"Failures that only tenants can fix, such as pins over quota, are listed apart and leave the cluster healthy.\n\n" +
 			"Exit codes: 0 healthy; 1 unreachable; 2 not healthy, or the request was refused.",
 		Action: func(c *cli.Context) error {
 			verdict, err := p.cluster.CheckHealth(c.Context)
@@ -33,9 +34,10 @@ var errUnhealthy = api.Errorf(api.CodeUnavailable, "the cluster is not healthy")
 func writeVerdict(w io.Writer, verdict api.Verdict) {
 	fmt.Fprintln(w, show.Sentence(verdict.Summary))
 	for _, problem := range verdict.Problems {
-		fmt.Fprintf(w, "\n%s: %s\n", show.Sentence(string(problem.Status)), show.Sentence(problem.Summary))
-		fmt.Fprintf(w, "  Reason: %s\n", show.Sentence(problem.Message))
-		fmt.Fprintf(w, "  Remedy: %s\n", show.Sentence(problem.Remedy))
+		writeProblem(w, string(problem.Status), problem)
+	}
+	for _, problem := range verdict.TenantProblems {
+		writeProblem(w, "tenants", problem)
 	}
 	if len(verdict.Activities) > 0 {
 		fmt.Fprintln(w, "\nIn progress:")
@@ -46,4 +48,10 @@ func writeVerdict(w io.Writer, verdict api.Verdict) {
 			fmt.Fprintf(w, "    > %s\n", show.Sentence(note))
 		}
 	}
+}
+
+func writeProblem(w io.Writer, label string, problem api.HealthProblem) {
+	fmt.Fprintf(w, "\n%s: %s\n", show.Sentence(label), show.Sentence(problem.Summary))
+	fmt.Fprintf(w, "  Reason: %s\n", show.Sentence(problem.Message))
+	fmt.Fprintf(w, "  Remedy: %s\n", show.Sentence(problem.Remedy))
 }

@@ -59,7 +59,7 @@ func (p *program) listPins(c *cli.Context) error {
 	}
 	pin, err := p.cluster.Allocation(c.Context, cid)
 	if err != nil {
-		return err
+		return p.explainAbsence(c, cid.String(), err)
 	}
 	return show.OnePin(&p.Screen, pin, all)
 }
@@ -109,6 +109,7 @@ func pinExplainCommand(p *program) *cli.Command {
 				return err
 			}
 			explanation, err := p.cluster.Explain(c.Context, id)
+			noteOthers(&p.Screen, explanation.OtherNamespaces)
 			return printWith(&p.Screen, explanation, err, show.ExplanationReport)
 		},
 	})

@@ -55,7 +55,7 @@ func pinRmCommand(p *program) *cli.Command {
 					options.Confirm = refusal.Confirm
 					return p.cluster.UnpinPath(c.Context, path, options)
 				}
-				return result, err
+				return result, p.explainAbsence(c, path, err)
 			})
 		},
 	}

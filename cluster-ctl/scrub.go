@@ -90,7 +90,12 @@ func (p *program) scrub(c *cli.Context, req api.ScrubRequest) (err error) {
 func (p *program) sendScrub(ctx context.Context, req api.ScrubRequest, of api.Cid) (all []api.Scrub, err error) {
 	var pin api.Pin
 	if of.Defined() {
-		if pin, err = p.cluster.Allocation(ctx, of); err != nil {
+		if pin, err = p.cluster.Allocation(ctx, of); api.CodeOf(err) == api.CodeNotFound {
+			if shared, failed := p.cluster.In(api.AllNamespaces).Allocation(ctx, of); failed == nil {
+				pin, err = shared, nil // a scrub concerns the holders, whichever namespace pins the CID
+			}
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

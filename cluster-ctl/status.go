@@ -16,6 +16,7 @@ func statusCommand(p *program) *cli.Command {
 		ArgsUsage: "[CID...]",
 		Description: "Without a CID, shows all pins of the namespace. A pin is PINNED on a peer when the peer stores all its blocks. A " +
 			"failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
+			"Without --namespace, an administrator also gets the status of a CID that only other namespaces pin.\n\n" +
 			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +
 			"Examples:\n  cluster-ctl status CID\n  cluster-ctl status --name photos\n  cluster-ctl status --filter error --watch",
 		Flags: slices.Concat([]cli.Flag{
@@ -64,9 +65,9 @@ func (p *program) printStatuses(c *cli.Context, to *show.Screen, query api.Statu
 		if err != nil {
 			return err
 		}
-		return show.Statuses(to, show.Values(info), c.Bool("all-namespaces"), "")
+		return show.Statuses(to, p.acrossNamespaces(c, to, query, show.Values(info)), c.Bool("all-namespaces"), "")
 	}
-	return show.Statuses(to, p.cluster.StatusAll(c.Context, query), c.Bool("all-namespaces"), "no pins found")
+	return show.Statuses(to, p.acrossNamespaces(c, to, query, p.cluster.StatusAll(c.Context, query)), c.Bool("all-namespaces"), "no pins found")
 }
 
 func recoverCommand(p *program) *cli.Command {
@@ -95,5 +96,6 @@ func (p *program) recoverOne(c *cli.Context, local bool) error {
 		return err
 	}
 	info, err := p.cluster.Recover(c.Context, cid, local)
+	noteOthers(&p.Screen, info.OtherNamespaces)
 	return printWith(&p.Screen, info, err, show.OneStatus)
 }

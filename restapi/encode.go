@@ -289,6 +289,10 @@ func (e *encoder) status(g api.GlobalPinInfo) {
 	}
 	e.raw("}")
 	e.namespace(g.Namespace)
+	if len(g.OtherNamespaces) > 0 {
+		e.raw(`,"other_namespaces":`)
+		e.value(g.OtherNamespaces)
+	}
 	e.raw("}")
 }
 

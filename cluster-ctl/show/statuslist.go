@@ -81,7 +81,7 @@ func flatten[T, R any](items iter.Seq2[T, error], rows func(T) []R) iter.Seq2[R,
 func writeStatusTable(w io.Writer, width int, info api.GlobalPinInfo, namespaces bool) {
 	title := Name(info.Name)
 	if namespaces {
-		title = joinSet(" ", title, "(namespace "+Name(namespaceName(info.Namespace))+")")
+		title = joinSet(" ", title, "(namespace "+Name(strings.Join(append([]string{namespaceName(info.Namespace)}, info.OtherNamespaces...), ", "))+")")
 	}
 	if line := joinSet(gap, info.Cid.String(), title); title == "" || cells(line) <= width {
 		fmt.Fprintln(w, line)

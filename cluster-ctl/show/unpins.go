@@ -22,6 +22,11 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 	case p.LastCopy != nil && *p.LastCopy:
 		fmt.Fprint(w, " | loses its last copy")
 	}
+	if others := Name(strings.Join(p.OtherNamespaces, ", ")); others != "" && p.LastCopy != nil && *p.LastCopy {
+		fmt.Fprintf(w, " | pinned to a smaller depth in other namespaces: %s", others)
+	} else if others != "" {
+		fmt.Fprintf(w, " | also pinned in other namespaces: %s", others)
+	}
 	fmt.Fprintln(w)
 }
 

@@ -42,6 +42,15 @@ func (c *Previews) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLin
 // PreviewUnpinsIn is PreviewUnpins for one namespace. It disregards the pins of other namespaces, even
 // if they keep the same content.
 func (c *Previews) PreviewUnpinsIn(ctx context.Context, namespace string, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
+	return c.previewAll(ctx, namespace, namespace, lines)
+}
+
+// PreviewUnpinsShared is PreviewUnpinsIn, but searches all namespaces for a pin that contains the content.
+func (c *Previews) PreviewUnpinsShared(ctx context.Context, namespace string, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
+	return c.previewAll(ctx, namespace, "", lines)
+}
+
+func (c *Previews) previewAll(ctx context.Context, namespace, searched string, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	return func(yield func(api.UnpinPreview) bool) {
 		c.agreement.CatchUp(ctx)
 		ctx, cancel := context.WithCancel(ctx)
@@ -62,7 +71,7 @@ func (c *Previews) PreviewUnpinsIn(ctx context.Context, namespace string, lines 
 		searchCtx, end := context.WithTimeout(ctx, previewTimeout)
 		defer end()
 		for batch := nextBatch(read); len(batch) > 0; batch = nextBatch(read) {
-			for _, preview := range c.preview(searchCtx, namespace, batch) {
+			for _, preview := range c.preview(searchCtx, namespace, searched, batch) {
 				if ctx.Err() != nil || !yield(preview) {
 					return
 				}
@@ -92,7 +101,7 @@ func nextBatch(lines <-chan api.BulkLine) (out []api.BulkLine) {
 
 // preview does the dry run of one batch of unpins. If the search for other pins that keep the same
 // content is cut short, LastCopy stays nil (unknown) for the pins not found.
-func (c *Previews) preview(searchCtx context.Context, namespace string, lines []api.BulkLine) []api.UnpinPreview {
+func (c *Previews) preview(searchCtx context.Context, namespace, searched string, lines []api.BulkLine) []api.UnpinPreview {
 	out := make([]api.UnpinPreview, len(lines))
 	var cids []cid.Cid
 	var indexes []int // index in out of each CID
@@ -121,7 +130,7 @@ func (c *Previews) preview(searchCtx context.Context, namespace string, lines []
 		return out
 	}
 	// Search only fully recursive pins: a depth-limited one may contain a root without its descendants.
-	ancestors, err := c.lineage.above(searchCtx, api.BelowQuery{Sought: sought, Whole: true, Namespace: namespace})
+	ancestors, err := c.lineage.above(searchCtx, api.BelowQuery{Sought: sought, Whole: true, Namespace: searched})
 	for k, i := range places {
 		last := !ancestors[k].Defined()
 		if !last {

@@ -284,10 +284,14 @@ func (u *Unpins) Conditions() []api.Condition {
 		if u.decay(a, u.deps.Wall()); a.Asked.IsZero() || !u.guards(a.By) {
 			continue
 		}
-		found = append(found, api.Condition{Name: api.AlertUnpins, Subject: user, Since: a.Asked, Message: fmt.Sprintf(
+		flag := ""
+		if a.By.In() != api.DefaultNamespace {
+			flag = "--namespace " + a.By.In() + " "
+		}
+		found = append(found, api.Condition{Name: api.AlertUnpins, Subject: user, Tenant: a.By.In() != api.DefaultNamespace, Since: a.Asked, Message: fmt.Sprintf(
 			"%s. %d further requests were rejected. If this is intended, allow them with '%s'. "+
-				"If not, stop that client: 'cluster-ctl changes' lists the removed pins, and their blocks remain until the next GC",
-			u.describe(a), a.Refused, confirmCommand(a))})
+				"If not, stop that client: 'cluster-ctl %schanges' lists the removed pins, and their blocks remain until the next GC",
+			u.describe(a), a.Refused, confirmCommand(a), flag)})
 	}
 	return found
 }

@@ -89,8 +89,11 @@ func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 		add(api.AlertBackup, backup.Since, "pinset backups are failing: "+backup.Error, lastGood)
 	}
 	for _, condition := range report.Conditions {
+		if condition.Tenant {
+			condition.Message = "of tenants only: " + condition.Message
+		}
 		add(condition.Name, condition.Since, condition.Message, nil)
-		out[len(out)-1].Subject = condition.Subject
+		out[len(out)-1].Subject, out[len(out)-1].Tenant = condition.Subject, condition.Tenant
 	}
 	return out
 }
@@ -132,6 +135,12 @@ func (c *conditions) current(wall time.Time) []api.Condition {
 	}
 	c.since = since
 	slices.SortStableFunc(found, func(a, b api.Condition) int {
+		switch { // the tenants' alerts must not displace the cluster's
+		case a.Tenant && !b.Tenant:
+			return 1
+		case b.Tenant && !a.Tenant:
+			return -1
+		}
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Subject, b.Subject))
 	})
 	if more := len(found) - maxConditions; more > 0 {

@@ -100,7 +100,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 // describe adds the peer's alerts, role, and the leader's view of it to id.
 func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 	for _, alert := range alerts {
-		if alert.Peer == id.ID {
+		if alert.Peer == id.ID && !alert.Tenant {
 			id.Alerts = append(id.Alerts, alert.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/tenantfault"
 )
 
 const (
@@ -76,18 +77,19 @@ func (c *Duties) oldPinsHaveCopies(ctx context.Context) bool {
 				old = append(old, pin)
 			}
 		}
-		if len(old) > 0 && slices.ContainsFunc(c.deps.Statuses.StatusOf(ctx, old, api.StatusQuery{}), hasNoCopy) {
+		if len(old) > 0 && slices.ContainsFunc(c.deps.Statuses.StatusOf(ctx, old, api.StatusQuery{}), c.lacksCopy) {
 			return false
 		}
 	}
 	return ctx.Err() == nil
 }
 
-func hasNoCopy(info api.GlobalPinInfo) bool {
+// lacksCopy reports whether a pin has no complete copy, unless only a tenant can change that.
+func (c *Duties) lacksCopy(info api.GlobalPinInfo) bool {
 	for _, short := range info.PeerMap {
 		if short.Trusted() == api.StatusPinned {
 			return false
 		}
 	}
-	return true
+	return !tenantfault.Pin(c.deps.State, info)
 }

@@ -5,7 +5,7 @@ groups:
   - name: holdfast
     rules:
       - alert: HoldfastPeerAlert
-        expr: holdfast_alert == 1
+        expr: holdfast_alert == 1 unless holdfast_tenant_alert
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -34,13 +34,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes more than a second to apply a Raft entry: check its disk"
       - alert: HoldfastPinsFail
-        expr: holdfast_tracker_pins{status="pin_error"} > 0
+        expr: >-
+          (holdfast_tracker_pins{status="pin_error"} - holdfast_tracker_tenant_failing_pins
+          or holdfast_tracker_pins{status="pin_error"}) > 0
         for: 6h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} pins are failing on {{ $labels.instance }}; 'cluster-ctl status --filter error' shows why"
+          summary: "{{ $value }} pins are failing on {{ $labels.instance }}; 'cluster-ctl status --filter error --all-namespaces' shows why"
       - alert: HoldfastQueueStands
-        expr: holdfast_tracker_queue_length > 0 unless ignoring (result) rate(holdfast_tracker_attempts_total{result="pinned"}[1h]) > 0
+        expr: >-
+          (holdfast_tracker_queue_length - ignoring (status) holdfast_tracker_tenant_failing_pins{status="pinning"}
+          or holdfast_tracker_queue_length) > 0
+          unless ignoring (result) rate(holdfast_tracker_attempts_total{result="pinned"}[1h]) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -79,3 +84,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a client is guessing passwords at {{ $labels.listener }} of {{ $labels.instance }}"
+  # Failures that only the owners of pins, follows and webhooks can fix. The cluster stays healthy.
+  - name: holdfast-tenants
+    rules:
+      - alert: HoldfastTenantAlert
+        expr: holdfast_tenant_alert == 1
+        for: 2m
+        labels: {severity: info}
+        annotations:
+          summary: "tenants cause the alert {{ $labels.name }}; 'cluster-ctl health check' shows the cause and the fix"
+      - alert: HoldfastTenantPinsFail
+        expr: holdfast_tracker_tenant_failing_pins{status="pin_error"} > 0
+        for: 6h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $value }} pins of tenants are failing on {{ $labels.instance }}; 'cluster-ctl status --filter pin_error --all-namespaces' shows why"
+      - alert: HoldfastWebhooksFail
+        expr: holdfast_webhooks{state="failing"} > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $value }} webhooks are failing; 'cluster-ctl webhook ls --all-namespaces' shows why"

@@ -114,3 +114,37 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="HoldfastWrongPasswords",alertstate="firing"})
         eval_time: 10m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]
+  # On the instance "tenants" all failures are those of tenants, and on "bad" only some.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_alert{name="stuck",instance="bad"}', values: 1x370}
+      - {series: 'holdfast_tracker_pins{status="pin_error",instance="bad"}', values: 3x370}
+      - {series: 'holdfast_tracker_queue_length{instance="bad"}', values: 3x370}
+      - {series: 'holdfast_tracker_tenant_failing_pins{status="pin_error",instance="bad"}', values: 2x370}
+      - {series: 'holdfast_tracker_tenant_failing_pins{status="pinning",instance="bad"}', values: 2x370}
+      - {series: 'holdfast_alert{name="stuck",instance="tenants"}', values: 1x370}
+      - {series: 'holdfast_tracker_pins{status="pin_error",instance="tenants"}', values: 3x370}
+      - {series: 'holdfast_tracker_queue_length{instance="tenants"}', values: 3x370}
+      - {series: 'holdfast_tracker_tenant_failing_pins{status="pin_error",instance="tenants"}', values: 3x370}
+      - {series: 'holdfast_tracker_tenant_failing_pins{status="pinning",instance="tenants"}', values: 3x370}
+      - {series: 'holdfast_tenant_alert{name="stuck",instance="tenants"}', values: 1x370}
+      - {series: 'holdfast_webhooks{state="failing",instance="tenants"}', values: 1x370}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HoldfastPeerAlert",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="HoldfastPinsFail",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="HoldfastQueueStands",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="HoldfastTenantAlert",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="tenants"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="HoldfastTenantPinsFail",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}, {labels: '{instance="tenants"}', value: 1}]
+      - expr: count by (instance) (ALERTS{alertname="HoldfastWebhooksFail",alertstate="firing"})
+        eval_time: 365m
+        exp_samples: [{labels: '{instance="tenants"}', value: 1}]

@@ -81,6 +81,7 @@ func (v *request) overview() error {
 	if data.MoreProblems = max(0, len(o.Health.Problems)-maxOverviewProblems); data.MoreProblems > 0 {
 		data.Health.Problems = o.Health.Problems[:maxOverviewProblems]
 	}
+	data.Health.TenantProblems = o.Health.TenantProblems[:min(len(o.Health.TenantProblems), maxOverviewProblems)]
 	return render(v, view{Template: "overview", Title: "Overview", Section: "overview", Live: true}, data)
 }
 

@@ -126,7 +126,7 @@ func (v *request) peer() error {
 	})
 	data.Alerts.load(ctx, &parts, func(ctx context.Context) ([]api.Alert, error) {
 		alerts, err := v.client.Alerts(ctx)
-		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID }), err
+		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID || a.Tenant }), err
 	})
 	parts.Wait()
 	return render(v, view{Template: "peer", Title: clip(p.Name), Section: "peers", Live: true, Address: p.URL()}, data)

@@ -46,6 +46,7 @@ type pinStatusData struct {
 	pinSummary
 	Summary         string
 	Holding, Others []api.PeerReason
+	SharedWith      []string // other namespaces that pin the CID
 }
 
 func (v *request) pinStatus() error {
@@ -59,7 +60,7 @@ func (v *request) pinStatus() error {
 	if err != nil {
 		return err
 	}
-	data, info := pinStatusData{pinHeader: header, Summary: explanation.Summary}, explanation.Pin.GlobalInfo()
+	data, info := pinStatusData{pinHeader: header, Summary: explanation.Summary, SharedWith: explanation.OtherNamespaces}, explanation.Pin.GlobalInfo()
 	for _, p := range explanation.Peers {
 		if p.Allocated {
 			data.Holding, info.PeerMap[p.Peer.String()] = append(data.Holding, p), p.Status
@@ -90,7 +91,8 @@ type unpinData struct {
 	pinHeader
 	Protected       bool
 	KeptBy          *api.Cid
-	Last, Unchecked bool // the content loses its last copy; that could not be checked
+	Last, Unchecked bool     // the content loses its last copy; that could not be checked
+	SharedWith      []string // other namespaces that pin the CID
 }
 
 func (v *request) unpinPreview() error {
@@ -109,7 +111,7 @@ func (v *request) unpinPreview() error {
 	if err := json.NewDecoder(response.Body).Decode(&p); err != nil {
 		return err
 	}
-	data := unpinData{pinHeader{p.Pin, v.namespace(), "/unpin"}, p.Protected, p.KeptBy, p.LastCopy != nil && *p.LastCopy, p.LastCopy == nil}
+	data := unpinData{pinHeader{p.Pin, v.namespace(), "/unpin"}, p.Protected, p.KeptBy, p.LastCopy != nil && *p.LastCopy, p.LastCopy == nil, p.OtherNamespaces}
 	return render(v, data.view("unpin"), data)
 }
 

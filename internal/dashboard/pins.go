@@ -18,6 +18,7 @@ type pinRow struct {
 	Name        string
 	NameUnknown bool
 	Namespace   string
+	SharedWith  int // number of other namespaces that pin the CID
 	Created     time.Time
 	pinSummary
 }
@@ -223,7 +224,7 @@ func (v *request) addStatuses(ctx context.Context, namespace string, rows []pinR
 	done.Wait()
 	for _, info := range infos.Value {
 		if at, ok := position[info.Cid]; ok {
-			rows[at].pinSummary = summarize(info, time.Now())
+			rows[at].pinSummary, rows[at].SharedWith = summarize(info, time.Now()), len(info.OtherNamespaces)
 		}
 	}
 	return infos.Err

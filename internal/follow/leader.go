@@ -161,13 +161,22 @@ func (l *Leader) health(namespace string) map[string]api.FollowHealth {
 	return out
 }
 
-// Conditions returns, on the leader, one alert condition for all follows that have been failing for long.
+// Conditions returns, on the leader, the alert conditions about follows that have been failing for long: one
+// for the default namespace, and one for all others.
 func (l *Leader) Conditions() []api.Condition {
+	return append(l.failing(""), l.failing(api.SubjectTenants)...)
+}
+
+func (l *Leader) failing(subject string) []api.Condition {
+	tenants := subject == api.SubjectTenants
 	var failing []string
 	now := l.deps.Wall()
 	since := now
 	workers, _ := l.running()
 	for _, w := range workers {
+		if tenants == (w.namespace == api.DefaultNamespace) {
+			continue
+		}
 		if _, health := w.status(); health.LastError != "" && now.Sub(health.FailingSince) >= alertAfter {
 			failing = append(failing, fmt.Sprintf("%s in namespace %s", w.name, w.namespace))
 			if health.FailingSince.Before(since) {
@@ -183,6 +192,6 @@ func (l *Leader) Conditions() []api.Condition {
 	if more := len(failing) - maxNamedInAlert; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return []api.Condition{{Name: api.AlertFollow, Since: since, Message: "following has failed for over an hour for " + names +
-		". The last complete versions stay pinned. 'cluster-ctl --namespace \"*\" follow ls' shows the errors"}}
+	return []api.Condition{{Name: api.AlertFollow, Subject: subject, Tenant: tenants, Since: since, Message: "following has failed for over an hour for " + names +
+		". The last complete versions stay pinned. 'cluster-ctl follow ls --all-namespaces' shows the errors"}}
 }

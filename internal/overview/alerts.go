@@ -14,6 +14,8 @@ type alertKind struct {
 }
 
 const (
+	listFailed = "List them with 'cluster-ctl status --filter pin_error --all-namespaces'"
+
 	checkDisk = "Check the peer's disk."
 	runNTP    = "Run NTP on all machines."
 	addSpace  = "Unpin content, run 'cluster-ctl ipfs gc', or add disks or peers."
@@ -37,7 +39,7 @@ var alertKinds = map[string]alertKind{
 	api.AlertReplicas:      {summary: "some pins have fewer copies than their minimum", remedy: "Start or add peers, free space, or lower the minimum."},
 	api.AlertPlacement:     {summary: "some pins violate their placement constraints", remedy: "Tag or add peers, or change the pins."},
 	api.AlertLastCopy:      {summary: "the only copies of some pins are on lost peers", remedy: "Start those peers, or rescue their blocks: see docs/operations/recovery.md.", critical: true},
-	api.AlertStuck:         {summary: "some pins have no copy and cannot be fetched", remedy: "List them with 'cluster-ctl status --filter stuck', and add their content or unpin them."},
+	api.AlertStuck:         {summary: "some pins have no copy and cannot be fetched", remedy: "List them with 'cluster-ctl status --filter stuck --all-namespaces', and add their content or unpin them."},
 	api.AlertMaintenance:   {summary: "a maintenance window needs attention", remedy: "End or extend it with 'cluster-ctl maintenance', or start the peer."},
 	api.AlertIsolated:      {summary: "the IPFS node of PEER reaches no other peer's node", remedy: "Open the IPFS swarm port, and check ipfs.announce."},
 	api.AlertLink:          {summary: "PEER cannot reach other peers that are up", remedy: "Open the cluster port between those machines, and check cluster.announce."},
@@ -58,8 +60,8 @@ var alertKinds = map[string]alertKind{
 	api.AlertPinsLost:      {summary: "PEER has lost blocks", remedy: refetched},
 	api.AlertPinsUnmended:  {summary: "PEER has lost blocks that no peer can supply", remedy: "Start the missing peers, or add the content again.", critical: true},
 	api.AlertUnproven:      {summary: "a holder failed a storage proof", remedy: "The replica is repaired automatically. If it recurs, check that holder's disk or drain it."},
-	api.AlertPinsUnusable:  {summary: "PEER is allocated content that cannot be pinned", remedy: "Unpin that content."},
-	api.AlertFollow:        {summary: "a followed name has been failing for over an hour", remedy: "See the error in 'cluster-ctl follow ls'. Contact the publisher, raise the limit, or remove the follow."},
+	api.AlertPinsUnusable:  {summary: "PEER is allocated content that cannot be pinned", remedy: listFailed + ", and unpin them."},
+	api.AlertFollow:        {summary: "a followed name has been failing for over an hour", remedy: "See the error in 'cluster-ctl follow ls --all-namespaces'. Contact the publisher, raise the limit, or remove the follow."},
 }
 
 // alertProblem returns the health problem of an alert, which may be of a kind that only a newer peer knows.
@@ -113,8 +115,8 @@ func (s *snapshot) withNames(text string) string {
 // leader has neither raised nor ended.
 func (s *snapshot) unconfirmedAlerts() (out []api.HealthProblem) {
 	for _, event := range s.ongoing {
-		if event.Type != api.EventAlertStarted || !api.RaisedByLeader(event.Alert) ||
-			slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Name == event.Alert }) ||
+		if event.Type != api.EventAlertStarted || !api.RaisedByLeader(event.Alert) || event.Subject == api.SubjectTenants ||
+			slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Name == event.Alert && a.Subject != api.SubjectTenants }) ||
 			slices.ContainsFunc(out, func(p api.HealthProblem) bool { return p.Name == event.Alert }) {
 			continue
 		}

@@ -29,6 +29,7 @@ type world struct {
 	views       []api.PeerView
 	alerts      []api.Alert
 	ongoing     []api.Event
+	webhooks    []api.Webhook
 	leader      peer.ID
 	frozen      peer.ID // does not answer calls
 	newAlert    string  // raised by c since its last report
@@ -56,6 +57,16 @@ func (w *world) Members() ([]api.Member, error) { return w.members, nil }
 func (w *world) Maintenance() api.Span          { return w.maintenance }
 func (w *world) Rebalance() api.RebalanceOrder  { return w.rebalance }
 func (w *world) Policy() api.PolicyOrder        { return api.PolicyOrder{} }
+
+func (w *world) Webhooks(string) iter.Seq2[api.StoredWebhook, error] {
+	return func(yield func(api.StoredWebhook, error) bool) {
+		for _, webhook := range w.webhooks {
+			if !yield(api.StoredWebhook{Webhook: webhook}, nil) {
+				return
+			}
+		}
+	}
+}
 
 func (w *world) call(ctx context.Context, to peer.ID) error {
 	if to == w.frozen || to == "" {
@@ -299,4 +310,26 @@ func TestTraffic(t *testing.T) {
 	if got := traffic.Workload(nil, 4).Total; got != (api.Throughput{ReplicasPinned: 4, BytesIn: 5, BytesOut: 7}) || !recorder.Flushed {
 		t.Errorf("%+v, flushed %t", got, recorder.Flushed)
 	}
+}
+
+func TestTenantProblemsAreApart(t *testing.T) {
+	run(t, func(w *world) {
+		w.views[0].Report.Workload = &api.Workload{Pinned: 8, Failed: 3, TenantFailed: 3}
+		w.alerts = []api.Alert{{Name: api.AlertStuck, Peer: "b", Subject: api.SubjectTenants, Tenant: true}}
+		w.ongoing = []api.Event{{Type: api.EventAlertStarted, Alert: api.AlertFollow, Subject: api.SubjectTenants}}
+		w.webhooks = []api.Webhook{{Namespace: "acme", Status: api.WebhookStatus{State: api.WebhookFailing}}}
+	}, func(t *testing.T, w *world, s *Service) {
+		check := func(want api.HealthStatus) {
+			t.Helper()
+			if got, err := s.CheckHealth(t.Context()); err != nil || got.Status != want || len(got.TenantProblems) != 3 {
+				t.Errorf("want %s: %+v, %v", want, got, err)
+			}
+			synctest.Wait()
+		}
+		check(api.HealthHealthy)
+		w.ongoing = append(w.ongoing, api.Event{Type: api.EventAlertStarted, Alert: api.AlertStuck})
+		check(api.HealthUnknown)
+		w.views[0].Report.Workload.TenantFailed--
+		check(api.HealthDegraded)
+	})
 }

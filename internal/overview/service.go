@@ -29,6 +29,7 @@ type Pinset interface {
 	Rebalance() api.RebalanceOrder
 	Policy() api.PolicyOrder
 	Ongoing() ([]api.Event, error)
+	Webhooks(namespace string) iter.Seq2[api.StoredWebhook, error]
 }
 
 // Raft gives the leader and the Raft configuration.
@@ -121,6 +122,9 @@ func (s *Service) CheckHealth(ctx context.Context) (api.Verdict, error) {
 		found.answers[id.ID] = id
 	}
 	calls.Wait()
+	if err == nil {
+		found.failingWebhooks, err = s.failingWebhooks()
+	}
 	if err != nil {
 		return api.Verdict{}, err
 	}

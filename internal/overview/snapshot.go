@@ -102,6 +102,7 @@ func (s *snapshot) addReplicas(more api.ReplicaCounts) {
 	s.Replicas.Pinning += more.Pinning
 	s.Replicas.Queued += more.Queued
 	s.Replicas.Failed += more.Failed
+	s.Replicas.TenantFailed += more.TenantFailed
 	s.Replicas.Unavailable += more.Unavailable
 }
 
@@ -132,7 +133,7 @@ func replicasOf(report api.PeerReport, allocated uint64) api.ReplicaCounts {
 			work.Failed = *known - min(*known, work.Pinned+work.Queued)
 		}
 	}
-	out := api.ReplicaCounts{Allocated: allocated, Pinned: work.Pinned, Pinning: work.Pinning, Failed: work.Failed}
+	out := api.ReplicaCounts{Allocated: allocated, Pinned: work.Pinned, Pinning: work.Pinning, Failed: work.Failed, TenantFailed: work.TenantFailed}
 	out.Queued = allocated - min(allocated, out.Pinned+out.Pinning+out.Failed)
 	return out
 }

@@ -17,6 +17,8 @@ import (
 type probes struct {
 	answers   map[peer.ID]api.ID // Error is set if the peer did not answer
 	quorumErr error
+
+	failingWebhooks uint64 // of tenants
 }
 
 // worstFirst orders the statuses of problems.
@@ -28,7 +30,9 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 		problems = append(problems, s.peerProblems(member, found)...)
 	}
 	for _, alert := range s.Alerts {
-		problems = append(problems, s.alertProblem(alert))
+		if !alert.Tenant {
+			problems = append(problems, s.alertProblem(alert))
+		}
 	}
 	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems(), s.unconfirmedAlerts())
 	// An absent peer comes first among equals, because it usually causes the other problems.
@@ -39,10 +43,11 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 		return cmp.Or(slices.Index(worstFirst, a.Status)-slices.Index(worstFirst, b.Status), absent(b)-absent(a))
 	})
 	if len(problems) == 0 {
-		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(),
+		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(), TenantProblems: s.tenantProblems(found),
 			Summary: fmt.Sprintf("The cluster is healthy: %s up, with %s.", count(uint64(len(s.Peers)), "peer is", "peers are"), count(s.Pins, "pin", "pins"))}
 	}
-	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities()}
+	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(),
+		TenantProblems: s.tenantProblems(found)}
 }
 
 // summarize returns a sentence that names the worst problem and counts the others.
@@ -82,7 +87,7 @@ func (s *snapshot) leaderProblems(found probes) []api.HealthProblem {
 }
 
 func (s *snapshot) hasAlert(of peer.ID, name string) bool {
-	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Peer == of && a.Name == name })
+	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Peer == of && a.Name == name && !a.Tenant })
 }
 
 // peerProblems returns what is wrong with a peer or unknown about it, apart from its alerts.
@@ -130,17 +135,17 @@ func (s *snapshot) replicaProblems() (out []api.HealthProblem) {
 			Message: "these pins have fewer copies than they should until the leader has reallocated them",
 			Remedy:  "Wait for the repair; 'cluster-ctl repair' shows what delays it."})
 	}
-	if s.Replicas.Failed > 0 {
+	if total := s.Replicas.Failed - s.Replicas.TenantFailed; total > 0 {
 		var where []string
 		for _, member := range s.Peers {
-			if failed := member.Replicas.Failed; failed > 0 {
+			if failed := member.Replicas.Failed - member.Replicas.TenantFailed; failed > 0 {
 				where = append(where, fmt.Sprintf("%s on %s", humanize.Comma(int64(failed)), displayName(member.Name, member.ID)))
 			}
 		}
 		out = append(out, api.HealthProblem{Name: api.ProblemPinErrors, Status: api.HealthDegraded,
-			Summary: count(s.Replicas.Failed, "replica", "replicas") + " could not be pinned",
+			Summary: count(total, "replica", "replicas") + " could not be pinned",
 			Message: "failed replicas, which are retried automatically: " + strings.Join(where, ", "),
-			Remedy:  "List them with 'cluster-ctl status --filter pin_error', and make their content available or unpin them."})
+			Remedy:  listFailed + ", and make their content available or unpin them."})
 	}
 	return out
 }

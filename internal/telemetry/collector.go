@@ -77,6 +77,8 @@ var pinDefs = []metricDef{
 	{"holdfast_namespace_pending_claims", gauge, "Those of the claims whose content is not complete yet.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Pending) })},
 	{"holdfast_namespace_charged_bytes", gauge, "Logical bytes charged to all namespaces but the default one.", nil, namespaces.value(func(n *Namespaces) float64 { return float64(n.Bytes) })},
 	{"holdfast_tracker_pins", gauge, "Pins of this peer by status.", []string{"status"}, tracker.each(readStatuses)},
+	{"holdfast_tracker_tenant_failing_pins", gauge, "The part of holdfast_tracker_pins that only tenants can fix, such as pins over quota " +
+		"or without a provider, by status: pin_error or pinning.", []string{"status"}, tracker.each(readTenantStatuses)},
 	{"holdfast_tracker_queue_length", gauge, "Pins queued or in progress on this peer.", nil, tracker.value(func(t *Tracker) float64 { return float64(t.Queue) })},
 	{"holdfast_tracker_parked_fetches", gauge, "Fetches that are currently receiving no blocks.", nil, tracker.value(func(t *Tracker) float64 { return float64(t.Parked) })},
 	{"holdfast_tracker_workers", gauge, "Current limit on concurrent fetches of multi-block pins; see pins.concurrent.", nil, tracker.value(func(t *Tracker) float64 { return float64(t.Workers) })},
@@ -131,10 +133,17 @@ var nodeDefs = []metricDef{
 var otherDefs = []metricDef{
 	{"holdfast_build_info", gauge, "Always 1; the labels give the program's version.", []string{"version", "commit"}, func(p Snapshot, emit emit) { emit(1, p.Version, p.Commit) }},
 	{"holdfast_alert", gauge, "1 for each active alert of this peer, by name; absent if there is none.", []string{"name"}, func(p Snapshot, emit emit) {
-		names := slices.Clone(p.Alerts)
+		names := slices.Concat(p.Alerts, p.TenantAlerts)
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
 			emit(1, name)
+		}
+	}},
+	{"holdfast_tenant_alert", gauge, "1 for each alert in holdfast_alert that only tenants cause.", []string{"name"}, func(p Snapshot, emit emit) {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(p.TenantAlerts))) {
+			if !slices.Contains(p.Alerts, name) {
+				emit(1, name)
+			}
 		}
 	}},
 }
@@ -164,6 +173,12 @@ func emitTime(t time.Time, emit emit) {
 
 func readStatuses(t *Tracker, emit emit) {
 	for status, n := range t.Pins {
+		emit(float64(n), status.String())
+	}
+}
+
+func readTenantStatuses(t *Tracker, emit emit) {
+	for status, n := range t.TenantPins {
 		emit(float64(n), status.String())
 	}
 }

@@ -21,6 +21,9 @@ type Snapshot struct {
 	Moves      *Moves
 	Webhooks   *Webhooks
 	Alerts     []string // names; duplicates are ignored
+
+	// TenantAlerts is like Alerts, for those that only tenants cause.
+	TenantAlerts []string
 }
 
 // Raft is this peer's Raft state.
@@ -54,6 +57,8 @@ type Namespaces struct {
 
 // Tracker holds the state of this peer's own pins.
 type Tracker struct {
+	TenantPins map[api.TrackerStatus]uint64 // the part of Pins that fails and that only tenants can fix
+
 	Pins             map[api.TrackerStatus]uint64
 	Queue            uint64
 	Parked           int

@@ -18,12 +18,15 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 	}
 	view, err := s.cluster.AllocationIn(ctx, namespace, c)
 	if errors.Is(err, api.ErrNotFound) {
-		err = api.Errorf(api.CodeNotFound, "%s is not part of the pinset; pin it with 'cluster-ctl pin add'", c)
+		err = s.explainAbsence(ctx, c, api.Errorf(api.CodeNotFound, "%s is not part of the pinset; pin it with 'cluster-ctl pin add'", c))
 	}
 	if err != nil {
 		return api.Explanation{}, err
 	}
 	full, err := s.cluster.Explain(ctx, c)
+	if err == nil {
+		full.OtherNamespaces, err = s.otherNamespaces(ctx, view.Namespace, c)
+	}
 	if err != nil || namespace == api.AllNamespaces || !full.Pin.Claimed && !view.Claimed {
 		return full, err
 	}

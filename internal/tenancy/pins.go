@@ -23,7 +23,13 @@ func (s *Service) Allocate(ctx context.Context, options api.PinOptions) (api.Pla
 
 // Unpin unpins a CID in the caller's namespace. The content stays if another namespace pins it.
 func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
-	return s.cluster.Unpin(ctx, req)
+	result, err := s.cluster.Unpin(ctx, req)
+	if err == nil && result.Pin.Claimed {
+		if others := s.pinnedElsewhere(ctx, req.Cid); others != "" {
+			result.Warning = req.Cid.String() + " stays in the cluster, because " + others
+		}
+	}
+	return result, err
 }
 
 // Bulk executes a stream of pin and unpin requests in the caller's namespace, and yields their results.
@@ -33,6 +39,7 @@ func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.S
 			if result.Err != nil && result.Err.Code == api.CodeOverQuota {
 				s.overQuota()
 			}
+			result.Err = s.explainAbsence(ctx, result.Cid, result.Err)
 			if !yield(result) {
 				return
 			}
@@ -48,6 +55,9 @@ func (s *Service) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsCo
 // PreviewUnpins yields what each line would unpin in the caller's namespace.
 func (s *Service) PreviewUnpins(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.UnpinPreview] {
 	namespace, err := s.readScope(ctx)
+	if err == nil && isAdmin(ctx) && s.pinset.HasClaims() {
+		return s.previewShared(ctx, namespace, lines)
+	}
 	if err == nil {
 		return s.cluster.PreviewUnpinsIn(ctx, namespace, lines)
 	}

@@ -52,7 +52,11 @@ func (s *Service) Status(ctx context.Context, c api.Cid, local bool) (api.Global
 	if err != nil {
 		return api.GlobalPinInfo{}, err
 	}
-	return s.cluster.StatusIn(ctx, namespace, c, local)
+	info, err := s.cluster.StatusIn(ctx, namespace, c, local)
+	if err != nil {
+		return info, err
+	}
+	return s.withOthers(ctx, namespace, info)
 }
 
 // StatusAll yields the statuses of the caller's pins that q selects.
@@ -66,7 +70,20 @@ func (s *Service) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[ap
 	if err != nil {
 		return failed[api.GlobalPinInfo](err)
 	}
-	return s.cluster.StatusAll(ctx, q)
+	all := s.cluster.StatusAll(ctx, q)
+	if len(q.Cids) == 0 && q.Pins.Namespace != api.AllNamespaces {
+		return all
+	}
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		for info, err := range all {
+			if err == nil {
+				info, err = s.withOthers(ctx, q.Pins.Namespace, info)
+			}
+			if !yield(info, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 // Recover retries one of the caller's pins.
@@ -75,7 +92,11 @@ func (s *Service) Recover(ctx context.Context, c api.Cid, local bool) (api.Globa
 	if err != nil {
 		return api.GlobalPinInfo{}, err
 	}
-	return s.cluster.RecoverIn(ctx, namespace, c, local)
+	info, err := s.cluster.RecoverIn(ctx, namespace, c, local)
+	if err != nil {
+		return info, err
+	}
+	return s.withOthers(ctx, namespace, info)
 }
 
 // RecoverAll retries the caller's failed pins or, for an operator, those of all namespaces.

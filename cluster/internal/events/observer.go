@@ -197,7 +197,7 @@ func (o *Observer) alertEvents(ctx context.Context, recorded []api.Event) (event
 			gone.since = time.Now()
 			_, gone.wasActive = o.active[id]
 		}
-		if o.hasEnded(ctx, id.alert, &gone) {
+		if o.hasEnded(ctx, id.alert, id.subject, &gone) {
 			event.Type, event.Message = api.EventAlertEnded, ""
 			events = append(events, event)
 		}
@@ -214,7 +214,7 @@ func nodeNotOpen(alert api.Alert) bool {
 }
 
 // hasEnded reports whether a recorded alert that is not active is over, rather than not yet evaluated.
-func (o *Observer) hasEnded(ctx context.Context, alert string, gone *absence) bool {
+func (o *Observer) hasEnded(ctx context.Context, alert, subject string, gone *absence) bool {
 	switch {
 	case gone.wasActive && alert != api.AlertStuck: // stuck also disappears while a holder starts again
 		return true
@@ -222,6 +222,8 @@ func (o *Observer) hasEnded(ctx context.Context, alert string, gone *absence) bo
 		return time.Since(o.elected) >= settleTime
 	case time.Since(gone.since) >= leaderAlertTime:
 		return true
+	case subject == api.SubjectTenants: // Resolved disregards the tenants' pins
+		return false
 	case time.Since(o.elected) < resolveInterval, time.Now().Before(gone.nextCheck):
 		return false
 	}

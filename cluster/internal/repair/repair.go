@@ -61,7 +61,7 @@ type Repairer struct {
 	lostPeers  atomic.Pointer[[]peer.ID]
 	shortages  shortages
 	lastCopies lastCopies
-	stuckAlert atomic.Pointer[api.Condition] // the alert about pins that no holder can fetch; nil if there are none
+	stuckAlert atomic.Pointer[[]api.Condition] // the alert about pins that no holder can fetch; nil if there are none
 }
 
 // Sources returns the sources of repair's moves for a new leadership term.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -18,10 +19,10 @@ const (
 	stuckAge = time.Minute
 )
 
-// StuckConditions returns the alert about pins that no holder can fetch, if any.
+// StuckConditions returns the alerts about pins that no holder can fetch, if any.
 func (r *Repairer) StuckConditions() []api.Condition {
-	if alert := r.stuckAlert.Load(); alert != nil {
-		return []api.Condition{*alert}
+	if alerts := r.stuckAlert.Load(); alerts != nil {
+		return *alerts
 	}
 	return nil
 }
@@ -31,38 +32,50 @@ func (r *Repairer) WatchStuck(ctx context.Context) {
 	defer r.stuckAlert.Store(nil)
 	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
 		start := time.Now()
-		if pins, examples, err := r.countStuck(ctx); err != nil {
+		if own, tenants, err := r.countStuck(ctx); err != nil {
 			r.Logger.Debug("cannot count the pins that no holder can fetch", "err", err) // keep the previous count
 		} else {
-			r.stuckAlert.Store(stuckCondition(pins, examples))
+			r.stuckAlert.Store(new(append(own.conditions(""), tenants.conditions(api.SubjectTenants)...)))
 		}
 		rest = max(stuckInterval, idleFactor*time.Since(start))
 	}
 }
 
-func stuckCondition(pins int, examples []string) *api.Condition {
-	if pins == 0 {
-		return nil
-	}
-	return &api.Condition{Name: api.AlertStuck, Message: fmt.Sprintf(
-		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
-			"'cluster-ctl status --filter stuck' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
-		pins, strings.Join(examples, ", "), relocate.AndMore(pins-len(examples)))}
+// stuckPins counts pins and names the first ones.
+type stuckPins struct {
+	count    int
+	examples []string
 }
 
-// countStuck counts the pins that no holder has or can fetch, and names the first ones. It reads
+func (p *stuckPins) add(c api.Cid) {
+	if p.count++; len(p.examples) < relocate.MaxExamples {
+		p.examples = append(p.examples, c.String())
+	}
+}
+
+func (p *stuckPins) conditions(subject string) []api.Condition {
+	if p.count == 0 {
+		return nil
+	}
+	return []api.Condition{{Name: api.AlertStuck, Subject: subject, Tenant: subject == api.SubjectTenants, Message: fmt.Sprintf(
+		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
+			"'cluster-ctl status --filter stuck --all-namespaces' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
+		p.count, strings.Join(p.examples, ", "), relocate.AndMore(p.count-len(p.examples)))}}
+}
+
+// countStuck counts the pins that no holder has or can fetch: the cluster's and the tenants'. It reads
 // only the pins that some peer has trouble with, so its cost does not grow with the pinset.
-func (r *Repairer) countStuck(ctx context.Context) (pins int, examples []string, err error) {
+func (r *Repairer) countStuck(ctx context.Context) (own, tenants stuckPins, err error) {
 	failing, err := r.failingPins(ctx)
 	if err != nil {
-		return 0, nil, err
+		return own, tenants, err
 	}
 	for cids := range slices.Chunk(failing, relocate.BatchSize) {
 		batch := make([]api.Pin, 0, len(cids))
 		for _, id := range cids {
 			pin, exists, err := r.State.Get(id.Cid)
 			if err != nil {
-				return 0, nil, err
+				return own, tenants, err
 			}
 			if exists && r.Relocator.Wall().Sub(pin.Timestamp) >= stuckAge {
 				batch = append(batch, pin)
@@ -72,12 +85,14 @@ func (r *Repairer) countStuck(ctx context.Context) (pins int, examples []string,
 			if !info.Stuck(r.Relocator.Wall()) {
 				continue
 			}
-			if pins++; len(examples) < relocate.MaxExamples {
-				examples = append(examples, info.Cid.String())
+			if tenantfault.Pin(r.State, info) {
+				tenants.add(info.Cid)
+			} else {
+				own.add(info.Cid)
 			}
 		}
 	}
-	return pins, examples, ctx.Err()
+	return own, tenants, ctx.Err()
 }
 
 // failingPins returns the pins that some reachable peer has failed to fetch, each once.

@@ -1,0 +1,52 @@
+package tenantfault
+
+import (
+	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Pinset reads the claims (pin requests) of all namespaces.
+type Pinset interface {
+	HasClaims() bool
+	ClaimsOn(cid.Cid) ([]api.Claim, error)
+}
+
+// Pin reports whether a pin lacks, on all its holders, only content that tenants have requested and the
+// cluster never had. If the claims cannot be read, the failure is the cluster's.
+func Pin(pinset Pinset, info api.GlobalPinInfo) bool {
+	claims, err := pinset.ClaimsOn(info.Cid.Cid)
+	for _, status := range info.PeerMap {
+		if status.Status != api.StatusRemote && !replica(claims, status) {
+			return false
+		}
+	}
+	return err == nil && neverComplete(claims)
+}
+
+// replica is Pin for one holder.
+func replica(claims []api.Claim, status api.PinInfoShort) bool {
+	switch status.Reason {
+	case api.ReasonTooLarge, api.ReasonUndecodable:
+		return neverComplete(claims)
+	case "", api.ReasonNoProviders, api.ReasonNoProgress, api.ReasonIncomplete:
+		// A shallower claim that was complete must still have its blocks, which only the root can show.
+		return neverComplete(claims) && !slices.ContainsFunc(claims, func(c api.Claim) bool {
+			return !c.Pending && (status.Blocks == 0 || c.Options.Mode != api.ModeDirect)
+		})
+	}
+	return false // the peer's disk or node
+}
+
+// neverComplete reports whether the deepest claims are all pending. Those of the default namespace never are.
+func neverComplete(claims []api.Claim) bool {
+	deepest := api.ModeDirect
+	for _, claim := range claims {
+		if claim.Options.Mode.Covers(deepest) {
+			deepest = claim.Options.Mode
+		}
+	}
+	return len(claims) > 0 && !slices.ContainsFunc(claims, func(c api.Claim) bool { return !c.Pending && c.Options.Mode.Covers(deepest) })
+}
