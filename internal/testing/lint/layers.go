@@ -77,8 +77,8 @@ var layers = []layer{
 	{pkg: "cluster/internal/drain", may: mover, why: whyUseCase},
 	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
-	{pkg: "cluster/internal/repair", may: mover, why: whyUseCase},
-	{pkg: "cluster/leading", may: with(mover, "cluster/internal"), why: whyUseCase},
+	{pkg: "cluster/internal/repair", may: with(mover, "internal/tenantfault"), why: whyUseCase},
+	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/proof"), why: whyUseCase},
 
 	{pkg: "restapi", may: []string{"internal/httpx", "internal/spool"}, why: whyHandler},
@@ -104,6 +104,7 @@ var layers = []layer{
 	{pkg: "internal/mirror", may: []string{"internal/claimrecord", "internal/follow", "internal/pinindex", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/names", why: whyFeature},
 	{pkg: "internal/orbitdb", may: []string{"internal/dag"}, why: whyFeature},
+	{pkg: "internal/tenantfault", why: whyFeature},
 	{pkg: "internal/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/pinupdate", may: storage, why: whyFeature},
 	{pkg: "internal/proof", may: []string{"internal/dag"}, why: "proofs are verified without a peer"},
