@@ -1,6 +1,9 @@
 package state
 
 import (
+	"bytes"
+	"errors"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
@@ -129,11 +132,15 @@ func (t *tx) trimEvents() error {
 	if t.meta.EventBytes <= t.limits.events+t.limits.events/trimSlack {
 		return nil
 	}
-	return trim(t.g.db, t.batch, layout.PrefixEvents, t.meta.EventFloor, func(index uint64, value []byte) (bool, error) {
+	dropped, err := t.beginRetention()
+	if err != nil {
+		return err
+	}
+	err = trim(t.g.db, t.batch, layout.PrefixEvents, t.meta.EventFloor, func(index uint64, value []byte) (bool, error) {
 		if t.meta.EventBytes <= t.limits.events {
 			return false, nil
 		}
-		events, err := layout.DecodeEvents(value)
+		events, err := layout.DecodeEvents(bytes.Clone(value))
 		if err != nil {
 			return false, err
 		}
@@ -141,6 +148,11 @@ func (t *tx) trimEvents() error {
 		t.meta.RecordSum -= layout.RecordHash(key, value)
 		t.meta.EventBytes -= uint64(len(key) + len(value))
 		t.meta.EventFloor, t.meta.EventFloorPosition = index, uint32(len(events)-1)
+		dropped.add(&t.namespaces, index, events)
 		return true, nil
 	})
+	for owner, events := range dropped { // in any order: owners share no keys
+		err = errors.Join(err, t.retain(owner, events))
+	}
+	return err
 }

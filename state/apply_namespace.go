@@ -165,6 +165,9 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	if err := t.editUsage(name, func([]*statepb.UsageDay) []*statepb.UsageDay { return nil }); err != nil {
 		return Result{}, err
 	}
+	if _, err := t.records.removePrefix(layout.Scope(layout.PrefixRetained, name)); err != nil {
+		return Result{}, err
+	}
 	t.namespaces.set(name, nil)
 	t.audit.add(op.By, name, op.At, nil, nil)
 	return Result{}, t.removeFeed(name)

@@ -89,9 +89,10 @@ func (s *eventScan) run(snapshot pebble.Reader) error {
 		return err
 	}
 	floor := api.EventID{Cluster: s.last.Cluster, Index: meta.EventFloor, Position: meta.EventFloorPosition}
-	if s.next = cmp.Or(s.next, floor); s.next.Compare(floor) < 0 {
-		return api.Errorf(api.CodeGone, "the events after %s are no longer kept; subscribe without an event ID, "+
-			"then list the pins to learn what changed meanwhile", s.next)
+	if s.next.IsZero() || s.next.Compare(floor) < 0 {
+		if err := s.retained(snapshot, floor); err != nil || s.next != floor {
+			return err
+		}
 	}
 	if s.next.Compare(s.last) >= 0 {
 		return nil

@@ -64,7 +64,7 @@ func (s *Service) eventCursor(ctx context.Context, q api.EventQuery) (api.EventI
 	last := s.pinset.LastEvent()
 	switch {
 	case q.Oldest:
-		return s.pinset.EventFloor(), nil
+		return s.pinset.EventFloorOf(q.EventFilter)
 	case q.After.IsZero():
 		return last, nil
 	case q.After.Cluster != last.Cluster || q.After.Compare(last) <= 0:

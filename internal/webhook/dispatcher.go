@@ -26,7 +26,7 @@ type Store interface {
 	// Changed returns a channel that is closed when the next log entry is applied.
 	Changed() <-chan struct{}
 	LastEvent() api.EventID
-	EventFloor() api.EventID
+	EventFloorOf(filter api.EventFilter) (api.EventID, error)
 	Events(after api.EventID, filter api.EventFilter, limit int) (events []api.Event, next api.EventID, err error)
 }
 

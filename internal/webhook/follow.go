@@ -82,9 +82,10 @@ func (d *Dispatcher) follow(ctx context.Context, position api.EventID) {
 // readFrom reads events after a position, or from the start of the log if it has dropped some of them.
 // The events are those between from and until.
 func readFrom(store Store, after api.EventID, filter api.EventFilter) (from api.EventID, events []api.Event, until api.EventID, err error) {
-	for from = after; ; from = store.EventFloor() {
+	for from = after; err == nil; from, err = store.EventFloorOf(filter) {
 		if events, until, err = store.Events(from, filter, readBatch); api.CodeOf(err) != api.CodeGone {
-			return from, events, until, err
+			break
 		}
 	}
+	return from, events, until, err
 }

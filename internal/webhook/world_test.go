@@ -117,6 +117,8 @@ func (w *world) EventFloor() (floor api.EventID) {
 	return floor
 }
 
+func (w *world) EventFloorOf(api.EventFilter) (api.EventID, error) { return w.EventFloor(), nil }
+
 func (w *world) Events(after api.EventID, filter api.EventFilter, limit int) ([]api.Event, api.EventID, error) {
 	if after.Compare(w.EventFloor()) < 0 {
 		return nil, after, api.Errorf(api.CodeGone, "dropped")

@@ -361,7 +361,7 @@ func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookStatus_State.Descriptor instead.
 func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62, 0}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -3666,6 +3666,8 @@ type Event struct {
 	Name          []byte                 `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	Bytes         uint64                 `protobuf:"varint,7,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Details       *EventDetails          `protobuf:"bytes,8,opt,name=details,proto3" json:"details,omitempty"`
+	Index         uint64                 `protobuf:"varint,9,opt,name=index,proto3" json:"index,omitempty"` // with position, the ID of a retained event; since version 10
+	Position      uint32                 `protobuf:"varint,10,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3756,6 +3758,81 @@ func (x *Event) GetDetails() *EventDetails {
 	return nil
 }
 
+func (x *Event) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Event) GetPosition() uint32 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+// RetainedEvents describes the events that a namespace keeps after the event log has dropped them.
+type RetainedEvents struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bytes         uint64                 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"`       // size of their keys and values
+	Floor         *uint64                `protobuf:"varint,2,opt,name=floor,proto3,oneof" json:"floor,omitempty"` // with floor_position, the ID after which none is missing; always set
+	FloorPosition uint32                 `protobuf:"varint,3,opt,name=floor_position,json=floorPosition,proto3" json:"floor_position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetainedEvents) Reset() {
+	*x = RetainedEvents{}
+	mi := &file_state_statepb_state_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetainedEvents) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetainedEvents) ProtoMessage() {}
+
+func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetainedEvents.ProtoReflect.Descriptor instead.
+func (*RetainedEvents) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *RetainedEvents) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *RetainedEvents) GetFloor() uint64 {
+	if x != nil && x.Floor != nil {
+		return *x.Floor
+	}
+	return 0
+}
+
+func (x *RetainedEvents) GetFloorPosition() uint32 {
+	if x != nil {
+		return x.FloorPosition
+	}
+	return 0
+}
+
 type EventDetails struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        []byte                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -3776,7 +3853,7 @@ type EventDetails struct {
 
 func (x *EventDetails) Reset() {
 	*x = EventDetails{}
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3788,7 +3865,7 @@ func (x *EventDetails) String() string {
 func (*EventDetails) ProtoMessage() {}
 
 func (x *EventDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3801,7 +3878,7 @@ func (x *EventDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventDetails.ProtoReflect.Descriptor instead.
 func (*EventDetails) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *EventDetails) GetReason() []byte {
@@ -3898,7 +3975,7 @@ type AwaitedPins struct {
 
 func (x *AwaitedPins) Reset() {
 	*x = AwaitedPins{}
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3910,7 +3987,7 @@ func (x *AwaitedPins) String() string {
 func (*AwaitedPins) ProtoMessage() {}
 
 func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3923,7 +4000,7 @@ func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPins.ProtoReflect.Descriptor instead.
 func (*AwaitedPins) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AwaitedPins) GetPins() []*AwaitedPin {
@@ -3949,7 +4026,7 @@ type AwaitedPin struct {
 
 func (x *AwaitedPin) Reset() {
 	*x = AwaitedPin{}
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3961,7 +4038,7 @@ func (x *AwaitedPin) String() string {
 func (*AwaitedPin) ProtoMessage() {}
 
 func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3974,7 +4051,7 @@ func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPin.ProtoReflect.Descriptor instead.
 func (*AwaitedPin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AwaitedPin) GetPosition() uint32 {
@@ -4050,7 +4127,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4139,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4152,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Member) GetId() []byte {
@@ -4145,7 +4222,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4157,7 +4234,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4170,7 +4247,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Span) GetSince() int64 {
@@ -4199,7 +4276,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4211,7 +4288,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4224,7 +4301,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -4259,7 +4336,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4271,7 +4348,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4284,7 +4361,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Share) GetId() []byte {
@@ -4319,7 +4396,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4331,7 +4408,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4344,7 +4421,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -4422,7 +4499,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4434,7 +4511,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4447,7 +4524,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -4483,7 +4560,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4495,7 +4572,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4508,7 +4585,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -4544,7 +4621,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +4633,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4569,7 +4646,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Changes) GetCids() [][]byte {
@@ -4603,7 +4680,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4692,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4705,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -4653,7 +4730,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4665,7 +4742,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4678,7 +4755,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -4763,7 +4840,7 @@ type Meta struct {
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +4852,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +4865,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -5003,7 +5080,7 @@ type RenewEventIDsOp struct {
 
 func (x *RenewEventIDsOp) Reset() {
 	*x = RenewEventIDsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5015,7 +5092,7 @@ func (x *RenewEventIDsOp) String() string {
 func (*RenewEventIDsOp) ProtoMessage() {}
 
 func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5028,7 +5105,7 @@ func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewEventIDsOp.ProtoReflect.Descriptor instead.
 func (*RenewEventIDsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RenewEventIDsOp) GetSalt() uint32 {
@@ -5054,7 +5131,7 @@ type PutWebhookOp struct {
 
 func (x *PutWebhookOp) Reset() {
 	*x = PutWebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5066,7 +5143,7 @@ func (x *PutWebhookOp) String() string {
 func (*PutWebhookOp) ProtoMessage() {}
 
 func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5079,7 +5156,7 @@ func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
 func (*PutWebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PutWebhookOp) GetNamespace() []byte {
@@ -5152,7 +5229,7 @@ type WebhookOp struct {
 
 func (x *WebhookOp) Reset() {
 	*x = WebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5164,7 +5241,7 @@ func (x *WebhookOp) String() string {
 func (*WebhookOp) ProtoMessage() {}
 
 func (x *WebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5177,7 +5254,7 @@ func (x *WebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
 func (*WebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WebhookOp) GetNamespace() []byte {
@@ -5224,7 +5301,7 @@ type WebhookProgressOp struct {
 
 func (x *WebhookProgressOp) Reset() {
 	*x = WebhookProgressOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5236,7 +5313,7 @@ func (x *WebhookProgressOp) String() string {
 func (*WebhookProgressOp) ProtoMessage() {}
 
 func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5249,7 +5326,7 @@ func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
 func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
@@ -5273,7 +5350,7 @@ type WebhookProgress struct {
 
 func (x *WebhookProgress) Reset() {
 	*x = WebhookProgress{}
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5362,7 @@ func (x *WebhookProgress) String() string {
 func (*WebhookProgress) ProtoMessage() {}
 
 func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5375,7 @@ func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
 func (*WebhookProgress) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WebhookProgress) GetNamespace() []byte {
@@ -5355,7 +5432,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5367,7 +5444,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5380,7 +5457,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Webhook) GetTarget() *WebhookTarget {
@@ -5420,7 +5497,7 @@ type WebhookTarget struct {
 
 func (x *WebhookTarget) Reset() {
 	*x = WebhookTarget{}
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5432,7 +5509,7 @@ func (x *WebhookTarget) String() string {
 func (*WebhookTarget) ProtoMessage() {}
 
 func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5445,7 +5522,7 @@ func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
 func (*WebhookTarget) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WebhookTarget) GetUrl() []byte {
@@ -5516,7 +5593,7 @@ type WebhookStatus struct {
 
 func (x *WebhookStatus) Reset() {
 	*x = WebhookStatus{}
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5605,7 @@ func (x *WebhookStatus) String() string {
 func (*WebhookStatus) ProtoMessage() {}
 
 func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5618,7 @@ func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
 func (*WebhookStatus) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WebhookStatus) GetState() WebhookStatus_State {
@@ -5641,7 +5718,7 @@ type WebhookFailure struct {
 
 func (x *WebhookFailure) Reset() {
 	*x = WebhookFailure{}
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5653,7 +5730,7 @@ func (x *WebhookFailure) String() string {
 func (*WebhookFailure) ProtoMessage() {}
 
 func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5666,7 +5743,7 @@ func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
 func (*WebhookFailure) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WebhookFailure) GetId() []byte {
@@ -6036,7 +6113,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x16\n" +
 	"\x06detail\x18\x03 \x01(\fR\x06detail\"7\n" +
 	"\x06Events\x12-\n" +
-	"\x06events\x18\x01 \x03(\v2\x15.holdfast.state.EventR\x06events\"\xea\x01\n" +
+	"\x06events\x18\x01 \x03(\v2\x15.holdfast.state.EventR\x06events\"\x9c\x02\n" +
 	"\x05Event\x12-\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x19.holdfast.state.EventTypeR\x04type\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x12R\x02at\x12\x1c\n" +
@@ -6045,7 +6122,15 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\fR\x04name\x12\x14\n" +
 	"\x05bytes\x18\a \x01(\x04R\x05bytes\x126\n" +
-	"\adetails\x18\b \x01(\v2\x1c.holdfast.state.EventDetailsR\adetails\"\xa7\x02\n" +
+	"\adetails\x18\b \x01(\v2\x1c.holdfast.state.EventDetailsR\adetails\x12\x14\n" +
+	"\x05index\x18\t \x01(\x04R\x05index\x12\x1a\n" +
+	"\bposition\x18\n" +
+	" \x01(\rR\bposition\"r\n" +
+	"\x0eRetainedEvents\x12\x14\n" +
+	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\x12\x19\n" +
+	"\x05floor\x18\x02 \x01(\x04H\x00R\x05floor\x88\x01\x01\x12%\n" +
+	"\x0efloor_position\x18\x03 \x01(\rR\rfloorPositionB\b\n" +
+	"\x06_floor\"\xa7\x02\n" +
 	"\fEventDetails\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\fR\x06reason\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\fR\amessage\x12\x14\n" +
@@ -6295,7 +6380,7 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                 // 0: holdfast.state.Type
 	(Mode)(0),                 // 1: holdfast.state.Mode
@@ -6343,34 +6428,35 @@ var file_state_statepb_state_proto_goTypes = []any{
 	(*AuditItem)(nil),         // 43: holdfast.state.AuditItem
 	(*Events)(nil),            // 44: holdfast.state.Events
 	(*Event)(nil),             // 45: holdfast.state.Event
-	(*EventDetails)(nil),      // 46: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),       // 47: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),        // 48: holdfast.state.AwaitedPin
-	(*Member)(nil),            // 49: holdfast.state.Member
-	(*Span)(nil),              // 50: holdfast.state.Span
-	(*Rebalance)(nil),         // 51: holdfast.state.Rebalance
-	(*Share)(nil),             // 52: holdfast.state.Share
-	(*Policy)(nil),            // 53: holdfast.state.Policy
-	(*Orders)(nil),            // 54: holdfast.state.Orders
-	(*Token)(nil),             // 55: holdfast.state.Token
-	(*Changes)(nil),           // 56: holdfast.state.Changes
-	(*Outcomes)(nil),          // 57: holdfast.state.Outcomes
-	(*Outcome)(nil),           // 58: holdfast.state.Outcome
-	(*Meta)(nil),              // 59: holdfast.state.Meta
-	(*RenewEventIDsOp)(nil),   // 60: holdfast.state.RenewEventIDsOp
-	(*PutWebhookOp)(nil),      // 61: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),         // 62: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil), // 63: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),   // 64: holdfast.state.WebhookProgress
-	(*Webhook)(nil),           // 65: holdfast.state.Webhook
-	(*WebhookTarget)(nil),     // 66: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),     // 67: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),    // 68: holdfast.state.WebhookFailure
+	(*RetainedEvents)(nil),    // 46: holdfast.state.RetainedEvents
+	(*EventDetails)(nil),      // 47: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),       // 48: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),        // 49: holdfast.state.AwaitedPin
+	(*Member)(nil),            // 50: holdfast.state.Member
+	(*Span)(nil),              // 51: holdfast.state.Span
+	(*Rebalance)(nil),         // 52: holdfast.state.Rebalance
+	(*Share)(nil),             // 53: holdfast.state.Share
+	(*Policy)(nil),            // 54: holdfast.state.Policy
+	(*Orders)(nil),            // 55: holdfast.state.Orders
+	(*Token)(nil),             // 56: holdfast.state.Token
+	(*Changes)(nil),           // 57: holdfast.state.Changes
+	(*Outcomes)(nil),          // 58: holdfast.state.Outcomes
+	(*Outcome)(nil),           // 59: holdfast.state.Outcome
+	(*Meta)(nil),              // 60: holdfast.state.Meta
+	(*RenewEventIDsOp)(nil),   // 61: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),      // 62: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),         // 63: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil), // 64: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),   // 65: holdfast.state.WebhookProgress
+	(*Webhook)(nil),           // 66: holdfast.state.Webhook
+	(*WebhookTarget)(nil),     // 67: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),     // 68: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),    // 69: holdfast.state.WebhookFailure
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
 	8,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	49, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	50, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
 	9,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
 	10, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
 	11, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
@@ -6391,20 +6477,20 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	28, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
 	29, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
 	31, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	60, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
-	61, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
-	62, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
-	62, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
-	63, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	61, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
+	62, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	63, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	63, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	64, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
 	34, // 28: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
 	32, // 29: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
 	32, // 30: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	49, // 31: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	49, // 32: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	50, // 31: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	50, // 32: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
 	4,  // 33: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	50, // 34: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	51, // 35: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	53, // 36: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	51, // 34: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	52, // 35: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 36: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
 	34, // 37: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
 	35, // 38: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
 	20, // 39: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
@@ -6433,23 +6519,23 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	32, // 62: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
 	45, // 63: holdfast.state.Events.events:type_name -> holdfast.state.Event
 	3,  // 64: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	46, // 65: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	48, // 66: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	47, // 65: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	49, // 66: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
 	4,  // 67: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	50, // 68: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	52, // 69: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	50, // 70: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	51, // 71: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	53, // 72: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	58, // 73: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	66, // 74: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	51, // 68: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	53, // 69: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	51, // 70: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	52, // 71: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 72: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	59, // 73: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	67, // 74: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
 	32, // 75: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
 	32, // 76: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	64, // 77: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	67, // 78: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	68, // 79: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	66, // 80: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	67, // 81: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	65, // 77: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	68, // 78: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	69, // 79: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	67, // 80: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	68, // 81: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
 	5,  // 82: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
 	83, // [83:83] is the sub-list for method output_type
 	83, // [83:83] is the sub-list for method input_type
@@ -6496,17 +6582,18 @@ func file_state_statepb_state_proto_init() {
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[33].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[60].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[40].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[44].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[61].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[62].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[63].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

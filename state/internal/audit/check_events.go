@@ -40,6 +40,32 @@ func (k *checker) checkEvents() error {
 	return err
 }
 
+// checkRetained checks that the retained events are under their own keys, and that their size matches the counters.
+func (k *checker) checkRetained() error {
+	uncounted := map[string]int64{} // bytes by owner
+	err := k.scan(layout.PrefixRetained, func(key, value []byte) error {
+		k.counted.RecordSum += layout.RecordHash(key, value)
+		owner, id, _ := bytes.Cut(key[1:], []byte{0})
+		if counters := new(statepb.RetainedEvents); len(id) == 0 && counters.UnmarshalVTUnsafe(value) == nil {
+			uncounted[string(owner)] -= int64(counters.Bytes)
+			return nil
+		}
+		uncounted[string(owner)] += int64(len(key) + len(value))
+		if page, err := layout.DecodeEvents(value); err != nil {
+			k.report("the retained events cannot be read under key %x: %v", key, err)
+		} else if last := page[len(page)-1]; !bytes.Equal(key, layout.RetainedKey(layout.EventOwner(last), last.Index, last.Position)) {
+			k.report("the retained events under key %x do not belong there", key)
+		}
+		return nil
+	})
+	for owner, size := range uncounted {
+		if size != 0 {
+			k.report("the retained events of %q differ from their counter by %d bytes", owner, size)
+		}
+	}
+	return err
+}
+
 // checkAwaited checks that each awaited pin is under its own key, and that their number matches the counter.
 func (k *checker) checkAwaited() error {
 	count := uint64(0)

@@ -61,6 +61,7 @@ func (h *hasher) all(r pebble.Reader, stop func() error) error {
 		{layout.PrefixOngoing, h.verbatim},
 		{layout.PrefixWebhook, h.verbatim},
 		{layout.PrefixWebhookFailure, h.verbatim},
+		{layout.PrefixRetained, h.verbatim},
 	} {
 		h.buf = append(h.buf[:0], part.prefix)
 		err := layout.Scan(r, []byte{part.prefix}, func(key, value []byte) error {

@@ -63,6 +63,10 @@ const (
 	PrefixWebhookFailure = 'I' // scope, webhook ID, 0, message ID → statepb.WebhookFailure
 )
 
+// PrefixRetained, since command version 10, has the events that outlast the event log: scope →
+// statepb.RetainedEvents, and scope, log index, position (4) → statepb.Events. See also KeyRetainedSince.
+const PrefixRetained = 'Y'
+
 // RequestIDBytes is the length of a hashed request ID.
 const RequestIDBytes = 16
 
