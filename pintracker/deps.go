@@ -98,6 +98,10 @@ type Events struct {
 
 // Deps holds the dependencies of a Tracker.
 type Deps struct {
+	// NamespaceLanes reports whether namespaces take turns in the queues of retries and repairs too. Releases
+	// before command version 10 cannot read such queues. It may be nil.
+	NamespaceLanes func() bool
+
 	Source  Source
 	Node    Node
 	Updater Updater // if nil, an updated pin is fetched like any other

@@ -384,7 +384,8 @@ func (r *rig) open() *Tracker {
 	if r.external {
 		strays = nil
 	}
-	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Needed: r.needed, Held: r.held, Wall: r.wall})
+	tracker, err := New(r.cfg, Deps{Source: r.source, Node: r.node, Strays: strays, Updater: r.updater, Current: r.current, FS: r.fs, Dir: r.dir, Events: r.events, Released: r.released, Needed: r.needed, Held: r.held, Wall: r.wall,
+		NamespaceLanes: func() bool { return true }})
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -146,6 +146,9 @@ func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.
 				requeued[p.Cid] = true
 				continue
 			}
+			if o.fetch.namespace = o.pin.Namespace; o.rec.Claims.Shared {
+				o.fetch.namespace = api.AllNamespaces
+			}
 			f.workers.begin(o.fetch)
 			started = append(started, func() error { return f.fetch(ctx, fctx, o) })
 		}
@@ -163,11 +166,12 @@ func (f *fetcher) start(ctx context.Context) (started []func() error, wait time.
 func (f *fetcher) dequeue(allowed [record.ClassCount]bool, now int64) (*fetch, store.Item, error) {
 	turn := f.turn + 1
 	for _, c := range classOrder(turn) {
-		if !allowed[c] {
+		load := f.workers.loadOf(c, allowed)
+		if load == nil {
 			continue
 		}
 		queue := f.queues[c]
-		p, found, err := queue.Peek(f.reconciler.store, now, f.workers.laneLoad)
+		p, found, err := queue.Peek(f.reconciler.store, now, load)
 		if err != nil {
 			return nil, p, err
 		}

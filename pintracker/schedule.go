@@ -72,13 +72,7 @@ func (s *laneUsage) compare(other *laneUsage) int {
 
 // usage returns the counters of a lane. w.mu must be held.
 func (w *workerPool) usage(class record.Class, lane uint8) *laneUsage {
-	switch class {
-	case record.Fresh:
-		return &w.lanes[lane]
-	case record.High:
-		return &w.lanes[record.Lanes]
-	}
-	return &w.lanes[record.Lanes+1] // shared by the other classes; counted but never used for scheduling
+	return &w.lanes[class][lane]
 }
 
 // laneLoad returns how many fetches in a lane of fresh pins are probing (fetching their first

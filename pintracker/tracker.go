@@ -95,7 +95,8 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 	r := &reconciler{self: cfg.Self, source: deps.Source, store: records, clock: clock{wall: deps.Wall},
 		outcomes: newOutcomes(cfg.Self, deps.Events), toFetch: newSignal(), toUnpin: newSignal(), toDiff: newSignal(), toSync: newSignal(),
 		policy: record.Policy{RetryMin: cfg.RetryMin, RetryMax: cfg.RetryMax, DeadDelay: cfg.DeadDelay,
-			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout},
+			DeadAfter: uint64(cfg.DeadAfter), YoungFor: youngPinAge, Rand: cfg.Rand, Self: cfg.Self, OneLane: records.OldLayout,
+			NamespaceLanes: deps.NamespaceLanes},
 		ops: map[string]*op{}}
 	if source, ok := deps.Source.(claimSource); ok {
 		r.policy.ClaimsOn = source.ClaimsOn

@@ -34,6 +34,7 @@ const (
 type fetch struct {
 	class     record.Class // queue class that it came from
 	lane      uint8        // sub-queue within that class; see record.Lanes
+	namespace string       // of the pin; empty for the default one
 	newest    bool         // it was taken from the back of its queue; see newestEvery
 	dueAt     time.Time    // when it became due
 	startedAt time.Time
@@ -42,6 +43,7 @@ type fetch struct {
 	// Written under workerPool.mu.
 	stage     atomic.Uint32
 	parked    bool
+	spare     bool          // its worker is a spare one
 	granted   chan struct{} // closed when the fetch gets a worker
 	grantedAt time.Time     // when it got the worker
 
@@ -106,7 +108,9 @@ type workerPool struct {
 	queues      [record.ClassCount][]*fetch // fetches waiting for a worker, oldest first
 	turn        uint
 	scaler      autoscaler
-	lanes       [record.Lanes + 2]laneUsage // one per fresh lane, one for high priority, one for all other classes
+	lanes       [record.ClassCount][record.Lanes]laneUsage
+	namespaces  map[string]namespaceUsage // those that have fetches
+	spares      int                       // spare workers in use
 }
 
 type classCounts [record.ClassCount]int
@@ -123,7 +127,8 @@ func (c *classCounts) sum() (all, background int) {
 }
 
 func newWorkerPool(limit int, timeout time.Duration) *workerPool {
-	return &workerPool{limit: limit, fetchTimeout: timeout, running: map[*fetch]struct{}{}, scaler: autoscaler{current: limit, max: limit}}
+	return &workerPool{limit: limit, fetchTimeout: timeout, running: map[*fetch]struct{}{}, namespaces: map[string]namespaceUsage{},
+		scaler: autoscaler{current: limit, max: limit}}
 }
 
 // classLimit returns the maximum number of fetches of a class across all stages, so that retries
@@ -209,6 +214,7 @@ func (w *workerPool) end(f *fetch) {
 
 // count adds (n = 1) or removes (n = -1) a fetch in the counters. w.mu must be held.
 func (w *workerPool) count(f *fetch, n int) {
+	w.countNamespace(f, n)
 	if f.parked {
 		w.parked += n
 	} else {
@@ -243,10 +249,16 @@ func (w *workerPool) request(f *fetch) <-chan struct{} {
 func (w *workerPool) dispatch() {
 	for {
 		taken, background := w.active[stageWorking].sum()
-		if waiting, _ := w.active[stageWaiting].sum(); waiting == 0 || taken >= w.scaler.current || time.Now().Before(w.pausedUntil) {
+		if waiting, _ := w.active[stageWaiting].sum(); waiting == 0 || time.Now().Before(w.pausedUntil) {
 			return
 		}
-		f := w.dequeue(background < w.scaler.current-reserved(w.scaler.current))
+		var f *fetch
+		if taken < w.scaler.current {
+			f = w.dequeue(background < w.scaler.current-reserved(w.scaler.current))
+		}
+		if f == nil {
+			f = w.dequeueForSpare(taken)
+		}
 		if f == nil {
 			return
 		}
@@ -273,16 +285,13 @@ func (w *workerPool) dequeue(background bool) *fetch {
 	return nil
 }
 
-// pick selects the next fetch of a non-empty class. In an urgent class that is the oldest, or
+// pick selects the next fetch of a non-empty class: the oldest, or in an urgent class
 // occasionally the newest, of the lane with the fewest workers. w.mu must be held.
 func (w *workerPool) pick(c record.Class) *fetch {
-	if !urgent(c) {
-		return w.queues[c][0]
-	}
 	f := slices.MinFunc(w.queues[c], func(a, b *fetch) int { return w.usage(c, a.lane).compare(w.usage(c, b.lane)) })
 	s := w.usage(c, f.lane)
 	s.lastTurn = w.turn
-	if s.turns++; s.turns%newestEvery != 0 {
+	if s.turns++; s.turns%newestEvery != 0 || !urgent(c) {
 		return f
 	}
 	for _, other := range w.queues[c] {
@@ -345,7 +354,7 @@ func (w *workerPool) park(now time.Time) {
 			a.startedAt.Compare(b.startedAt))
 	})
 	for _, f := range parked {
-		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime {
+		if idle := f.idleFor(now); excess > 0 && idle >= minParkedTime && w.parksTooMany(f.namespace) {
 			f.cancel(stallError(idle))
 			excess--
 		}

@@ -33,9 +33,12 @@ const (
 var classOfRank = [rankCount]Class{rankOld: Backlog, rankYoung: Fresh, rankHigh: High, rankLow: Low}
 
 // rankOf returns the rank for the pin's priority. was is its previous rank, from its age or its
-// earlier priority.
+// earlier priority. A namespace cannot rank its pins above those of others: high priority gives them a
+// second lane among the fresh ones.
 func rankOf(pin api.Pin, was rank) rank {
 	switch {
+	case pin.Priority == api.PriorityHigh && pin.Namespace != "":
+		return rankYoung
 	case pin.Priority == api.PriorityHigh:
 		return rankHigh
 	case pin.Priority == api.PriorityLow:

@@ -34,6 +34,7 @@ const (
 	fieldNewestClaim
 	fieldShared
 	fieldShallowCopy // repeated; packed numbers: depth, complete, measured, blocks, bytes
+	fieldKeepsLane
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -76,6 +77,7 @@ func (r *Record) Encode(to []byte) []byte {
 	for _, one := range r.Claims.List() {
 		text(fieldShallowCopy, string(encodeCopy(one)))
 	}
+	number(fieldKeepsLane, protowire.EncodeBool(r.KeepsLane))
 	return to
 }
 
@@ -190,6 +192,8 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.Claims.Newest = int64(v)
 	case fieldShared:
 		r.Claims.Shared = v != 0
+	case fieldKeepsLane:
+		r.KeepsLane = v != 0
 	case fieldPart:
 		if v < uint64(partCount) { // ignore an unknown value; the next diff sets it
 			r.Part = Part(v)

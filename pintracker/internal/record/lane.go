@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Lanes is the number of lanes in the queue of fresh pins. Each pin group is hashed to one lane and
+// Lanes is the number of lanes in a queue. Each pin group is hashed to one lane and
 // lanes take turns (stochastic fair queueing), so a group does not wait behind another's backlog
 // unless they collide. Memory is bounded however many groups there are.
 const Lanes = 256
@@ -23,16 +23,22 @@ func laneOf(pin api.Pin) uint8 {
 	} else {
 		return 0
 	}
+	if pin.Namespace != "" && pin.Priority == api.PriorityHigh { // see rankOf
+		sum = checksumStep(sum, '/')
+	}
 	for i := range len(group) {
 		sum = checksumStep(sum, group[i])
 	}
 	return uint8(1 + ^sum%(Lanes-1))
 }
 
-// Queue returns the class and lane in which the record waits. Only Fresh has lanes other than 0.
+// Queue returns the class and lane in which the record waits.
 func (r *Record) Queue() (Class, uint8) {
-	if r.Class != Fresh {
-		return r.Class, 0
+	if r.Class == Fresh || r.KeepsLane && r.Class.HasLanes() {
+		return r.Class, r.Lane
 	}
-	return Fresh, r.Lane
+	return r.Class, 0
 }
+
+// HasLanes reports whether the queue of a class has lanes other than 0.
+func (c Class) HasLanes() bool { return c != Idle && c != Unpin && c != High }

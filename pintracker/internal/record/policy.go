@@ -16,14 +16,15 @@ const PostponeDelay = 10 * time.Second
 // Policy computes record transitions. Its methods change nothing, except that Failed uses Rand and so is
 // not safe for concurrent use.
 type Policy struct {
-	RetryMin  time.Duration // initial retry backoff, doubled after each failure
-	RetryMax  time.Duration // maximum retry backoff
-	DeadAfter uint64        // failures after which a pin is retried only every DeadDelay
-	DeadDelay time.Duration
-	YoungFor  time.Duration // pins younger than this go before the backlog
-	Rand      *rand.Rand    // for jitter
-	Self      peer.ID       // this peer
-	OneLane   func() bool   // reports whether all pins must wait in lane 0; may be nil
+	RetryMin       time.Duration // initial retry backoff, doubled after each failure
+	RetryMax       time.Duration // maximum retry backoff
+	DeadAfter      uint64        // failures after which a pin is retried only every DeadDelay
+	DeadDelay      time.Duration
+	YoungFor       time.Duration // pins younger than this go before the backlog
+	Rand           *rand.Rand    // for jitter
+	Self           peer.ID       // this peer
+	OneLane        func() bool   // reports whether all pins must wait in lane 0; may be nil
+	NamespaceLanes func() bool   // reports whether a namespace keeps its lane in every class; may be nil
 	// ClaimsOn returns the claims on a CID. It may be nil.
 	ClaimsOn func(cid.Cid) ([]api.Claim, error)
 }
@@ -36,6 +37,10 @@ func (p *Policy) lane(pin api.Pin, shared bool) uint8 {
 		pin.Namespace = api.AllNamespaces
 	}
 	return laneOf(pin)
+}
+
+func (p *Policy) keepsLane(pin api.Pin) bool {
+	return pin.Namespace != "" && p.NamespaceLanes != nil && p.NamespaceLanes()
 }
 
 // Converge returns the record that matches the current pinset, and whether it differs from rec.
@@ -66,8 +71,10 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	}
 	rec = fixClockSkew(rec, now)
 	if part := partOf(pin, p.Self); rec.Revision != pin.Revision || rec.Part != part { // records of earlier releases lack Part, so compare it even at the same revision
-		if rec.setPin(pin, part, p.lane(pin, rec.Claims.Shared)); rec.Lane != old.Lane && rec.Class == Fresh {
-			rec.Due = now // requeue at the current time: a queue never rereads positions behind its cursor
+		rec.setPin(pin, part, p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
+		_, before := old.Queue()
+		if _, lane := rec.Queue(); lane != before {
+			rec.Due = max(rec.Due, now) // a queue never rereads positions behind its cursor
 		}
 		if rank := rankOf(pin, rec.rank); rank != rec.rank {
 			if rec.Class == classOfRank[rec.rank] {
@@ -133,7 +140,7 @@ func fixClockSkew(rec Record, now int64) Record {
 func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock, Claims: rec.Claims}
-	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared))
+	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
 	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {
 		rec.rank = rankYoung
 	}

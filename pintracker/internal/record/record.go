@@ -34,14 +34,15 @@ type Record struct {
 	OptionsHash uint32 // checksum of the pin's options, to recognize a repeated request
 	Part        Part   // whether this peer is the pin's first holder, for cluster-wide totals
 	Lane        uint8  // sub-queue of the pin's group, used while Class is Fresh
+	KeepsLane   bool   // Lane is also used in the other classes that have lanes
 	Claims      Claims
 
 	rank rank // selects Class until the first attempt
 }
 
 // setPin copies the fields that derive from the pin.
-func (r *Record) setPin(pin api.Pin, part Part, lane uint8) {
-	r.Revision, r.Name, r.Part, r.Lane = pin.Revision, pin.Name, part, lane
+func (r *Record) setPin(pin api.Pin, part Part, lane uint8, keepsLane bool) {
+	r.Revision, r.Name, r.Part, r.Lane, r.KeepsLane = pin.Revision, pin.Name, part, lane, keepsLane
 	r.RequestedAt, r.OptionsHash = pin.Timestamp.Unix(), optionsHash(pin)
 }
 

@@ -19,16 +19,16 @@ func (s *Store) Check() (err error) {
 	defer func() { err = errors.Join(err, it.Close()) }()
 	records, statuses, positions := map[string]record.Record{}, map[string]byte{}, map[string]string{}
 	for ok := it.First(); ok; ok = it.Next() {
-		switch key := it.Key(); key[0] {
-		case prefixRecord:
+		switch key := it.Key(); {
+		case key[0] == prefixRecord:
 			rec, err := record.Decode(it.Value())
 			if err != nil {
 				return err
 			}
 			records[string(key[1:])] = rec
-		case prefixStatus:
+		case key[0] == prefixStatus:
 			statuses[string(key[2:])] = key[1]
-		case prefixQueue, prefixLane:
+		case key[0] == prefixQueue, key[0] == prefixLane, key[0]-prefixClass < byte(record.ClassCount):
 			positions[string(key[10:])] = string(key[:10])
 		}
 	}

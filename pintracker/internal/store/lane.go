@@ -34,6 +34,9 @@ func appendLane(key []byte, class record.Class, lane uint8) []byte {
 	if lane == 0 {
 		return append(key, prefixQueue, byte(class))
 	}
+	if class != record.Fresh {
+		return append(key, prefixClass+byte(class), lane)
+	}
 	return append(key, prefixLane, lane)
 }
 

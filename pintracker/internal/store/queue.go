@@ -59,7 +59,7 @@ type Queue struct {
 // NewQueue returns a Queue positioned at the start of a class.
 func NewQueue(class record.Class) *Queue {
 	q := &Queue{class: class, lanes: make([]lane, 1)}
-	if class == record.Fresh {
+	if class.HasLanes() {
 		q.lanes = make([]lane, record.Lanes)
 	}
 	for i := range q.lanes {

@@ -23,6 +23,7 @@ import (
 
 // Key layout. CIDs are binary, so that they sort as in the pinset. Times and numbers are big-endian.
 //
+//	C <lane> <due> CID  queue of the class C-'A', for lanes other than 0; since command version 10
 //	l <lane> <due> CID  queue of fresh pins, for lanes other than 0
 //	m counts            record counts by status (32 × uint64), then the tally
 //	m index             last reconciled pinset index, uint64
@@ -34,6 +35,7 @@ import (
 //	r CID               record
 //	s <status> CID      index by status
 const (
+	prefixClass  = 'A'
 	prefixLane   = 'l'
 	prefixQueue  = 'q'
 	prefixRecord = 'r'
