@@ -23,6 +23,8 @@ const (
 	writeBatchBytes  = 8 << 20
 	// arrivalBuffer is how many received blocks can queue up during a write.
 	arrivalBuffer = 32
+	// maxDecoders is how many fetches decode a large block at once.
+	maxDecoders = 2
 )
 
 // Fetch downloads the blocks of a pin, down to its depth, into the local store. holders are the
@@ -51,6 +53,7 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 	if err != nil {
 		return err
 	}
+	w.Decoders = n.decoders
 	o, ctx, done, err := n.ops.begin(ctx, "fetch "+c.String())
 	if err != nil {
 		return err

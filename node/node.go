@@ -49,9 +49,10 @@ type Node struct {
 	descents        chan struct{} // semaphore that limits concurrent calls of Below to maxDescents
 
 	// Fetching.
-	roots   *rootBatcher
-	members *peerfetch.Members
-	limiter *ratelimit.Limiter
+	roots    *rootBatcher
+	decoders chan struct{} // see dag.Walk.Decoders
+	members  *peerfetch.Members
+	limiter  *ratelimit.Limiter
 
 	readAhead readahead.Budget // of the gateway and the RPC commands
 
@@ -110,6 +111,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		ops:             opTracker{running: map[uint64]operation{}},
 		peers:           newPeerManager(c, logger, id),
 		descents:        make(chan struct{}, maxDescents),
+		decoders:        make(chan struct{}, maxDecoders),
 		roots:           newRootBatcher(),
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
 		limiter:         ratelimit.New(c.FetchRate),

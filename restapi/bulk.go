@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 const mediaNDJSON = "application/x-ndjson"
@@ -46,7 +47,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 
 	gate := newBodyGate(w, r)
 	in := newBulkReader(gate, id, first)
-	lines := permittedLines(api.CallerOf(ctx), in.lines())
+	lines := permittedLines(api.CallerOf(ctx), chargedLines(ctx, in))
 	var index uint64
 	out := s.newStreamWriter(gate, r)
 	defer out.close()
@@ -140,10 +141,34 @@ func (e *encoder) bulkResult(r api.BulkResult) {
 		r.Cid})
 }
 
+// The estimated memory of a bulk write, in bytes.
+const (
+	lineMemory     = 1 << 10 // a line with its result, besides its text
+	metadataMemory = 64      // an entry of a line's metadata
+	chunksMemory   = 8 << 20 // the chunks in flight
+)
+
+// chargedLines yields the lines of in, and takes memory for those that can be queued or in flight at once.
+func chargedLines(ctx context.Context, in *bulkReader) iter.Seq[api.BulkLine] {
+	return func(yield func(api.BulkLine) bool) {
+		var peak share.Peak
+		var recent [api.MaxBulkChunk]int64 // the memory of the last lines
+		var count, queued, total int64
+		for line := range in.lines() {
+			memory, oldest := int64(lineMemory+2*in.size+metadataMemory*len(line.Options.Metadata)), &recent[count%api.MaxBulkChunk]
+			count, queued, total, *oldest = count+1, queued+memory-*oldest, total+memory, memory
+			if in.err = peak.Raise(ctx, min(total, queued+chunksMemory)); in.err != nil || !yield(line) {
+				return
+			}
+		}
+	}
+}
+
 // bulkReader splits a request body into bulk lines.
 type bulkReader struct {
 	in   *bufio.Reader
 	id   string // idempotency key of the request
+	size int    // bytes of the last line
 	next int    // number of the next line
 	err  error  // error reading the body
 }
@@ -159,7 +184,7 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 		for {
 			data, tooLong, err := b.read()
 			line = api.BulkLine{Line: b.next}
-			b.next++
+			b.next, b.size = b.next+1, len(data)
 			data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))) // byte order mark
 			switch {
 			case tooLong:

@@ -6,10 +6,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 const (
-	maxConcurrentProofs = 4 // each storage proof holds about 30 MB of memory until its client has read it
+	maxConcurrentProofs = 4        // of one namespace
+	proofMemory         = 30 << 20 // bytes that a storage proof holds until its client has read it
 	proofQueueTimeout   = 10 * time.Second
 )
 
@@ -161,13 +163,13 @@ func (s *server) prove(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
-	select {
-	case s.proofSlots <- struct{}{}:
-		defer func() { <-s.proofSlots }()
-	case <-r.Context().Done():
-		return
-	case <-time.After(proofQueueTimeout):
-		s.fail(w, r, api.Errorf(api.CodeUnavailable, "this peer is busy with other storage proofs; try again, or use another peer"))
+	slot := s.proofSlots.Lease(api.CallerOf(r.Context()).In())
+	defer slot.Close()
+	if err = slot.Await(r.Context(), 1, proofQueueTimeout); err == nil {
+		err = share.Of(r.Context()).Hold(r.Context(), proofMemory)
+	}
+	if err != nil {
+		s.fail(w, r, err)
 		return
 	}
 	proof, err := s.service.Prove(r.Context(), in)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 
 	"github.com/gorilla/mux"
@@ -70,7 +71,7 @@ type server struct {
 	adder      Adder
 	config     Config
 	router     *mux.Router
-	proofSlots chan struct{} // semaphore for the storage proofs being built or sent
+	proofSlots *share.Pool // the storage proofs being built or sent
 }
 
 // New returns the handler of the REST API. The caller is responsible for listening, TLS,
@@ -83,7 +84,7 @@ func New(service Service, adder Adder, config Config) http.Handler {
 		adder:      adder,
 		config:     config,
 		router:     mux.NewRouter().SkipClean(true).UseEncodedPath(),
-		proofSlots: make(chan struct{}, maxConcurrentProofs),
+		proofSlots: share.NewSlots("slots for storage proofs", maxConcurrentProofs),
 	}
 
 	s.register(s.operations())

@@ -32,6 +32,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/internal/reload"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
@@ -72,11 +73,13 @@ type Daemon struct {
 	membership *join.Membership
 	settings   *reload.Settings
 	metrics    *telemetry.Metrics
+	memory     *share.Pool // for requests
 
 	// Run sets the remaining fields before it closes ready.
 	seams         Seams
 	fds           fdlimit.Budget
 	state         *state.Pinset
+	unpinned      *share.Unpinned
 	corruptPinset string // where a corrupt pinset was moved at startup, if any
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
@@ -141,6 +144,7 @@ func New(opts Options) (*Daemon, error) {
 		logger:     logger,
 		ready:      make(chan struct{}),
 		metrics:    telemetry.New(),
+		memory:     newRequestMemory(),
 		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),
 	}, nil

@@ -61,6 +61,7 @@ func (d *Daemon) openListeners(g *group) error {
 		Events:      httpEvents(d.metrics),
 		Logger:      d.logger,
 		Limits:      httpserver.Limits{Connections: d.fds.PerAPI},
+		Memory:      d.memory,
 		Timeouts:    httpserver.Timeouts{Pause: c.UploadPause},
 	}
 	if c.AccessLog {
@@ -97,6 +98,7 @@ func (d *Daemon) listeners() []listener {
 	return []listener{{&d.rest, httpserver.API{
 		Name:           "restapi",
 		Listen:         c.RESTListen,
+		Memory:         restMemory,
 		Libp2p:         httpserver.Libp2p{Listen: c.RESTLibp2p, Key: d.opts.Identity.Key, Secret: c.RESTSecret.Key()},
 		Tokens:         true,
 		AllowedOrigins: c.RESTOrigins,
@@ -113,6 +115,7 @@ func (d *Daemon) listeners() []listener {
 	}}, {&d.proxy, httpserver.API{
 		Name:            "ipfsproxy",
 		Listen:          c.ProxyListen,
+		Memory:          proxyMemory,
 		AllowedOrigins:  c.ProxyOrigins,
 		Deny:            httpserver.DenyKubo,
 		Open:            health,
@@ -121,6 +124,7 @@ func (d *Daemon) listeners() []listener {
 	}}, {&d.pinsvc, httpserver.API{
 		Name:           "pinsvc",
 		Listen:         c.PinsvcListen,
+		Memory:         pinsvcMemory,
 		Tokens:         true,
 		AllowedOrigins: c.PinsvcOrigins,
 		Deny:           httpserver.DenyPinning,
@@ -216,6 +220,7 @@ func (d *Daemon) openHandlers() {
 		Adder:        adder,
 		Namespace:    d.state.Namespace,
 		Node:         d.node.RPC(),
+		Unpinned:     d.unpinned,
 		WebUI:        d.node.WebUI(),
 		HoldOff:      d.node.HoldOff,
 		Wall:         d.now,

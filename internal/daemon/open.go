@@ -175,14 +175,16 @@ func (d *Daemon) openTracker(g *group) (err error) {
 		FS:       d.seams.FS,
 		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
 		Held:     func() int64 { return d.node.Stats().FetchHeld },
-		MayUnpin: d.checker.MayDelete,
-		Needed:   d.gc.Needed,
-		Strays:   orphans,
-		Current:  d.barrier,
-		Dir:      dir,
-		Logger:   d.loggerFor("tracker"),
-		Wall:     d.seams.Wall,
-		Events:   pintracker.Events{Failed: d.declines.Note},
+
+		NamespaceLanes: func() bool { return d.state.Version() >= api.IsolationSince },
+		MayUnpin:       d.checker.MayDelete,
+		Needed:         d.gc.Needed,
+		Strays:         orphans,
+		Current:        d.barrier,
+		Dir:            dir,
+		Logger:         d.loggerFor("tracker"),
+		Wall:           d.seams.Wall,
+		Events:         pintracker.Events{Failed: d.declines.Note},
 	}))
 	if err != nil {
 		return fmt.Errorf("%w; if the disk is readable, remove %s: every pin is then checked again", err, dir)
@@ -357,6 +359,7 @@ func (d *Daemon) openAdder() (err error) {
 	if d.addresses != nil {
 		probe = d.addresses.Probe
 	}
+	d.unpinned = d.newUnpinned()
 	d.adder = adder.New(adder.Deps{
 		Self:       d.ID(),
 		Cluster:    d.cluster,
@@ -367,6 +370,8 @@ func (d *Daemon) openAdder() (err error) {
 		LocalBlock: d.node.LocalBlock,
 		Peers:      d.blockSources().NewSession,
 		Namespace:  d.state.Namespace,
+		Memory:     d.memory,
+		Unpinned:   d.unpinned,
 		Reserved:   func(ctx context.Context) uint64 { return d.uploads.Reserved(ctx) },
 		Logger:     d.loggerFor("adder"),
 		Wall:       d.now,

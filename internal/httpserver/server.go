@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits of every HTTP listener. The header limit is large because a URL may contain a list of CIDs.
@@ -72,6 +73,8 @@ type API struct {
 	// MaxConcurrent limits the concurrent requests of all clients; 0 means no limit. Each request holds
 	// memory for as long as its client takes to read the response.
 	MaxConcurrent int
+	// Memory, if set, returns the bytes of Shared.Memory that a request's handler holds from its start.
+	Memory func(*http.Request) int64
 
 	onRefused func(reason string) // reports a rejection to Events; may be nil
 }
@@ -82,6 +85,7 @@ type Shared struct {
 	Certificate *Certificate      // nil disables TLS
 	Unavailable func() *api.Error // why the peer cannot serve requests, or nil if it can
 	Limits      Limits
+	Memory      *share.Pool // the memory for requests; nil disables the shares of namespaces
 	Timeouts    Timeouts
 	Events      Events
 	Logger      *slog.Logger
@@ -108,7 +112,7 @@ func Open(a API, shared Shared) (*Server, error) {
 	if err := s.listen(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s)))
+	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s.limitShares(s))))
 	s.server = &http.Server{
 		Handler:           a.keepReconnecting(s.behindProxies(s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner)))),
 		MaxHeaderBytes:    maxHeaderBytes,
