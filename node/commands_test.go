@@ -222,7 +222,10 @@ func TestNothingElseReachesKubo(t *testing.T) {
 		t.Fatal(err)
 	}
 	var reached []*http.Request
-	n.ops.open = &openNode{space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { reached = append(reached, r) })}
+	n.ops.open = &openNode{space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		reached = append(reached, r)
+		w.WriteHeader(http.StatusNotImplemented) // a success would sync the repository, and there is none
+	})}
 	forms := map[string]bool{"block/put": true, "dag/put": true, "dag/import": true, "config": true, "log/level": true, "filestore/verify": true, "repo/verify": true}
 	for _, name := range kuborpc.Names() {
 		for _, spelling := range append(spellings(name), name+"?pin=true&pin-roots=true&drop=true&heal=true&remove-bad-blocks=true&arg=a&arg=b") {
