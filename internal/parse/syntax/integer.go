@@ -37,8 +37,10 @@ func (n *JSONInteger) UnmarshalJSON(data []byte) error {
 		if text == "" {
 			return nil
 		}
-		value, err = Integer(text)
+		if value, err = Integer(text); err != nil {
+			return err
+		}
 	}
 	*n = JSONInteger(value)
-	return err
+	return nil
 }
