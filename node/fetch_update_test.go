@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -180,18 +181,21 @@ func TestUpdateDroppingMostBlocks(t *testing.T) {
 		}
 		return node
 	}
-	// Leaves are visited once per link, so two are enough.
 	x, y := merkledag.NewRawNode([]byte("x")), merkledag.NewRawNode([]byte("y"))
 	if err := n.PutBlocks(ctx, []blocks.Block{x, y}); err != nil {
 		t.Fatal(err)
 	}
-	var many []ipld.Node
-	for range 5000 {
-		many = append(many, x, y)
-	}
 	kept := folder(x)
 	all := []ipld.Node{kept}
-	for range 20 {
+	for i := range uint32(14) {
+		var many []ipld.Node
+		for j := range uint32(10_000) { // identity CIDs need no write
+			leaf, err := merkledag.NewRawNodeWPrefix(binary.BigEndian.AppendUint32(nil, i<<16|j), cid.V1Builder{MhType: multihash.IDENTITY})
+			if err != nil {
+				t.Fatal(err)
+			}
+			many = append(many, leaf)
+		}
 		all = append(all, folder(append(many, all[len(all)-1])...))
 	}
 	before, after := folder(all...).Cid(), folder(kept, y).Cid()
