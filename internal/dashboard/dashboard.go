@@ -65,6 +65,7 @@ func New(config Config) http.Handler {
 	d.public("POST /ui/logout", (*request).logout)
 	d.public("POST /ui/theme", form((*request).setTheme, nil))
 	d.public("GET /{$}", func(v *request) error { return v.redirect(Path+"/", "") })
+	d.public("GET /ui", func(v *request) error { return v.redirect(Path+"/"+strings.TrimPrefix(v.here(), Path), "") })
 	for pattern, serve := range routes() {
 		d.protected(pattern, serve)
 	}
