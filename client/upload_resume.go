@@ -44,6 +44,9 @@ const (
 	// resumeAttempts is the number of failures without progress at which an upload is given up. With
 	// the default backoff that takes about a minute, enough for a peer to restart.
 	resumeAttempts = 14
+	// awayAttempts is the number of further attempts while the upload's peer cannot be reached. They
+	// outlast the two minutes after which the cluster gives that peer up.
+	awayAttempts = 30
 	// resumeSlowdown is the factor by which an upload's retry backoff exceeds that of other requests.
 	resumeSlowdown = 8
 )
@@ -117,22 +120,24 @@ var errChunkShrunk = errors.New("the request is too large for a proxy")
 // run makes attempts until one succeeds, fails permanently, or too many make no progress.
 func (u *resumer) run(ctx context.Context) (api.AddedOutput, error) {
 	delay := backoff.New(u.retry.initialBackoff*resumeSlowdown, u.retry.maxBackoff*resumeSlowdown)
-	for failures, restarted := 1, false; ; failures++ {
+	for failures, waits, restarted := 1, 0, false; ; failures++ {
 		before := u.reached
 		root, err := u.attempt(ctx)
 		if err == nil || u.fatal != nil {
 			return root, cmp.Or(u.fatal, err)
 		}
 		if u.reached > before {
-			failures = 1
+			failures, waits = 1, 0
 			delay.Reset()
+		}
+		if u.away && waits < awayAttempts {
+			failures, waits = failures-1, waits+1
 		}
 		code := api.CodeOf(err)
 		switch {
 		case errors.Is(err, errChunkShrunk):
 			failures--
-		// Wait longer for a peer that is away: after two minutes the cluster gives it up, and responds with not_found.
-		case failures >= resumeAttempts && !u.away, failures >= 3*resumeAttempts:
+		case failures >= resumeAttempts:
 			return root, err
 		case code == api.CodeNotFound && u.id != "" && !restarted: // the upload is gone: start over, but only once
 			u.id, u.reached, restarted = "", 0, true

@@ -50,8 +50,10 @@ func newResponseWriter(w http.ResponseWriter, r *http.Request, spools *spool.Sto
 	return o
 }
 
-// awaitsBody reports whether the response must not begin yet.
-func (o *responseWriter) awaitsBody() bool { return o.proxied != nil && !o.body.ended.Load() }
+// awaitsBody reports whether the response must not begin yet. After an error the body does not matter.
+func (o *responseWriter) awaitsBody() bool {
+	return o.proxied != nil && !o.body.ended.Load() && o.status < http.StatusBadRequest
+}
 
 // expect records which command is forwarded to the node, and turns on buffering if its output is a
 // final result rather than a stream.

@@ -286,7 +286,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	p.tryCreate(1, "Upload-Metadata", strings.Repeat("x", maxMetadataBytes+1)).want(t, 413, api.CodeTooLarge)
 	p.do("POST", "/uploads", nil, "Upload-Defer-Length", "1").want(t, 501, api.CodeUnsupported)
 	p.do("POST", "/uploads?no_pin=true&only_hash=true", nil, "Upload-Length", "1").want(t, 400, api.CodeInvalid)
-	p.do("POST", "/uploads", nil, "X-HTTP-Method-Override", "DELETE").want(t, 400, api.CodeInvalid)
+	p.do("POST", "/uploads", nil, "X-HTTP-Method-Override", "DELETE").want(t, 405, api.CodeUnsupported)
 	p.patch(path, 3, bytes.NewReader(noise(7))).want(t, 409, api.CodeConflict)
 	p.patch(path, 0, bytes.NewReader(noise(11))).want(t, 413, api.CodeTooLarge)
 	p.wantState(path, 0, "")
