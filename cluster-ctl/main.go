@@ -70,6 +70,9 @@ func (p *program) run(ctx context.Context, args []string) int {
 	app.UseShortOptionHandling = !cliutil.Completing(args)
 	err := app.RunContext(ctx, cliutil.ReorderArgs(app, args))
 	p.report(err)
+	if api.CodeOf(err) == api.CodeNotFound {
+		p.hintOtherForms(ctx)
+	}
 	return exitCode(ctx, err)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/cidform"
 )
 
 // pinSelector is a flag whose value is the name of an existing pin. Shells complete it.
@@ -92,4 +93,19 @@ func describePin(pin api.Pin) string {
 		return pin.Cid.String()
 	}
 	return pin.Cid.String() + "  " + pin.Timestamp.UTC().Format(time.DateOnly+" 15:04Z")
+}
+
+// hintOtherForms warns of the CIDs on the command line that are pinned only under their other version.
+// It checks the first few, because each costs a request.
+func (p *program) hintOtherForms(ctx context.Context) {
+	if p.cluster == nil || p.JSON {
+		return
+	}
+	checked := 0
+	for _, arg := range p.args {
+		if c, _, err := api.ParsePath(arg); err == nil && c.Defined() && checked < maxCandidates {
+			checked++
+			p.warn(cidform.Hint(ctx, p.cluster, c))
+		}
+	}
 }

@@ -49,7 +49,11 @@ func statusCommand(p *program) *cli.Command {
 			if _, err := p.applyAllNamespaces(c); err != nil {
 				return err
 			}
-			return p.watch(c, func(to *show.Screen) error { return p.printStatuses(c, to, query) })
+			err = p.watch(c, func(to *show.Screen) error { return p.printStatuses(c, to, query) })
+			if err == nil && len(query.Cids) > 0 {
+				p.hintOtherForms(c.Context)
+			}
+			return err
 		},
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/cidform"
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
 )
 
 // pin serves POST /pins/{cid} and its path form. It validates the options before it resolves a
@@ -56,6 +58,9 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, RequestID: id, Force: force, Confirm: confirm})
+	if api.CodeOf(err) == api.CodeNotFound {
+		s.hintOtherForm(w, r, c)
+	}
 	s.respondWrite(w, r, result, notPinned(err))
 }
 
@@ -97,6 +102,7 @@ func (s *server) getAllocation(w http.ResponseWriter, r *http.Request) {
 	}
 	pin, err := s.service.Allocation(r.Context(), c)
 	if err != nil {
+		s.hintOtherForm(w, r, c)
 		s.fail(w, r, notPinned(err))
 		return
 	}
@@ -110,4 +116,9 @@ func notPinned(err error) error {
 		return err
 	}
 	return &api.Error{Code: api.CodeNotFound, Message: "pin is not part of the pinset"}
+}
+
+// hintOtherForm adds a warning if c is pinned only under its other CID version.
+func (s *server) hintOtherForm(w http.ResponseWriter, r *http.Request, c api.Cid) {
+	route.Warn(w.Header(), cidform.Hint(r.Context(), s.service, c))
 }

@@ -87,6 +87,9 @@ func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, q *query,
 		return
 	}
 	status, err := get(r.Context(), c, local)
+	if err == nil && status.Created.IsZero() {
+		s.hintOtherForm(w, r, c)
+	}
 	s.respond(w, r, statusJSON(status), err)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/cidform"
 )
 
 // pinHeader is what the tabs of a pin's page have in common.
@@ -36,7 +37,8 @@ func (v *request) findPin(ctx context.Context, tab string) (pinHeader, error) {
 	}
 	pin, err := v.in().Allocation(ctx, c)
 	if api.CodeOf(err) == api.CodeNotFound {
-		err = api.Errorf(api.CodeNotFound, "%s is not pinned in the namespace %s; the audit log shows whether it was unpinned", c, v.namespace())
+		err = api.Errorf(api.CodeNotFound, "%s is not pinned in the namespace %s; %s", c, v.namespace(),
+			cmp.Or(cidform.Hint(ctx, v.in(), c), "the audit log shows whether it was unpinned"))
 	}
 	return pinHeader{pin, v.namespace(), tab}, err
 }

@@ -13,7 +13,7 @@ type layer struct {
 }
 
 // common lists the packages that every layer may import.
-var common = []string{"api", "internal/parse/syntax", "internal/share", "internal/util/backoff"}
+var common = []string{"api", "internal/cidform", "internal/parse/syntax", "internal/share", "internal/util/backoff"}
 
 // with returns base and more as a new list.
 func with(base []string, more ...string) []string { return append(more, base...) }
@@ -122,6 +122,7 @@ var layers = []layer{
 	{pkg: "internal/httpx", why: whySupport},
 	{pkg: "internal/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
+	{pkg: "internal/cidform", why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
 	{pkg: "internal/pinindex", why: whySupport},
 	{pkg: "internal/pinwait", why: whySupport},
