@@ -26,6 +26,7 @@ func TestEncoderMatchesEncodingJSON(t *testing.T) {
 		pin, status := g.pin(), g.status()
 		pin.Namespace, pin.Claimed = pick(g, "", "acme"), pick(g, false, true)
 		status.Namespace, status.Claimed = pin.Namespace, pin.Claimed
+		status.OtherNamespaces = pick(g, nil, []string{"ann", "bob"})
 		note(unseen, pin)
 		note(unseen, status)
 		for _, short := range status.PeerMap {

@@ -37,6 +37,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
+	"github.com/holdfast-ipfs/holdfast/internal/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/tracing"
 	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
@@ -107,6 +108,7 @@ type Daemon struct {
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	httpTraffic   overview.Traffic
+	tenantFaults  *tenantfault.Counter
 	overview      *overview.Service
 	denied        *denylist.Lists // nil without denylists
 	deniedErr     error           // why the denylists of a peer with an external node could not be loaded

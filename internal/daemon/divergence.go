@@ -65,6 +65,7 @@ func (d *Daemon) readIndex(ctx context.Context) (uint64, error) {
 
 // report returns the report that this peer sends to the leader.
 func (d *Daemon) report(ctx context.Context) api.PeerReport {
+	d.tenantFaults.Step()
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
 	report.Restrictions = d.opts.Config.Restrictions()
@@ -73,6 +74,7 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	}
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)
+	report.Workload.TenantFailed = d.tenantFaults.Tenants(tracked.Pins)[api.StatusPinError]
 	return report
 }
 

@@ -62,8 +62,11 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Moves:      moveMetrics(d.cluster),
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 	}
+	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)
 	for _, alert := range d.cluster.Alerts() {
-		if alert.Peer == d.ID() {
+		if alert.Peer == d.ID() && alert.Tenant {
+			out.TenantAlerts = append(out.TenantAlerts, alert.Name)
+		} else if alert.Peer == d.ID() {
 			out.Alerts = append(out.Alerts, alert.Name)
 		}
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/readindex"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
+	"github.com/holdfast-ipfs/holdfast/internal/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -189,7 +190,8 @@ func (d *Daemon) openTracker(g *group) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w; if the disk is readable, remove %s: every pin is then checked again", err, dir)
 	}
-	d.alertSources = append(d.alertSources, d.tracker.Conditions)
+	d.tenantFaults = tenantfault.NewCounter(d.state, d.tracker)
+	d.alertSources = append(d.alertSources, func() []api.Condition { return d.tenantFaults.Mark(d.tracker.Conditions()) })
 	g.atStop("tracker store", d.tracker.Close)
 	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // must happen before the node runs
 		return err
