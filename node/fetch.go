@@ -53,7 +53,8 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 	if err != nil {
 		return err
 	}
-	w.Decoders = n.decoders
+	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(pin.Namespace)
+	defer w.Pending.Close()
 	o, ctx, done, err := n.ops.begin(ctx, "fetch "+c.String())
 	if err != nil {
 		return err

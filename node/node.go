@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/readahead"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
@@ -49,10 +51,11 @@ type Node struct {
 	descents        chan struct{} // semaphore that limits concurrent calls of Below to maxDescents
 
 	// Fetching.
-	roots    *rootBatcher
-	decoders chan struct{} // see dag.Walk.Decoders
-	members  *peerfetch.Members
-	limiter  *ratelimit.Limiter
+	roots        *rootBatcher
+	decoders     chan struct{} // see dag.Walk.Decoders
+	pendingLinks *share.Pool   // see dag.Walk.Pending
+	members      *peerfetch.Members
+	limiter      *ratelimit.Limiter
 
 	readAhead readahead.Budget // of the gateway and the RPC commands
 
@@ -112,6 +115,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		peers:           newPeerManager(c, logger, id),
 		descents:        make(chan struct{}, maxDescents),
 		decoders:        make(chan struct{}, maxDecoders),
+		pendingLinks:    share.NewBytes("memory for pending links", debug.SetMemoryLimit(-1)/16), // -1 only reads the limit
 		roots:           newRootBatcher(),
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
 		limiter:         ratelimit.New(c.FetchRate),

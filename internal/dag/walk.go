@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Memory limits of a walk. Pinned content is untrusted: a chain of nodes with many links each could
@@ -32,6 +33,9 @@ const (
 type Walk struct {
 	// Decoders, if not nil, is a semaphore that limits how many walks decode a large block at once.
 	Decoders chan struct{}
+	// Pending, if not nil, pays for the pending links beyond freeStack bytes.
+	Pending *share.Lease
+	paid    int
 
 	root     cid.Cid
 	levels   uint8    // levels to visit, counting the root; AllLevels if unlimited
@@ -182,6 +186,23 @@ func (w *Walk) Visit(b blocks.Block) error {
 	case w.seen.Len()+w.levelSet.Len() > w.seenLimit:
 		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}
+	return w.payForStack()
+}
+
+// freeStack is enough for the pending links of files and of most directories.
+const freeStack = 256 << 10
+
+// payForStack fails with api.CodeUnavailable, because a later attempt or a larger peer may have the memory.
+func (w *Walk) payForStack() error {
+	more := len(w.stack) - freeStack - w.paid
+	if w.Pending == nil || more <= 0 {
+		return nil
+	}
+	if w.Pending.Grow(int64(more)) != nil {
+		return api.Errorf(api.CodeUnavailable, "the %s of pending links in this DAG exceed its namespace's share of this peer's memory; "+
+			"pin fewer such DAGs at a time, or pin its parts separately", api.Bytes(len(w.stack)))
+	}
+	w.paid += more
 	return nil
 }
 

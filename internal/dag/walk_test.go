@@ -12,6 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
@@ -148,6 +149,20 @@ func TestWalkMemory(t *testing.T) {
 		}
 		if !errors.Is(err, api.ErrInvalid) || !strings.Contains(err.Error(), "pending links") {
 			t.Errorf("error %v", err)
+		}
+	})
+	t.Run("shared memory", func(t *testing.T) {
+		links := make([]cid.Cid, 20_000)
+		for j := range links {
+			links[j] = numbered(cid.DagProtobuf, 1+j)
+		}
+		pool := share.NewBytes("memory", 2<<20)
+		for i, namespace := range []string{"a", "a", "a", "a", "b"} {
+			w := newWalk()
+			w.Pending, w.Decoders = pool.Lease(namespace), make(chan struct{}, 1)
+			if err := w.Visit(linking(take(w), links...)); (api.CodeOf(err) == api.CodeUnavailable) != (i == 3) {
+				t.Errorf("walk %d: %v", i, err)
+			}
 		}
 	})
 	t.Run("too many blocks", func(t *testing.T) {

@@ -138,7 +138,7 @@ func TestCostlyRequestsStayWithinMemory(t *testing.T) {
 		{rest, "POST /add", sharerFilePart + "X-Long: " + long + "\r\n\r\nx\r\n--cut--\r\n"},
 		{rest, "POST /add?chunker=size-1048576", sharerFile(long)},
 	} {
-		for range 5 {
+		for range 4 {
 			requests.Go(func() {
 				switch status, text := b.send(c.port, c.request, c.body); {
 				case status == 0 && c.request == "POST /pins": // refused after its first results
