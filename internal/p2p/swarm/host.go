@@ -47,7 +47,7 @@ func Open(c Config) (host.Host, error) {
 		libp2p.Identity(c.Key),
 		libp2p.PrivateNetwork(c.Secret),
 		libp2p.Transport(incoming.hostTransport),
-		libp2p.Security(libp2ptls.ID, newTimelessTLS),
+		libp2p.Security(libp2ptls.ID, c.newTLS),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(muxer.ID, muxer.New()),
 		libp2p.Muxer(transferMuxer, muxer.New()),
@@ -63,7 +63,6 @@ func Open(c Config) (host.Host, error) {
 	}
 	options = append(options, limits...)
 	if c.Traffic != nil {
-		c.Traffic.gater = c.Gater
 		options = append(options, libp2p.BandwidthReporter(c.Traffic))
 	}
 	if c.Gater != nil {
@@ -128,10 +127,7 @@ func Transports(m api.Member) []multiaddr.Multiaddr {
 
 // Traffic counts the swarm's bandwidth by protocol; the zero value is ready to use. It does not
 // count per peer, because non-members can create any number of IDs.
-type Traffic struct {
-	metrics.BandwidthCounter
-	gater *Gater // is told who has sent data; may be nil
-}
+type Traffic struct{ metrics.BandwidthCounter }
 
 // LogSentMessageStream implements metrics.Reporter.
 func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
@@ -139,10 +135,7 @@ func (t *Traffic) LogSentMessageStream(size int64, of protocol.ID, _ peer.ID) {
 }
 
 // LogRecvMessageStream implements metrics.Reporter.
-func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, from peer.ID) {
-	if size > 0 && t.gater != nil {
-		t.gater.signs.hear(from)
-	}
+func (t *Traffic) LogRecvMessageStream(size int64, of protocol.ID, _ peer.ID) {
 	t.BandwidthCounter.LogRecvMessageStream(size, of, "")
 }
 

@@ -29,9 +29,6 @@ type guestLimiter struct {
 }
 
 func (f *guestLimiter) OpenStream(p peer.ID, dir network.Direction) (network.StreamManagementScope, error) {
-	if dir == network.DirInbound {
-		f.guests.signs.hear(p)
-	}
 	if dir == network.DirOutbound || !f.guests.isGuest(p) {
 		f.guests.usage.record(p)
 		return f.ResourceManager.OpenStream(p, dir)

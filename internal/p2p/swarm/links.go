@@ -37,12 +37,12 @@ func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round 
 	var cut []api.Condition
 	for _, l := range links {
 		id := l.member.ID
-		switch {
-		case b.Unresponsive(id) && !b.down(id), neighbours[id] && b.connected(id):
+		if b.Unresponsive(id) && !b.down(id) || neighbours[id] && b.connected(id) {
 			pings.Go(func() { _ = b.check(ctx, id) }) // Unresponsive has the result
-		case b.transfers(id): // show that this peer is alive, although the member's pings are stuck behind its blocks
+		}
+		if b.transfers(id) { // show that this peer is alive, although the member's pings are stuck behind its blocks
 			pings.Go(func() {
-				ctx, cancel := context.WithTimeout(ctx, addressInterval)
+				ctx, cancel := context.WithTimeout(ctx, addressInterval/2) // the reset is a second sign
 				defer cancel()
 				_ = b.ping(ctx, id) // no answer is needed
 			})

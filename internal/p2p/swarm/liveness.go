@@ -31,7 +31,7 @@ const (
 // ready to use.
 type signs struct{ states sync.Map } // peer.ID to *atomic.Int32
 
-// hear records that data or a new stream has arrived from a peer.
+// hear records that data has arrived from a peer.
 func (s *signs) hear(id peer.ID) {
 	if state, ok := s.states.Load(id); ok {
 		state.(*atomic.Int32).Store(heard)

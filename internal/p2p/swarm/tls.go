@@ -33,6 +33,16 @@ type timelessTLS struct {
 	self     peer.ID
 	identity *libp2ptls.Identity
 	muxers   []string
+	signs    *signs // is told who has sent data; may be nil
+}
+
+// newTLS returns the security of a swarm's connections.
+func (c Config) newTLS(id protocol.ID, key crypto.PrivKey, muxers []upgrader.StreamMuxer) (*timelessTLS, error) {
+	t, err := newTimelessTLS(id, key, muxers)
+	if err == nil && c.Gater != nil {
+		t.signs = &c.Gater.signs
+	}
+	return t, err
 }
 
 func newTimelessTLS(id protocol.ID, key crypto.PrivKey, muxers []upgrader.StreamMuxer) (*timelessTLS, error) {
@@ -101,7 +111,7 @@ func (t *timelessTLS) secure(ctx context.Context, raw net.Conn, other peer.ID, s
 			state = network.ConnectionState{StreamMultiplexer: protocol.ID(muxer), UsedEarlyMuxerNegotiation: true}
 		}
 	}
-	return &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state}, nil
+	return &secureConn{Conn: conn, below: below, self: t.self, other: id, key: key, state: state, signs: t.signs}, nil
 }
 
 // secureConn implements sec.SecureConn.
@@ -112,6 +122,16 @@ type secureConn struct {
 	self, other peer.ID
 	key         crypto.PubKey
 	state       network.ConnectionState
+	signs       *signs // may be nil
+}
+
+// Read records that the peer is alive. Above the multiplexer, that could be hidden by a full connection.
+func (c *secureConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 && c.signs != nil {
+		c.signs.hear(c.other)
+	}
+	return n, err
 }
 
 // Write sends all TLS records of p with one system call.

@@ -43,7 +43,7 @@ func openTransfers(c Config, h host.Host, incoming *transferListener) (*swarm.Sw
 		options = append(options, swarm.WithMetrics(c.Traffic))
 	}
 	muxers := []upgrader.StreamMuxer{{ID: transferMuxer, Muxer: muxer.New()}}
-	security, err := newTimelessTLS(libp2ptls.ID, c.Key, muxers)
+	security, err := c.newTLS(libp2ptls.ID, c.Key, muxers)
 	if err != nil {
 		return nil, err
 	}
