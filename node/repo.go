@@ -193,8 +193,11 @@ const restoreRepoHint = "restore its files config, version and datastore_spec fr
 
 // readPeerID returns the peer ID of the repository in dir, or "" if it has none yet.
 func readPeerID(dir string) (peer.ID, error) {
-	if !fsrepo.IsInitialized(dir) || isEmptyFile(dir, kubo.DefaultConfigFile) {
+	if !fsrepo.IsInitialized(dir) {
 		return "", nil
+	}
+	if isEmptyFile(dir, kubo.DefaultConfigFile) {
+		return "", Config{Dir: dir}.checkEmptyConfig()
 	}
 	k, err := serialize.Load(filepath.Join(dir, kubo.DefaultConfigFile))
 	if err != nil {

@@ -38,10 +38,29 @@ func isEmptyFile(dir, name string) bool {
 	return err == nil && info.Mode().IsRegular() && info.Size() == 0
 }
 
+// checkEmptyConfig fails unless an empty config may be replaced, because a power cut followed the
+// creation of the repository. The version file, which is written with the first config, is then lost too.
+// In any other repository the identity may be in use, as an IPNS name or in other nodes' settings.
+func (c Config) checkEmptyConfig() error {
+	if (isEmptyFile(c.Dir, versionFile) || !c.hasFile(versionFile)) && !c.hasFile("datastore") {
+		return nil
+	}
+	return fmt.Errorf("the config of the IPFS repository %s is empty, and it held the node's identity; %s", c.Dir, restoreRepoHint)
+}
+
 // writeRepoFiles writes the files of a new repository, and those that a power cut has left empty. The
 // config comes last, because it marks the repository as complete.
 func (c Config) writeRepoFiles() error {
-	isNew := !c.hasFile(kubo.DefaultConfigFile) || isEmptyFile(c.Dir, kubo.DefaultConfigFile) && !c.hasFile("datastore")
+	if isEmptyFile(c.Dir, kubo.DefaultConfigFile) {
+		if err := c.checkEmptyConfig(); err != nil {
+			return err
+		}
+		// After a crash below, the new version file would make checkEmptyConfig fail.
+		if err := os.Remove(filepath.Join(c.Dir, kubo.DefaultConfigFile)); err != nil {
+			return err
+		}
+	}
+	isNew := !c.hasFile(kubo.DefaultConfigFile)
 	switch {
 	case c.hasFile("pebbleds") && c.hasFile("blocks"):
 		c.BlockStore = BlocksFlatfs
