@@ -74,10 +74,10 @@ func (t *tx) addAudit(op *statepb.AuditOp) (Result, error) {
 	return Result{}, nil
 }
 
-// trimAudit deletes the audit records from before op.Before with a single range deletion.
+// trimAudit deletes the audit records from before op.Before, and those up to op.Through, with a single range deletion.
 func (t *tx) trimAudit(op *statepb.TrimAuditOp) error {
 	floor, err := lastAuditBefore(t.g.db, t.meta.AuditFloor, op.Before)
-	if err != nil || floor == t.meta.AuditFloor {
+	if floor = max(floor, min(op.Through, t.index-1)); err != nil || floor == t.meta.AuditFloor {
 		return err
 	}
 	from := layout.LogKey(layout.PrefixAudit, t.meta.AuditFloor+1)

@@ -305,8 +305,10 @@ func encode(c *statepb.Command) []byte {
 func requiredVersion(c *statepb.Command) uint32 {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Claim, *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
-		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit, *statepb.Command_TrimAudit:
+		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
+	case *statepb.Command_TrimAudit:
+		return TrimAuditCommand{Through: op.TrimAudit.GetThrough()}.Version()
 	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents, *statepb.Command_RenewEventIds,
 		*statepb.Command_PutWebhook, *statepb.Command_RetryWebhook, *statepb.Command_RemoveWebhook, *statepb.Command_WebhookProgress:
 		return api.EventsSince

@@ -125,6 +125,9 @@ type AuditCommand struct {
 // TrimAuditCommand removes the audit records from before a time.
 type TrimAuditCommand struct {
 	Before time.Time
+	// Through also removes those up to a log index, since Before stops at the first record with a later
+	// time. It needs api.IsolationSince.
+	Through uint64
 }
 
 // Version returns the command version that introduced this command.
@@ -149,7 +152,12 @@ func (c RemoveAPITokenCommand) Version() uint32 { return api.NamespacesSince }
 func (c AuditCommand) Version() uint32 { return api.NamespacesSince }
 
 // Version returns the command version that introduced this command.
-func (c TrimAuditCommand) Version() uint32 { return api.NamespacesSince }
+func (c TrimAuditCommand) Version() uint32 {
+	if c.Through > 0 {
+		return api.IsolationSince
+	}
+	return api.NamespacesSince
+}
 
 // Encode returns the command as stored in the log.
 func (c ClaimCommand) Encode() []byte {
@@ -250,7 +258,7 @@ func (c AuditCommand) Encode() []byte {
 
 // Encode returns the command as stored in the log.
 func (c TrimAuditCommand) Encode() []byte {
-	return encode(&statepb.Command{Op: &statepb.Command_TrimAudit{TrimAudit: &statepb.TrimAuditOp{Before: c.Before.Unix()}}})
+	return encode(&statepb.Command{Op: &statepb.Command_TrimAudit{TrimAudit: &statepb.TrimAuditOp{Before: c.Before.Unix(), Through: c.Through}}})
 }
 
 func actor(action string, by api.Caller) *statepb.Actor {

@@ -212,9 +212,21 @@ func goldenCommands9() []goldenCommand {
 func goldenCommands10() []goldenCommand {
 	founder := testMember(1)
 	founder.CommandVersion = 10
+	claim := func(n int, at time.Time) state.ClaimCommand {
+		sized := testClaim("acme", n, "")
+		sized.Bytes = 1000
+		return state.ClaimCommand{Cid: testCid(n), Pin: new(testPin(n, testPeer(1))), Put: []api.Claim{sized}, Action: "pin", At: at}
+	}
 	return []goldenCommand{
 		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
 		{"raise-version", state.RaiseVersionCommand{Version: 10}},
+		{"create-namespace", state.PutNamespaceCommand{Name: "acme", Mode: state.PutCreate, At: epoch}},
+		{"claim", claim(1, epoch)},
+		{"claim-in-the-future", claim(2, epoch.Add(100*time.Hour))},
+		{"rewind-usage", state.PutNamespaceCommand{Name: "acme", Mode: state.PutRewind, At: epoch.Add(26 * time.Hour)}},
+		{"rewind-usage-again", state.PutNamespaceCommand{Name: "acme", Mode: state.PutRewind, At: epoch.Add(27 * time.Hour)}},
+		{"rewind-usage-of-stranger", state.PutNamespaceCommand{Name: "none", Mode: state.PutRewind, At: epoch}},
+		{"trim-audit-through", state.TrimAuditCommand{Before: epoch, Through: 6}},
 	}
 }
 

@@ -2298,6 +2298,7 @@ func (x *AuditOp) GetRequest() []byte {
 type TrimAuditOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Before        int64                  `protobuf:"zigzag64,1,opt,name=before,proto3" json:"before,omitempty"` // unix seconds
+	Through       uint64                 `protobuf:"varint,2,opt,name=through,proto3" json:"through,omitempty"` // also those up to this log index; since version 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2335,6 +2336,13 @@ func (*TrimAuditOp) Descriptor() ([]byte, []int) {
 func (x *TrimAuditOp) GetBefore() int64 {
 	if x != nil {
 		return x.Before
+	}
+	return 0
+}
+
+func (x *TrimAuditOp) GetThrough() uint64 {
+	if x != nil {
+		return x.Through
 	}
 	return 0
 }
@@ -5984,9 +5992,10 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06detail\x18\x03 \x01(\fR\x06detail\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
 	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
-	"\arequest\x18\x06 \x01(\fR\arequest\"%\n" +
+	"\arequest\x18\x06 \x01(\fR\arequest\"?\n" +
 	"\vTrimAuditOp\x12\x16\n" +
-	"\x06before\x18\x01 \x01(\x12R\x06before\"j\n" +
+	"\x06before\x18\x01 \x01(\x12R\x06before\x12\x18\n" +
+	"\athrough\x18\x02 \x01(\x04R\athrough\"j\n" +
 	"\fSettlePinsOp\x126\n" +
 	"\boutcomes\x18\x01 \x03(\v2\x1a.holdfast.state.PinOutcomeR\boutcomes\x12\x12\n" +
 	"\x04seen\x18\x02 \x01(\x04R\x04seen\x12\x0e\n" +

@@ -50,7 +50,7 @@ func (e *Expirer) housekeep(ctx context.Context) error {
 	if err := e.trimAudit(ctx, now); err != nil {
 		return fmt.Errorf("trim the audit log: %w", err)
 	}
-	return e.resumeUsage(ctx, now)
+	return e.resumeUsage(ctx, e.Clock.Agreed()) // the time by which usage is counted; now omits a lone peer's jumps
 }
 
 // resumeUsage rewinds the usage that a wrong clock has counted into the future.
@@ -101,6 +101,13 @@ func (e *Expirer) trimAudit(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	before := now.Add(-e.AuditRetention)
+	if e.State.Version() >= api.IsolationSince {
+		through, err := e.lastOldRecord(ctx, before, now)
+		if err == nil && through > 0 {
+			_, err = e.Agreement.Propose(ctx, state.TrimAuditCommand{Before: before, Through: through})
+		}
+		return err
+	}
 	for oldest, err := range e.State.Audit(ctx, api.AuditQuery{Limit: 1}) {
 		if err == nil && oldest.Time.Before(before) {
 			_, err = e.Agreement.Propose(ctx, state.TrimAuditCommand{Before: before})
@@ -108,4 +115,27 @@ func (e *Expirer) trimAudit(ctx context.Context, now time.Time) error {
 		return err
 	}
 	return nil
+}
+
+const (
+	// misdatedAfter is how far in the future a record must be to have come from a wrong clock.
+	misdatedAfter = 10 * time.Minute
+	// maxAuditScan is how many records one round of trimming reads.
+	maxAuditScan = 1 << 20
+)
+
+// lastOldRecord returns the log index up to which the audit records were written before a time, or 0. A
+// record that is dated in the future is at least as old as the next one.
+func (e *Expirer) lastOldRecord(ctx context.Context, before, now time.Time) (index uint64, _ error) {
+	for record, err := range e.State.Audit(ctx, api.AuditQuery{Limit: maxAuditScan}) {
+		switch {
+		case err != nil:
+			return 0, err
+		case record.Time.Before(before):
+			index = record.Index
+		case record.Time.Sub(now) < misdatedAfter:
+			return min(index, record.Index-1), nil // one log entry can have several records
+		}
+	}
+	return index, nil
 }
