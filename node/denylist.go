@@ -65,9 +65,9 @@ func checkPaths(kubo *core.IpfsNode) {
 // readCheck applies denylists to one request. A denial cancels the request, because Kubo
 // treats some read errors as a missing block and would fetch it from another node.
 type readCheck struct {
-	lists  *denylist.Lists
-	cancel context.CancelCauseFunc
-	tree   bool // the command reads everything below its paths
+	lists   *denylist.Lists
+	cancel  context.CancelCauseFunc
+	archive *denylist.Archive // nil unless the command reads everything below its paths
 }
 
 type readCheckKey struct{}
@@ -80,9 +80,15 @@ func readCheckFrom(ctx context.Context) readCheck {
 
 func (c readCheck) block(id cid.Cid) error { return c.enforce(c.lists.Block(id)) }
 
+// checkEntries checks the entries of a block if the request reads it for an archive.
+func checkEntries(ctx context.Context, b blocks.Block) error {
+	c := readCheckFrom(ctx)
+	return c.enforce(c.archive.Read(b.Cid(), b.RawData()))
+}
+
 func (c readCheck) path(p string) error {
-	if c.tree {
-		return c.enforce(c.lists.Tree(p))
+	if c.archive != nil {
+		return c.enforce(c.archive.Path(p))
 	}
 	return c.enforce(c.lists.Path(p))
 }
@@ -100,16 +106,33 @@ func (b checkedBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err := readCheckFrom(ctx).block(c); err != nil {
 		return nil, err
 	}
-	return b.Blockstore.Get(ctx, c)
+	block, err := b.Blockstore.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return block, checkEntries(ctx, block)
+}
+
+// Put checks a fetched block, which does not pass through Get.
+func (b checkedBlocks) Put(ctx context.Context, block blocks.Block) error {
+	if err := checkEntries(ctx, block); err != nil {
+		return err
+	}
+	return b.Blockstore.Put(ctx, block)
 }
 
 type checkedPaths struct{ resolver.Resolver }
 
 func (r checkedPaths) ResolveToLastNode(ctx context.Context, p ipfspath.ImmutablePath) (cid.Cid, []string, error) {
-	if err := readCheckFrom(ctx).path(p.String()); err != nil {
+	check := readCheckFrom(ctx)
+	if err := check.path(p.String()); err != nil {
 		return cid.Undef, nil, err
 	}
-	return r.Resolver.ResolveToLastNode(ctx, p)
+	c, rest, err := r.Resolver.ResolveToLastNode(ctx, p)
+	if err == nil {
+		err = check.enforce(check.archive.Root(c))
+	}
+	return c, rest, err
 }
 
 type checkedNames struct{ namesys.NameSystem }
@@ -131,7 +154,10 @@ var readsContent = map[string]bool{
 func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
-	check := readCheck{lists, cancel, command == "get" || command == "dag/export"}
+	check := readCheck{lists: lists, cancel: cancel}
+	if command == "get" || command == "dag/export" {
+		check.archive = lists.NewArchive()
+	}
 	response := &checkedResponse{ResponseWriter: w, denial: func() *denylist.Denial {
 		var denial *denylist.Denial
 		errors.As(context.Cause(ctx), &denial)

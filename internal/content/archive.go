@@ -1,6 +1,7 @@
 package content
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"io"
@@ -37,10 +38,13 @@ const (
 
 // writeCAR writes a CARv1 in which every block follows one that links to it.
 func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
+	archive := r.deps.Denied.NewArchive()
+	var denial error
 	for _, path := range r.paths {
-		if denial := r.deps.Denied.Tree(path); denial != nil {
-			return api.Errorf(api.CodeGone, "%w", denial)
-		}
+		denial = cmp.Or(denial, archive.Path(path))
+	}
+	if denial = cmp.Or(denial, archive.Root(r.Cid.Cid)); denial != nil {
+		return api.Errorf(api.CodeGone, "%w", denial)
 	}
 	// The library writes only the header, because it would keep an index of all blocks in memory.
 	if _, err := storage.NewWritable(w, []cid.Cid{r.Cid.Cid}, car.WriteAsCarV1(true)); err != nil {
@@ -58,6 +62,9 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 			links, err := writeSection(w, block)
 			if err != nil {
 				return err
+			}
+			if denial := archive.Read(block.id, block.block.RawData()); denial != nil {
+				return api.Errorf(api.CodeGone, "%w", denial)
 			}
 			below = append(below, links...)
 		}

@@ -38,9 +38,10 @@ func (d *Daemon) permitProof(proof api.Proof) error {
 	if d.deniedErr != nil {
 		return errNoDenylists
 	}
-	denial := d.denied.Tree("/ipfs/" + proof.Cid.String())
+	archive := d.denied.NewArchive()
+	denial := cmp.Or(archive.Path("/ipfs/"+proof.Cid.String()), archive.Root(proof.Cid.Cid))
 	for _, block := range proof.Blocks {
-		denial = cmp.Or(denial, d.denied.Block(block.Cid.Cid))
+		denial = cmp.Or(denial, d.denied.Block(block.Cid.Cid), archive.Read(block.Cid.Cid, block.Data))
 	}
 	if denial != nil {
 		return api.Errorf(api.CodeGone, "a proof contains blocks of the pin, and %w", denial)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,7 +17,8 @@ import (
 // No route returns a denied file, alone or within its parent, and a faulty rule raises an alert.
 func TestDeniedOnEveryRoute(t *testing.T) {
 	t.Parallel()
-	p := newCluster(t, 1, nil).peers[0]
+	peers := newCluster(t, 2, nil).peers
+	p := peers[0]
 	write := func(name, content string) string {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
@@ -30,8 +32,12 @@ func TestDeniedOnEveryRoute(t *testing.T) {
 	film := write("My Film.mp4", "SECRET by CID")
 	file, byCID := add(film), add("-w", film)
 	byPath, allowed := add("-w", write("My Film.mp4", "SECRET by path")), add("-w", write("My Film.mp4", "SECRET no more"))
+	byHash := add("-w", "--cid-version=1", write("My Film.mp4", "SECRET by hash"))
+	elsewhere := strings.TrimSpace(peers[1].mustCtl(time.Minute, "add", "-Q", "-w", "--cid-version=1", "--local", "--rmin=1", "--rmax=1",
+		write("My Film.mp4", "SECRET on another peer")))
+	hashed := fmt.Sprintf("//%x\n//%x\n", sha256.Sum256([]byte(byHash+"/My Film.mp4")), sha256.Sum256([]byte(elsewhere+"/My Film.mp4")))
 	p.kill()
-	p.env["CLUSTER_IPFS_GATEWAY_DENYLISTS"] = write("typed.deny", "/ipfs/"+file+"\n/ipfs/"+byPath+"/My Film.mp4\n")
+	p.env["CLUSTER_IPFS_GATEWAY_DENYLISTS"] = write("typed.deny", "/ipfs/"+file+"\n/ipfs/"+byPath+"/My Film.mp4\n"+hashed)
 	p.startReady()
 	if alerts, err := p.rest.Alerts(t.Context()); !strings.Contains(fmt.Sprint(alerts), "typed.deny:2") {
 		t.Errorf("no alert names the line: %v, %v", alerts, err)
@@ -47,7 +53,8 @@ func TestDeniedOnEveryRoute(t *testing.T) {
 	get := func(port int, path string) string {
 		return read(http.Get(fmt.Sprintf("http://127.0.0.1:%d%s", port, path)))
 	}
-	for root, kind := range map[string]string{byCID: "denied by CID", byPath: "denied by path", allowed: "allowed"} {
+	for root, kind := range map[string]string{byCID: "denied by CID", byPath: "denied by path", byHash: "denied by hashed path",
+		elsewhere: "denied by hashed path, on another peer", allowed: "allowed"} {
 		answers := map[string]string{"proof": get(p.ports.rest, "/pins/"+root+"/proof")}
 		for _, rest := range []string{"/My%20Film.mp4", "?format=tar", "?format=car"} {
 			answers["gateway "+rest] = get(p.ports.gateway, "/ipfs/"+root+rest)

@@ -44,6 +44,14 @@ func (r *request) deny(err error) error {
 	return err
 }
 
+// checkBlock counts a block as read and, in an archive, checks its entries.
+func (r *request) checkBlock(b blocks.Block) error {
+	if err := r.countRead(b.Cid(), len(b.RawData())); err != nil {
+		return err
+	}
+	return r.deny(r.archive.Load().Read(b.Cid(), b.RawData()))
+}
+
 // filteredStore is a blockstore that refuses to read denied blocks.
 type filteredStore struct {
 	blockstore.Blockstore
@@ -59,7 +67,7 @@ func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	}
 	b, err := s.Blockstore.Get(ctx, c)
 	if err == nil {
-		err = requestFrom(ctx).countRead(c, len(b.RawData()))
+		err = requestFrom(ctx).checkBlock(b)
 	}
 	return b, err
 }
@@ -67,7 +75,7 @@ func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 // Put counts a fetched block as read. One that is not stored is fetched for every read, and so never
 // passes through Get.
 func (s filteredStore) Put(ctx context.Context, b blocks.Block) error {
-	if err := requestFrom(ctx).countRead(b.Cid(), len(b.RawData())); err != nil {
+	if err := requestFrom(ctx).checkBlock(b); err != nil {
 		return err
 	}
 	return s.Blockstore.Put(ctx, b)
@@ -153,8 +161,18 @@ func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.C
 
 // checkTree checks a request for an archive of p, to which its path has resolved.
 func (b filteredBackend) checkTree(ctx context.Context, p path.ImmutablePath) error {
-	r := requestFrom(ctx)
-	return r.deny(cmp.Or(b.denied.Tree(r.path), b.denied.Tree(p.String())))
+	r, archive := requestFrom(ctx), b.denied.NewArchive()
+	if err := cmp.Or(archive.Path(r.path), archive.Path(p.String())); err != nil || archive == nil {
+		return r.deny(err)
+	}
+	resolved, err := b.ResolvePath(ctx, p)
+	if errors.Is(err, &resolver.ErrNoLink{}) {
+		return nil // boxo responds, for a CAR with the blocks that prove the absence
+	} else if err != nil {
+		return err
+	}
+	r.archive.Store(archive)
+	return r.deny(archive.Root(resolved.LastSegment.RootCid()))
 }
 
 func (b filteredBackend) GetAll(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {

@@ -83,7 +83,8 @@ type request struct {
 	browser bool    // it accepts HTML
 	cancel  context.CancelCauseFunc
 	denial  atomic.Pointer[denylist.Denial]
-	path    string // the content path in the URL, which may begin with a name
+	archive atomic.Pointer[denylist.Archive] // set if the response contains a whole tree
+	path    string                           // the content path in the URL, which may begin with a name
 
 	mu          sync.Mutex
 	missingErr  error // why a block was unavailable, or nil

@@ -21,11 +21,13 @@ type Members struct {
 	// Damaged reports whether the local copy of a block is corrupt or lost. Every read stores such a
 	// block, which repairs it.
 	Damaged func(cid.Cid) bool
+	// Check, if set, can reject a block that is read without being stored, which the store never sees.
+	Check func(context.Context, blocks.Block) error
 }
 
 // Service returns a block service with the store and the exchange of inner that asks the members first.
 func (m Members) Service(inner blockservice.BlockService, options ...blockservice.Option) blockservice.BlockService {
-	return blockservice.New(store{inner.Blockstore()}, membersFirst{inner.Exchange(), m}, options...)
+	return blockservice.New(store{inner.Blockstore(), m.Check}, membersFirst{inner.Exchange(), m}, options...)
 }
 
 type readKey struct{}
@@ -45,13 +47,19 @@ func WithSession(ctx context.Context, source contract.Reading) context.Context {
 // fetches to Put and to NotifyNewBlocks.
 type transientBlock struct{ blocks.Block }
 
-type store struct{ blockstore.Blockstore }
+type store struct {
+	blockstore.Blockstore
+	check func(context.Context, blocks.Block) error
+}
 
 func (s store) Put(ctx context.Context, b blocks.Block) error {
-	if _, skip := b.(transientBlock); skip {
-		return dag.CountRead(ctx, b)
+	if _, skip := b.(transientBlock); !skip {
+		return s.Blockstore.Put(ctx, b)
 	}
-	return s.Blockstore.Put(ctx, b)
+	if err := dag.CountRead(ctx, b); err != nil || s.check == nil {
+		return err
+	}
+	return s.check(ctx, b)
 }
 
 // membersFirst is an exchange.SessionExchange.
