@@ -176,7 +176,7 @@ type confinement struct {
 
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/follow"}, why: "the IPFS node is behind interfaces"},
+	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/follow"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",
