@@ -19,9 +19,9 @@ import (
 // meteredBlocks charges the blocks that Kubo reads for a request to that request's memory.
 type meteredBlocks struct{ blockstore.Blockstore }
 
-// decorateBlocks adds the denylists and the memory accounting to Kubo's blockstore.
+// decorateBlocks adds the denylists, the memory accounting and servesEmptyBlock to Kubo's blockstore.
 func decorateBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
-	return meteredBlocks{checkBlocks(r, base)}
+	return meteredBlocks{checkBlocks(r, servesEmptyBlock{base})}
 }
 
 func (s meteredBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {

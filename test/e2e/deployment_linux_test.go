@@ -26,7 +26,7 @@ func deploy(t testing.TB, env ...string) *fixture.Deployment {
 func TestNginxConfiguration(t *testing.T) {
 	t.Parallel()
 	d := deploy(t)
-	root := d.Alice.Shell(`mkdir site; echo hello >'site/a b%2F?.txt'; cluster-ctl add -r -Q site`)
+	root := d.Alice.Shell(`mkdir site; echo hello >'site/a b%2F?.txt'; touch site/empty; cluster-ctl add -r -Q --raw-leaves site`)
 	readAll := `file=/ipfs/` + root + `/a%20b%252F%3F.txt
 		for _ in 1 2 3; do
 			curl -fsS "$CLUSTER_URL/content/file$file" | grep hello
@@ -49,7 +49,7 @@ func TestNginxConfiguration(t *testing.T) {
 			}
 		}
 	}
-	d.Outside.Shell(`ipfs cat '` + root + `/a b%2F?.txt' | grep hello`)
+	d.Outside.Shell(`ipfs get -o site ` + root + `; diff -r site ../alice/site`)
 
 	lost := d.Peers[2]
 	checkCuts(t, d, lost)
@@ -61,6 +61,7 @@ func TestNginxConfiguration(t *testing.T) {
 
 	d.Peers[0].Kill()
 	d.Peers[1].Kill()
+	d.Alice.Shell(`(! ipfs pin ls 2>&1) | grep 'no response from a peer'`)
 	for accept, want := range map[string]string{"text/event-stream": "200 text/event-stream", "*/*": "502 text/html"} {
 		got := d.Alice.Run("curl", "-sS", "-o", os.DevNull, "-w", "%{http_code} %{content_type}", "-H", "Accept: "+accept, d.URL.REST+"/events")
 		if got != want {
