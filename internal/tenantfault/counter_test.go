@@ -45,21 +45,22 @@ func claim(mode api.PinMode, pending bool) api.Claim {
 func TestWhoseFailure(t *testing.T) {
 	pending, complete, root := claim(api.ModeRecursive, true), claim(api.ModeRecursive, false), claim(api.ModeDirect, false)
 	for _, test := range []struct {
-		name   string
-		claims []api.Claim
-		reason api.PinReason
-		blocks uint64
-		tenant bool
+		name    string
+		claims  []api.Claim
+		reason  api.PinReason
+		hasRoot bool
+		tenant  bool
 	}{
-		{"over quota", []api.Claim{pending}, api.ReasonTooLarge, 1, true},
-		{"no provider", []api.Claim{pending}, api.ReasonNoProviders, 0, true},
-		{"full disk", []api.Claim{pending}, api.ReasonDiskFull, 0, false},
-		{"default namespace", nil, api.ReasonNoProviders, 0, false},
-		{"lost", []api.Claim{complete, pending}, api.ReasonNoProviders, 0, false},
-		{"below another's root", []api.Claim{root, pending}, api.ReasonNoProgress, 1, true},
-		{"another's root is lost", []api.Claim{root, pending}, api.ReasonNoProviders, 0, false},
+		{"over quota", []api.Claim{pending}, api.ReasonTooLarge, true, true},
+		{"no provider", []api.Claim{pending}, api.ReasonNoProviders, false, true},
+		{"a member was restarting", []api.Claim{pending}, api.ReasonUnanswered, false, true},
+		{"full disk", []api.Claim{pending}, api.ReasonDiskFull, false, false},
+		{"default namespace", nil, api.ReasonNoProviders, false, false},
+		{"lost", []api.Claim{complete, pending}, api.ReasonNoProviders, false, false},
+		{"below another's root", []api.Claim{root, pending}, api.ReasonNoProgress, true, true},
+		{"another's root is lost", []api.Claim{root, pending}, api.ReasonNoProviders, false, false},
 	} {
-		if got := replica(test.claims, api.PinInfoShort{Reason: test.reason, Blocks: test.blocks}); got != test.tenant {
+		if got := replica(test.claims, api.PinInfoShort{Reason: test.reason, Shallow: []api.ShallowCopy{{Mode: api.ModeDirect, Complete: test.hasRoot}}}); got != test.tenant {
 			t.Errorf("%s: a tenant's failure: %t", test.name, got)
 		}
 	}

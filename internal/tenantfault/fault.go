@@ -29,12 +29,12 @@ func Pin(pinset Pinset, info api.GlobalPinInfo) bool {
 // replica is Pin for one holder.
 func replica(claims []api.Claim, status api.PinInfoShort) bool {
 	switch status.Reason {
-	case api.ReasonTooLarge, api.ReasonUndecodable:
-		return neverComplete(claims)
-	case "", api.ReasonNoProviders, api.ReasonNoProgress, api.ReasonIncomplete:
-		// A shallower claim that was complete must still have its blocks, which only the root can show.
+	case "", api.ReasonTooLarge, api.ReasonUndecodable, api.ReasonNoProviders, api.ReasonNoProgress, api.ReasonIncomplete,
+		api.ReasonUnanswered, api.ReasonNodeDown: // these two outlast a restart, and an absent peer or node has its own alert
+		// A shallower claim that was complete must still have its copy.
 		return neverComplete(claims) && !slices.ContainsFunc(claims, func(c api.Claim) bool {
-			return !c.Pending && (status.Blocks == 0 || c.Options.Mode != api.ModeDirect)
+			_, kept := status.ShallowCopyOf(c.Options.Mode)
+			return !c.Pending && !kept
 		})
 	}
 	return false // the peer's disk or node

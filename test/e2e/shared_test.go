@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // wantCtl runs a command about the CID. Its output, then "stderr:" and its messages, must match the pattern.
@@ -88,6 +90,12 @@ func TestTenantFailureKeepsClusterHealthy(t *testing.T) {
 	p.mustCtl(time.Minute, "namespace", "create", "small", "--max-bytes", "100")
 	one := newOneCID(p, strings.Repeat("large", 1000))
 	one.send("proxy POST /api/v0/block/put FILE")
+	params := api.NewAddParams()
+	params.NoPin = true
+	file, err := p.addBytes(t.Context(), []byte(strings.Repeat("0123456789abc", 300_000)), params)
+	if err != nil {
+		t.Fatal(err)
+	}
 	check := func(want string) {
 		eventually(t, 20*time.Second, want, func(context.Context) error {
 			if out, _, _ := p.ctl(time.Minute, "health", "check"); !strings.Contains(out, want) {
@@ -102,6 +110,10 @@ func TestTenantFailureKeepsClusterHealthy(t *testing.T) {
 	one.wantCtl(regexp.MustCompile("'cluster-ctl ([^']*)'").FindStringSubmatch(verdict)[1], "Namespace: small")
 	one.wantBody("rest GET /metrics", `tenant_failing_pins\{status="pin_error"\} 1`)
 	one.wantBody("rest GET /ui/", `data-status="healthy".*Problems of tenants`)
+	one.wantCtl("pin add --wait --mode direct "+file.String(), ": PINNED")
+	one.send("rest POST /pins/" + file.String() + "?namespace=small")
+	check("tenants: 2 replicas")
+	one.wantCtl("health check", "^The cluster is healthy")
 	one.send("rest POST /pins/CID?max-size=200")
 	check("degraded: 1 replica could not be pinned")
 }
