@@ -142,6 +142,9 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		if places >= pin.ReplicationFactorMin {
 			continue
 		}
+		if shallow, never := d.neverComplete(pin); never && places >= shallow.ReplicationFactorMin {
+			continue
+		}
 		if unplaceable++; len(examples) < relocate.MaxExamples {
 			examples = append(examples, fmt.Sprintf("%s (needs %d)", pin.Cid, pin.ReplicationFactorMin))
 		}
@@ -152,6 +155,23 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, "+
 		"because only %d other peers can take them: %s%s. Add peers, or pin these again with a lower --replication-min",
 		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
+}
+
+// neverComplete reports whether only tenants claim all of a pin, and no copy has been measured for them. If
+// so, shallow has the options of the claims that need part of it, which are zero if there are none.
+func (d *Drainer) neverComplete(pin api.Pin) (shallow api.PinOptions, never bool) {
+	claims, err := d.State.ClaimsOn(pin.Cid.Cid)
+	if err != nil || len(claims) == 0 ||
+		slices.ContainsFunc(claims, func(claim api.Claim) bool { return !claim.Pending && claim.Options.Mode.Covers(pin.Mode) }) {
+		return shallow, false
+	}
+	// A pending claim with a size was a complete direct claim.
+	claims = slices.DeleteFunc(claims, func(claim api.Claim) bool { return claim.Bytes == 0 && claim.Options.Mode.Covers(pin.Mode) })
+	if len(claims) > 0 {
+		shallow, _ = api.MergeClaims(claims)
+		shallow.ReplicationFactorMin = max(1, shallow.ReplicationFactorMin)
+	}
+	return shallow, true
 }
 
 // Blocked describes the pins that could not leave draining peers in the last round.

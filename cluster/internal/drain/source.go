@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
@@ -229,6 +231,15 @@ func (d *source) release(ctx context.Context, pin api.Pin) error {
 		if len(current.Allocations) == len(pin.Allocations) {
 			return nil, agreement.ErrNothingToDo // the drain was cancelled
 		}
+		if len(current.Allocations) == 0 { // it has no copy and fits nowhere, but needs a holder to report and retry it
+			candidates, _ := d.Pins.Look(nil)
+			candidates = slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Usable || c.Leaving })
+			if len(candidates) == 0 {
+				return nil, api.Errorf(api.CodeNotEnoughPeers, "no other peer can take pins; see 'cluster-ctl peers ls' for the reasons")
+			}
+			emptiest := slices.MaxFunc(candidates, func(a, b allocator.Candidate) int { return cmp.Compare(a.Free, b.Free) })
+			current.Allocations = []peer.ID{emptiest.ID}
+		}
 		return d.Relocator.PinCommand(current, pin.Revision), nil
 	})
 	return err
@@ -253,5 +264,19 @@ func (d *source) compare(pin api.Pin, info api.GlobalPinInfo) (relocate.Verdict,
 			away++
 		}
 	}
-	return relocate.CompareCopies(&pin, others, leaving, max(1, pin.ReplicationFactorMin, min(pin.ReplicationFactorMax, len(others)+away)))
+	lo, hi := max(1, pin.ReplicationFactorMin), pin.ReplicationFactorMax
+	if len(leaving) > 0 && !slices.ContainsFunc(leaving, mayHaveCopy) {
+		if shallow, never := d.neverComplete(pin); never {
+			lo, hi = shallow.ReplicationFactorMin, shallow.ReplicationFactorMax
+			for i := range leaving {
+				leaving[i].NextAttempt = nil // do not wait for a full peer to abandon the pin
+			}
+		}
+	}
+	return relocate.CompareCopies(&pin, others, leaving, max(lo, min(hi, len(others)+away)))
+}
+
+// mayHaveCopy is false for a holder that found no block of a pin, or cannot store all of it.
+func mayHaveCopy(short api.PinInfoShort) bool {
+	return short.Status != api.StatusPinError || short.Blocks > 0 && !short.Abandoned() && short.Reason != api.ReasonDiskFull
 }

@@ -370,3 +370,36 @@ func TestShallowCopyIsRepaired(t *testing.T) {
 		c.release(neighbour)
 	})
 }
+
+// A tenant's pin that never had a copy does not block a drain, although no other peer can take it.
+func TestDrainOfAPinThatFitsNowhere(t *testing.T) {
+	for _, b := range []behaviour{
+		{name: "one replica", options: replicas(1, 1)},
+		{name: "two replicas"},
+		{name: "beside a direct claim", options: replicas(3, 3)},
+		{name: "over quota on all peers", options: replicas(4, 4), quota: tight},
+	} {
+		t.Run(b.name, func(t *testing.T) {
+			simulate(t, Options{Peers: 4}, func(c *Cluster) {
+				for _, p := range c.Peers() {
+					if b.quota == 0 {
+						p.Disk.SetCapacity(blockBytes * 5 / 2)
+					}
+				}
+				dag := c.publishTree(0, true)
+				large, direct := c.newHolding("a", b, dag), c.newHolding("b", subjects()[0], dag)
+				shared := b.options.ReplicationFactorMin == 3 && c.hold(direct)
+				c.hold(large)
+				time.Sleep(3 * time.Minute)
+				pin, _, err := c.Leader().proc.Load().daemon.Pinset().Get(large.root().Cid)
+				c.must(err)
+				c.must(c.requestDrain(api.DrainRequest{Peer: pin.Allocations[0], Begin: true}, nil))
+				c.awaitDrained(c.ByID(pin.Allocations[0]))
+				if shared && c.observe(direct).copies != 2 {
+					t.Errorf("INV-ISOLATED: %+v", c.observe(direct))
+				}
+				c.release(large)
+			})
+		})
+	}
+}
