@@ -65,8 +65,11 @@ func (c *Decider) checkSharedOptions(options api.PinOptions) error {
 }
 
 // checkClaimCount rejects a new claim with a key beyond api.MaxClaimsPerCid. The limit is exact, because
-// every new claim changes the pin's revision.
+// every new claim changes the pin's revision. The default namespace is the operator's and has no limit.
 func checkClaimCount(set claims.Set, namespace, key string) error {
+	if namespace == api.DefaultNamespace {
+		return nil
+	}
 	if _, exists := set.Find(namespace, key); exists || key == "" || len(set.Of(namespace)) < api.MaxClaimsPerCid {
 		return nil
 	}
