@@ -4,6 +4,9 @@ package api
 // of a namespace independent of other namespaces.
 const IsolationSince uint32 = 10
 
-// MaxClaimsPerCid is the number of claims that one namespace may have on one CID. Every write to a CID
-// reads all claims on it, so this bounds what a namespace adds to the cost of other namespaces' writes.
+// MaxClaimsPerCid is the number of claims that a namespace other than the default may have on one CID. Every
+// write to a CID reads all claims on it, so this bounds what a tenant adds to the cost of others' writes.
 const MaxClaimsPerCid = 100
+
+// Ref identifies a claim among the claims of all namespaces on its CID.
+func (c Claim) Ref() string { return c.Namespace + "/" + c.ID.Key }

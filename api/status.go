@@ -157,6 +157,9 @@ type PinInfoShort struct {
 	Shallow []ShallowCopy `json:"-" codec:",omitempty"`
 	// Shared reports that the peer has held the pin for several namespaces at once.
 	Shared bool `json:"-" codec:",omitempty"`
+	// CompletedFor lists, by Claim.Ref, the pending claims on a shared pin whose limits allowed its size when
+	// the peer had all of it. They may have been reported as pinned, so a lower limit does not apply to them.
+	CompletedFor []string `json:"-" codec:",omitempty"`
 }
 
 // Trusted returns the status as repair sees it: a replica that failed a storage proof counts as

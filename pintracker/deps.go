@@ -115,7 +115,7 @@ type Deps struct {
 	Held   func() int64 // bytes received but not yet written; optional
 	Strays Strays       // if nil, orphan pins are not searched for and stay in the node
 	// Current blocks until the pinset contains every write acknowledged before the call. It is called
-	// before the search for orphan pins.
+	// before the search for orphan pins, and before content is dropped for its size.
 	Current func(context.Context) error
 	// MayUnpin is called before each batch of unpins. An error fails the batch, which is retried later.
 	// If nil, unpinning is always allowed.

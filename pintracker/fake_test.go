@@ -40,6 +40,7 @@ func nthCid(n int) cid.Cid {
 type fakeSource struct {
 	mu      sync.Mutex
 	pins    map[string]api.Pin
+	claims  []api.Claim // on every claimed pin
 	index   uint64
 	feed    []api.Change
 	dropped uint64 // the last index that is no longer in the feed
@@ -57,6 +58,12 @@ func (s *fakeSource) Get(c cid.Cid) (api.Pin, bool, error) {
 	defer s.mu.Unlock()
 	pin, ok := s.pins[c.KeyString()]
 	return pin, ok, nil
+}
+
+func (s *fakeSource) ClaimsOn(cid.Cid) ([]api.Claim, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.claims, nil
 }
 
 func (s *fakeSource) GetMany(cids []cid.Cid, pins []api.Pin) error {

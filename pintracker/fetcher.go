@@ -240,6 +240,9 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	if err := f.shallow.complete(ctx, o, claims, fetch); err != nil {
 		return err
 	}
+	if held := o.rec.Claims.Deepest(); held != "" && held.Covers(o.pin.Mode) { // it was reported as pinned, so no limit applies
+		return fetch(atDepth(o.pin, o.pin.Mode))
+	}
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
 		losses := f.reconciler.lossCount()
 		was, complete, err := f.reconciler.basePinSize(o.pin.PinUpdate)

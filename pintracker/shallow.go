@@ -24,6 +24,7 @@ type shallowCopies struct {
 	reconciler *reconciler
 	node       Node
 	unpinner   *unpinner
+	current    func(context.Context) error // Deps.Current
 	unmeasured chan api.Pin
 }
 
@@ -101,6 +102,17 @@ func (s *shallowCopies) completeOne(ctx context.Context, o *op, pin api.Pin, hel
 // shrink reduces the node's pin to floor, or removes it if floor is empty. The fetch then fails at the
 // pin's size limit, which the node does not apply to content that it has pinned.
 func (s *shallowCopies) shrink(ctx context.Context, o *op, floor api.PinMode) error {
+	if err := s.current(ctx); err != nil {
+		return api.Errorf(api.CodeUnavailable, "the pin is too large, but stays until the leader confirms its limits: %w", err)
+	}
+	if pin, _, err := s.reconciler.desired(o.cid); err != nil {
+		return err
+	} else if pin.Revision != o.rec.Claims.Revision {
+		s.reconciler.mu.Lock()
+		defer s.reconciler.mu.Unlock()
+		o.cancelFetch() // the next attempt decides with the current claims
+		return errObsolete
+	}
 	root := []cid.Cid{o.pin.Cid.Cid}
 	if needed := s.unpinner.needed; needed != nil && needed(ctx, root)[0] {
 		return api.Errorf(api.CodeUnavailable, "the pin is too large, but stays until earlier pins are complete, because they may link to it")

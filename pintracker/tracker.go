@@ -109,7 +109,8 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 	pinner := &pinner{reconciler: r, node: deps.Node, outage: outage, wake: newSignal()}
 	unpinner := &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,
 		needed: deps.Needed, outage: outage, wake: r.toUnpin}
-	shallow := &shallowCopies{reconciler: r, node: deps.Node, unpinner: unpinner, unmeasured: make(chan api.Pin, maxUnmeasured)}
+	shallow := &shallowCopies{reconciler: r, node: deps.Node, unpinner: unpinner, current: deps.Current,
+		unmeasured: make(chan api.Pin, maxUnmeasured)}
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
 		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},

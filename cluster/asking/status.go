@@ -172,9 +172,18 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	if err != nil {
 		return false
 	}
+	claims, err := c.state.ClaimsOn(pin.Cid.Cid)
+	if err != nil {
+		return false
+	}
 	pinned := 0
 	for name, short := range status.PeerMap {
-		if pin.KeptBy(short) && short.Trusted() == short.Status && name != c.cfg.Self.String() {
+		// A holder that lags, or is of an earlier release, does not list the shallow copies that it lacks.
+		lacks := slices.ContainsFunc(claims, func(claim api.Claim) bool {
+			mode := claim.Options.Mode
+			return !(claim.Pending && mode.Covers(pin.Mode)) && short.AtDepth(mode).Status != api.StatusPinned
+		})
+		if pin.KeptBy(short) && !lacks && short.Trusted() == short.Status && name != c.cfg.Self.String() {
 			pinned++
 		}
 	}

@@ -60,7 +60,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 			}
 			own := info.PeerMap[id.String()]
 			searching := own.Status == api.StatusPinning && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
-			if !searching && hasBestCopy(info, id) {
+			if !searching && hasBestCopy(info, id, c.deps.State.Version()) {
 				atRisk = append(atRisk, info.Cid.String())
 			}
 		}
@@ -233,17 +233,19 @@ func (c *Seats) movedAway(ctx context.Context, id peer.ID) iter.Seq2[api.Pin, er
 }
 
 // hasBestCopy reports whether peer id has more blocks of a pin than any other holder.
-func hasBestCopy(info api.GlobalPinInfo, id peer.ID) bool {
+func hasBestCopy(info api.GlobalPinInfo, id peer.ID, version uint32) bool {
 	own := info.PeerMap[id.String()]
 	complete := own.Status == api.StatusPinned || own.Status == api.StatusClusterError || // unknown, so assume complete
 		own.AttemptCount == 0 && own.Status.Match(api.StatusPinQueued|api.StatusPinning) // not attempted yet, so assume complete
 	if !complete && own.Blocks == 0 {
 		return false
 	}
+	// A peer that abandoned a pin may keep an earlier, shallower one. It is sure to list that only for tenants.
+	garbage := own.Abandoned() && (len(own.Shallow) > 0 || info.Namespace != "" && version >= api.IsolationSince)
 	for name, other := range info.PeerMap {
 		switch {
 		case name == id.String():
-		case other.Trusted() == api.StatusPinned, !complete && other.HasShallowCopiesOf(own) && (own.Abandoned() || other.Blocks >= own.Blocks):
+		case other.Trusted() == api.StatusPinned, !complete && other.HasShallowCopiesOf(own) && (garbage || other.Blocks >= own.Blocks):
 			return false
 		}
 	}

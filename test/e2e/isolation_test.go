@@ -91,3 +91,43 @@ func TestDirectPinBesideADeeperOneOnKubo(t *testing.T) {
 	k.run(nil, "repo", "gc")
 	k.run(nil, "block", "stat", "--offline", root.String())
 }
+
+// The previous release reads the statuses that an upgraded holder sends for a shared pin, and its records.
+func TestSharedPinThroughARollback(t *testing.T) {
+	t.Parallel()
+	c := &testCluster{t: t, base: workDir(t)}
+	old, holder := newPeerOf(t, claimsRelease, c.base, "old"), newPeer(t, c.base, "holder", nil)
+	old.startReady()
+	c.peers = append(c.peers, old)
+	holder.mustService("join", "--private", c.token())
+	holder.startReady()
+	c.peers = append(c.peers, holder)
+	c.waitHealthy()
+	root, err := old.addBytes(t.Context(), make([]byte, 3<<20), api.NewAddParams())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for namespace, mode := range map[string]api.PinMode{"a": api.ModeDirect, "b": api.ModeRecursive} {
+		old.mustCtl(time.Minute, "namespace", "create", namespace)
+		if _, err := old.rest.In(namespace).Pin(t.Context(), root, api.PinOptions{Mode: mode}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	pinnedOnBoth := func(ctx context.Context) error {
+		for _, p := range c.peers {
+			info, err := p.rest.In("b").Status(ctx, root, false)
+			if err != nil {
+				return err
+			}
+			for _, short := range info.PeerMap {
+				if short.Status != api.StatusPinned || len(info.PeerMap) != 2 {
+					return fmt.Errorf("%s sees %+v", p.name, info.PeerMap)
+				}
+			}
+		}
+		return nil
+	}
+	eventually(t, startTime, "in a mixed cluster", pinnedOnBoth)
+	holder.restartWith(old.program)
+	eventually(t, startTime, "after the rollback", pinnedOnBoth)
+}

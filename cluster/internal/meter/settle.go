@@ -3,7 +3,6 @@ package meter
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -114,10 +113,16 @@ func (m *Meter) plan(b *batch, o *observation) error {
 
 // isOversized reports whether a claim got past its limits only because another namespace's claim let the
 // fetch go on. The holders drop such content when that claim goes. Content that was fetched for the
-// namespace alone is charged even if it no longer fits.
+// namespace alone, or may have been reported to it as pinned, is charged even if it no longer fits.
 func (m *Meter) isOversized(b *batch, o *observation, set claims.Set, claim api.Claim, size uint64) bool {
+	if claim.Options.Mode == api.ModeDirect {
+		return false
+	}
 	shared := slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
 	for _, short := range o.info.PeerMap {
+		if slices.Contains(short.CompletedFor, claim.Ref()) {
+			return false
+		}
 		shared = shared || short.Shared
 	}
 	allowed, limited := claims.Allowance(m.namespace(b, claim.Namespace), claim.Bytes)
@@ -158,7 +163,7 @@ func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 		stopped = stopped || short.ErrorCode == api.CodeTooLarge && short.Bytes >= have
 	}
 	switch {
-	case silent && want > 0 && (have == 0 || want < have) && !slices.ContainsFunc(slices.Collect(maps.Values(o.info.PeerMap)), isFetching):
+	case silent && want > 0 && (have == 0 || want < have):
 		return have // a silent holder may have completed the claim within its limit
 	case want == 0 || have == 0: // the quota was removed or introduced
 		return want
@@ -168,8 +173,4 @@ func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 		return want
 	}
 	return have
-}
-
-func isFetching(short api.PinInfoShort) bool {
-	return short.Status == api.StatusPinning && short.Blocks > 0
 }

@@ -2,6 +2,7 @@ package record
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -14,6 +15,17 @@ type Claims struct {
 	// Copies has the copy for the direct claims, and that for the deepest depth-limited claim. The mode is
 	// empty if there is no such claim.
 	Copies [2]api.ShallowCopy
+
+	completedFor string // api.PinInfoShort.CompletedFor, joined so that records stay comparable
+}
+
+const refSeparator = "\x00"
+
+func (c *Claims) completedRefs() []string {
+	if c.completedFor == "" {
+		return nil
+	}
+	return strings.Split(c.completedFor, refSeparator)
 }
 
 // Deepest returns the mode of the deepest complete copy, or "".
@@ -70,13 +82,16 @@ func (c *Claims) List() (copies []api.ShallowCopy) {
 
 // setClaims matches the record to the claims on its pin.
 func (r *Record) setClaims(pin api.Pin, claims []api.Claim) {
-	c, held := &r.Claims, r.Claims.Deepest()
+	c, before, held := &r.Claims, r.Claims, r.Claims.Deepest()
 	var modes [len(c.Copies)]api.PinMode
 	for _, claim := range claims {
 		c.Newest = max(c.Newest, claim.Created.UnixMicro())
 		c.Shared = c.Shared || claim.Namespace != claims[0].Namespace
 		if depth := claim.Options.Mode.MaxDepth(); depth > modes[1].MaxDepth() || depth == 0 {
 			modes[min(depth, 1)] = claim.Options.Mode
+		}
+		if claim.Pending && claim.Bytes > 0 { // it was a complete direct claim, and still pays for the root
+			modes[0] = api.ModeDirect
 		}
 	}
 	for i, mode := range modes {
@@ -87,21 +102,56 @@ func (r *Record) setClaims(pin api.Pin, claims []api.Claim) {
 	if c.Revision = pin.Revision; r.Status == api.StatusPinned {
 		c.Complete(r.Mode, r.Blocks, r.Bytes)
 	}
+	if c.Shared {
+		r.noteCompleted(claims, before)
+	}
+}
+
+// exceedsLimits reports whether a size is above a claim's max-size or what its quota had left.
+func exceedsLimits(claim api.Claim, size uint64) bool {
+	return claim.Limit > 0 && size > claim.Limit || claim.Options.MaxSize > 0 && size > uint64(claim.Options.MaxSize)
+}
+
+// noteCompleted remembers the pending claims for which this peer reports the entire DAG as pinned, or has
+// done so. The leader may lower their limits before it learns of that.
+func (r *Record) noteCompleted(claims []api.Claim, before Claims) {
+	complete, known := r.Status == api.StatusPinned && r.Mode == api.ModeRecursive, before.completedRefs()
+	var refs []string
+	for _, claim := range claims {
+		if !claim.Pending || !claim.Options.Mode.Covers(api.ModeRecursive) {
+			continue
+		}
+		fetchedAlone := !before.Shared && claim.Created.UnixMicro() <= before.Newest
+		if complete && (fetchedAlone || !exceedsLimits(claim, r.Bytes)) || slices.Contains(known, claim.Ref()) {
+			refs = append(refs, claim.Ref())
+		}
+	}
+	r.Claims.completedFor = strings.Join(refs, refSeparator)
+}
+
+// Pinned is the function Pinned, and also notes the claims for which a shared pin is complete.
+func (p *Policy) Pinned(rec Record, pin api.Pin, now int64) Record {
+	if rec = Pinned(rec, pin.Mode, now); !rec.Claims.Shared {
+		return rec
+	}
+	if claims, err := p.ClaimsOn(pin.Cid.Cid); err == nil {
+		rec.noteCompleted(claims, rec.Claims)
+	} else {
+		rec.Claims.Revision = 0 // Converge reads them again
+	}
+	return rec
 }
 
 // Oversized reports whether the content was fetched for another namespace, and exceeds the limits of all
-// claims that still ask for it. None of these has been charged for it or told that it is pinned.
+// claims that still ask for it. None of these has been charged for it or told that it is pinned. That
+// excludes shallow claims, which are reported as pinned before they are measured.
 func (r *Record) Oversized(pin api.Pin, claims []api.Claim) bool {
-	size := r.Bytes
-	if depth := pin.Mode.MaxDepth(); depth >= 0 {
-		size = r.Claims.Copies[min(depth, 1)].Bytes
-	}
-	if !r.Claims.Shared || pin.MaxSize == 0 || size <= uint64(pin.MaxSize) || len(claims) == 0 {
+	if !r.Claims.Shared || r.Claims.completedFor != "" || !pin.Mode.Covers(api.ModeRecursive) ||
+		pin.MaxSize == 0 || r.Bytes <= uint64(pin.MaxSize) || len(claims) == 0 {
 		return false
 	}
-	exceeds := func(limit uint64) bool { return limit > 0 && size > limit }
 	return !slices.ContainsFunc(claims, func(claim api.Claim) bool { // they may be newer than pin
-		return claim.Options.Mode.Covers(pin.Mode) && !(claim.Pending && (exceeds(claim.Limit) || exceeds(uint64(claim.Options.MaxSize))))
+		return claim.Options.Mode.Covers(pin.Mode) && !(claim.Pending && exceedsLimits(claim, r.Bytes))
 	})
 }
 

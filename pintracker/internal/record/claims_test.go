@@ -45,6 +45,7 @@ func TestOversized(t *testing.T) {
 		"beside a direct":   {[]api.Claim{over, {Options: api.PinOptions{Mode: api.ModeDirect}}}, true, true},
 		"never shared":      {[]api.Claim{over}, false, false},
 		"one is charged":    {[]api.Claim{over, {Options: api.PinOptions{MaxSize: 10}}}, true, false},
+		"max-size lowered":  {[]api.Claim{{Options: api.PinOptions{MaxSize: 10}}}, true, false},
 		"a newer one fits":  {[]api.Claim{over, {Pending: true, Limit: 100}}, true, false},
 		"claims are absent": {nil, true, false},
 	} {

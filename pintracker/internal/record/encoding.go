@@ -35,6 +35,7 @@ const (
 	fieldShared
 	fieldShallowCopy // repeated; packed numbers: depth, complete, measured, blocks, bytes
 	fieldKeepsLane
+	fieldCompletedFor
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -78,6 +79,7 @@ func (r *Record) Encode(to []byte) []byte {
 		text(fieldShallowCopy, string(encodeCopy(one)))
 	}
 	number(fieldKeepsLane, protowire.EncodeBool(r.KeepsLane))
+	text(fieldCompletedFor, r.Claims.completedFor)
 	return to
 }
 
@@ -211,6 +213,8 @@ func (r *Record) setText(field protowire.Number, v []byte) {
 		r.ErrText = string(v)
 	case fieldShallowCopy:
 		r.Claims.decodeCopy(v)
+	case fieldCompletedFor:
+		r.Claims.completedFor = string(v)
 	case fieldLoss:
 		r.Loss = string(v)
 	case fieldReason:

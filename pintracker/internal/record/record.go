@@ -141,6 +141,7 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
 		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), Blocks: r.Blocks, Bytes: r.Bytes,
 		PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Shallow: r.Claims.List(), Shared: r.Claims.Shared,
+		CompletedFor: r.Claims.completedRefs(),
 	}}
 	if r.Status.Match(api.StatusError) && r.Class != Idle {
 		next := time.Unix(0, r.Due).UTC()
