@@ -49,8 +49,8 @@ func aborted(listener, path string, seed uint64, size int) error {
 			return err
 		}
 	}
-	if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
-		path, form.FormDataContentType(), 3*size+4096, body); err != nil {
+	if _, err := fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: %s\r\nContent-Length: %d\r\n\r\n%s",
+		path, conn.RemoteAddr(), form.FormDataContentType(), 3*size+4096, body); err != nil {
 		return err
 	}
 	answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -110,6 +110,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 	const others = 50 // the node's transient goroutines
 	left := func() string {
 		memory, files := d.spools.Used()
+		memory += d.memory.Used()
 		if now := runtime.NumGoroutine(); now > goroutines+others || memory+files > 0 {
 			return fmt.Sprintf("%d goroutines of %d, %d bytes of memory and %d of files", now, goroutines, memory, files)
 		}
@@ -133,8 +134,7 @@ func abortUploads(t *testing.T, d *Daemon) error {
 	return addComplete(d)
 }
 
-// addComplete adds a file. It would be refused if the aborted adds had kept their 2 MiB each of the
-// 1 GiB budget.
+// addComplete adds a file.
 func addComplete(d *Daemon) error {
 	body := &bytes.Buffer{}
 	form := multipart.NewWriter(body)

@@ -3,6 +3,7 @@ package share
 import (
 	"context"
 	"io"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -85,6 +86,12 @@ func (r *Request) Free(bytes int64) {
 	if r != nil {
 		r.memory.Shrink(bytes)
 	}
+}
+
+// Handled returns all memory once the handler is done. The rest of the body is discarded, which takes none.
+func (r *Request) Handled() {
+	r.ChargeBody(0, 0)
+	r.Free(math.MaxInt64)
 }
 
 // Refuse ends the request with err, unless that is nil. It returns err.

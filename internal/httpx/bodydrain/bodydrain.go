@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits on discarding the rest of a body after an early response. They matter only for clients
@@ -74,6 +75,7 @@ func (b *body) drain(r *http.Request, control *http.ResponseController, flush bo
 	if b.ended.Load() {
 		return
 	}
+	share.Of(r.Context()).Handled()
 	if flush && control.Flush() != nil {
 		return
 	}
