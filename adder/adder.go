@@ -196,11 +196,11 @@ func (a *Adder) reserve(ctx context.Context, params api.AddParams) (*reservation
 		return nil, err
 	}
 	request.ChargeBody(bodyFactor, bodyAllowance)
-	memory, batches := &reservation{lease: a.budget.Lease(namespace)}, 2
+	memory, batches := &reservation{lease: a.budget.Lease(namespace), request: request}, 2
 	if params.OnlyHash {
 		batches = 1
 	}
-	return memory, request.Refuse(memory.acquire(batches * a.config.BatchBytes))
+	return memory, memory.acquire(batches * a.config.BatchBytes)
 }
 
 // Check returns the error with which an add of about size bytes would be refused for its parameters

@@ -42,9 +42,10 @@ func (a *Adder) queueLength() int {
 // reservation is one upload's share of the peer's memory budget for uploads. It is not safe for
 // concurrent use.
 type reservation struct {
-	lease *share.Lease
-	held  int64 // bytes taken from the budget
-	used  int64 // the part of held that is in use
+	lease   *share.Lease
+	request *share.Request // refused if the lease cannot grow; may be nil
+	held    int64          // bytes taken from the budget
+	used    int64          // the part of held that is in use
 }
 
 // acquire accounts for n more bytes, or fails as share.Lease.Grow does.
@@ -61,7 +62,7 @@ func (s *reservation) acquire(n int) error {
 		}
 	}
 	s.used -= int64(n)
-	return err
+	return s.request.Refuse(err)
 }
 
 // release accounts for n freed bytes. It keeps a small surplus for reuse and returns the rest to the
