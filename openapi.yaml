@@ -19,7 +19,7 @@ paths:
       description: 'Scope: `add`.'
       operationId: postAdd
       parameters:
-        - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
           in: query
           name: format
           schema:
@@ -981,6 +981,7 @@ paths:
                     parameters:
                       - cid
                       - previous
+                      - name
                     path: /names/{key}
                   - method: POST
                     parameters:
@@ -1224,6 +1225,10 @@ paths:
                     parameters:
                       - namespace
                     path: /uploads/{id}
+                  - method: GET
+                    parameters:
+                      - namespace
+                    path: /uploads
               schema:
                 $ref: '#/components/schemas/Capabilities'
           description: success
@@ -2730,6 +2735,11 @@ paths:
           name: previous
           schema:
             type: string
+        - description: the `/ipns/` name that the key must have; a peer without that key changes nothing
+          in: query
+          name: name
+          schema:
+            type: string
       responses:
         "200":
           content:
@@ -2741,6 +2751,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Name'
           description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
         "412":
           content:
             application/json:
@@ -3060,6 +3076,7 @@ paths:
                   max_pins: 0
                   max_rate: 0
                   max_replication: 0
+                reserved_bytes: 1.048576e+06
                 usage:
                   bytes: 4096
                   pending: 0
@@ -4610,6 +4627,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
         "503":
           content:
             application/json:
@@ -6161,7 +6184,7 @@ paths:
           name: expiry
           schema:
             type: string
-        - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
           in: query
           name: format
           schema:
@@ -6369,6 +6392,39 @@ paths:
           description: error
       summary: Uses an upload URL, from any origin, and returns the root that was added. A body of any other media type is the content of one file.
   /uploads:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getUploads
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                expires_at: "2030-01-31T12:00:00Z"
+                filename: video.mp4
+                id: example
+                namespace: acme
+                offset: 1024
+                peer: 12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5
+                size: 1.048576e+06
+              schema:
+                $ref: '#/components/schemas/Upload'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted, and reserve no quota.
     options:
       description: 'Scope: `add`.'
       operationId: optionsUploads
@@ -6397,7 +6453,7 @@ paths:
           name: filename
           schema:
             type: string
-        - description: '`unixfs` for files, `car` for a CAR with one root; default: `unixfs`'
+        - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
           in: query
           name: format
           schema:
@@ -6492,7 +6548,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Creates a resumable (tus) upload of `Upload-Length` bytes on this peer, and returns its path in `Location`. The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).
+      summary: Creates a resumable (tus) upload of `Upload-Length` bytes, and returns in `Location` its path, which every peer serves. The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).
   /uploads/{id}:
     delete:
       description: 'Scope: `add`.'
@@ -6553,7 +6609,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`.
+      summary: Returns the `Upload-Offset` of a resumable upload and, once it is added, `X-Cluster-Cid`. While the peer that stores an upload cannot be reached, requests about it get status 423 with the reason `unavailable`.
     patch:
       description: 'Scope: `add`.'
       operationId: patchUploadsId
@@ -6656,7 +6712,7 @@ paths:
                   blocks: 8000
                   bytes: 2.147483648e+09
                   pins: 240
-                note: a shared block is counted once per pin, and a raw leaf once per link to it (consecutive links count as one); a repository stores each block once, and also holds unpinned blocks
+                note: a shared block is counted once per pin; a repository stores each block once, and also holds unpinned blocks
                 peers:
                   - copies:
                       blocks: 4000
@@ -6706,6 +6762,7 @@ paths:
                   max_pins: 0
                   max_rate: 0
                   max_replication: 0
+                reserved_bytes: 1.048576e+06
                 usage:
                   bytes: 4096
                   pending: 0
@@ -7175,13 +7232,13 @@ paths:
 components:
   parameters:
     consistency-consistent:
-      description: include every write that was acknowledged before this request
+      description: include every write that was acknowledged before this request, or fail; by default a peer without a leader answers from its own pinset
       in: query
       name: consistent
       schema:
         type: boolean
     consistency-wait-index:
-      description: wait until this log index, the `X-Cluster-Index` of a write, is applied
+      description: wait until this log index, the `X-Cluster-Index` of a write, is applied, instead of asking the leader
       in: query
       name: wait-index
       schema:
@@ -7460,12 +7517,18 @@ components:
         copies:
           description: for a root, the number of peers known to have a complete copy when the add returned
           type: integer
+        missing:
+          description: for the root of a CAR, a block below it that was found neither in the CAR nor in the cluster; the content is incomplete
+          type: string
         name:
           type: string
         size:
           description: cumulative size of the DAG
           minimum: 0
           type: integer
+        warning:
+          description: names, for a root that was already pinned, the requested options that are not in effect. For one part of a split CAR, it says what is missing
+          type: string
       required:
         - name
         - cid
@@ -7499,6 +7562,9 @@ components:
         subject:
           description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
+        tenant:
+          description: marks an alert that only namespaces other than the default one cause. The cluster stays healthy
+          type: boolean
         triggered_at:
           description: when the alert began
           format: date-time
@@ -7559,6 +7625,9 @@ components:
         subject:
           description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
+        tenant:
+          description: marks an alert that only namespaces other than the default one cause. The cluster stays healthy
+          type: boolean
         triggered_at:
           description: when the alert began
           format: date-time
@@ -7740,6 +7809,10 @@ components:
           items:
             $ref: '#/components/schemas/RouteCapability'
           type: array
+        time:
+          description: the time on which the peers agree; absent from older versions
+          format: date-time
+          type: string
       required:
         - routes
       type: object
@@ -7916,6 +7989,11 @@ components:
           items:
             $ref: '#/components/schemas/FormerHolder'
           type: array
+        other_namespaces:
+          description: the other namespaces that pin the CID. Only administrators get it
+          items:
+            type: string
+          type: array
         peers:
           description: the holders, then the other peers in the order they would be chosen
           items:
@@ -8077,6 +8155,11 @@ components:
           items:
             type: string
           type: array
+        other_namespaces:
+          description: the other namespaces that pin the CID. Only administrators get it
+          items:
+            type: string
+          type: array
         peer_map:
           additionalProperties:
             $ref: '#/components/schemas/PinInfoShort'
@@ -8122,7 +8205,7 @@ components:
           description: the details
           type: string
         name:
-          description: the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors and removed_holders
+          description: the name of an alert, or one of unresponsive, unreported, no_quorum, pin_errors, removed_holders and webhooks
           type: string
         peer:
           description: absent if the problem concerns the cluster
@@ -8530,7 +8613,7 @@ components:
           $ref: '#/components/schemas/Verdict'
           description: from the reports alone; GET /health/check also contacts the peers
         history:
-          description: oldest first; starts when this peer's process does
+          description: oldest first; the leader's record, or without a leader this peer's
           items:
             $ref: '#/components/schemas/Sample'
           type: array
@@ -9361,6 +9444,10 @@ components:
           description: waiting to be fetched
           minimum: 0
           type: integer
+        tenant_failed:
+          description: 'the part of Failed that only tenants can fix: content that the cluster never had'
+          minimum: 0
+          type: integer
         unavailable:
           description: counts the replicas of peers that are down, removed or without a current report
           minimum: 0
@@ -9707,10 +9794,15 @@ components:
           description: another pin whose DAG contains the content
           type: string
         last_copy:
-          description: true if no other pin covers the content, so that the next GC would delete it permanently; null if checking would have taken too long
+          description: true if no other pin covers the content, so that the next GC would delete it permanently; null if that is unknown. The pins of other namespaces count only for administrators
           type:
             - boolean
             - "null"
+        other_namespaces:
+          description: the other namespaces that pin the CID. Only administrators get it
+          items:
+            type: string
+          type: array
         pin:
           $ref: '#/components/schemas/Pin'
           description: the pin that would be removed
@@ -9737,6 +9829,38 @@ components:
         - user
         - from
         - until
+      type: object
+    Upload:
+      properties:
+        expires_at:
+          description: a day after the last write
+          format: date-time
+          type: string
+        filename:
+          description: absent if the client gave none
+          type: string
+        id:
+          type: string
+        namespace:
+          type: string
+        offset:
+          description: bytes received
+          minimum: 0
+          type: integer
+        peer:
+          description: the peer that stores the bytes received
+          type: string
+        size:
+          description: length in bytes, all of which is reserved from the quota
+          minimum: 0
+          type: integer
+      required:
+        - id
+        - namespace
+        - peer
+        - size
+        - offset
+        - expires_at
       type: object
     UploadURL:
       properties:
@@ -9799,6 +9923,10 @@ components:
           type: string
         quota:
           $ref: '#/components/schemas/Quota'
+        reserved_bytes:
+          description: the part of the quota that unfinished resumable uploads set aside; absent if there are none
+          minimum: 0
+          type: integer
         usage:
           $ref: '#/components/schemas/NamespaceUsage'
       required:
@@ -9825,6 +9953,11 @@ components:
         summary:
           description: one sentence
           type: string
+        tenant_problems:
+          description: the failures that only the owners of other namespaces than the default one can fix, such as pins over quota. Their status is healthy
+          items:
+            $ref: '#/components/schemas/HealthProblem'
+          type: array
       required:
         - status
         - summary
