@@ -36,7 +36,7 @@ var (
 			"GET /content/tar/ipfs/{path...}, GET /content/tar/ipns/{path...}, " +
 			"GET /content/car/ipfs/{path...}, GET /content/car/ipns/{path...}, " +
 			"GET /follows, GET /follows/ipns/{follow}, " +
-			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, " +
+			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
 			"POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
