@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -35,7 +38,7 @@ func (p *program) explainAbsence(c *cli.Context, cidOrPath string, err error) er
 func (p *program) acrossNamespaces(c *cli.Context, to *show.Screen, query api.StatusQuery,
 	all iter.Seq2[api.GlobalPinInfo, error]) iter.Seq2[api.GlobalPinInfo, error] {
 	if len(query.Cids) == 0 {
-		return all
+		return noteSharedFailures(to, all)
 	}
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		for info, err := range all {
@@ -49,6 +52,23 @@ func (p *program) acrossNamespaces(c *cli.Context, to *show.Screen, query api.St
 				if !yield(info, err) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// noteSharedFailures passes on a listing, with a note on each failed pin that namespaces share. It is
+// listed under one of them, which need not be the one that failed.
+func noteSharedFailures(to *show.Screen, all iter.Seq2[api.GlobalPinInfo, error]) iter.Seq2[api.GlobalPinInfo, error] {
+	failed := func(s api.PinInfoShort) bool { return s.Status == api.StatusPinError }
+	return func(yield func(api.GlobalPinInfo, error) bool) {
+		for info, err := range all {
+			if len(info.OtherNamespaces) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(info.PeerMap)), failed) {
+				to.Notef("note: the namespaces %s, %s share %s; its status with --namespace shows for which it fails",
+					show.Name(cmp.Or(info.Namespace, api.DefaultNamespace)), show.Name(strings.Join(info.OtherNamespaces, ", ")), info.Cid)
+			}
+			if !yield(info, err) {
+				return
 			}
 		}
 	}

@@ -24,8 +24,12 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 		return api.Explanation{}, err
 	}
 	full, err := s.cluster.Explain(ctx, c)
+	own := api.CallerOf(ctx).In()
+	if own == api.AllNamespaces {
+		own = view.Namespace
+	}
 	if err == nil {
-		full.OtherNamespaces, err = s.otherNamespaces(ctx, view.Namespace, c)
+		full.OtherNamespaces, err = s.otherNamespaces(ctx, own, c)
 	}
 	if err != nil || namespace == api.AllNamespaces || !full.Pin.Claimed && !view.Claimed {
 		return full, err

@@ -59,7 +59,7 @@ func TestSharedCIDAsAdministrator(t *testing.T) {
 		one.wantCtl(command+" CID", ": PINNED.*stderr:.*ann, bob, cy")
 	}
 	one.wantCtl("status --namespace default CID", ": UNPINNED.*stderr:.*ann, bob, cy")
-	for _, command := range []string{"pin ls", "pin rm", "pin rm --dry-run"} {
+	for _, command := range []string{"pin ls", "pin rm", "pin rm --dry-run", "pin explain"} {
 		one.wantCtl(command+" CID", "stderr:.*ann, bob, cy")
 	}
 	one.wantCtl("scrub status CID", "peer0.*stderr:$")
@@ -113,6 +113,7 @@ func TestTenantFailureKeepsClusterHealthy(t *testing.T) {
 	one.wantCtl("pin add --wait --mode direct "+file.String(), ": PINNED")
 	one.send("rest POST /pins/" + file.String() + "?namespace=small")
 	check("tenants: 2 replicas")
+	one.wantCtl("status --filter pin_error --all-namespaces", "stderr:.*default, small share "+file.String())
 	one.wantCtl("health check", "^The cluster is healthy")
 	one.send("rest POST /pins/CID?max-size=200")
 	check("degraded: 1 replica could not be pinned")
