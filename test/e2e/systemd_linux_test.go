@@ -40,7 +40,8 @@ type systemdMachine struct {
 func newSystemdMachine(t *testing.T) *systemdMachine {
 	t.Helper()
 	m := &systemdMachine{scratchRoot: newScratchRoot(t, "make", "openssl", "systemd-sysusers", "systemd-tmpfiles"), values: strings.NewReplacer()}
-	m.copyIn("/src", filepath.Join(repoRoot, "Makefile"), filepath.Join(repoRoot, "deploy"), filepath.Join(repoRoot, "go.mod"), filepath.Join(repoRoot, "go.sum"))
+	m.copyIn("/src", filepath.Join(repoRoot, "Makefile"), filepath.Join(repoRoot, "deploy"), filepath.Join(repoRoot, "docs"),
+		filepath.Join(repoRoot, "go.mod"), filepath.Join(repoRoot, "go.sum"))
 	m.copyIn("/opt/built", serviceBin, ctlBin)
 	m.write("/opt/bin/go", "#!/bin/sh\nmkdir -p bin && ln -f /opt/built/* bin/ && touch bin/*\n", 0o755)
 	m.write("/opt/bin/sudo", fakeSudo, 0o755)
