@@ -29,6 +29,7 @@ type conn struct {
 	net.Conn
 	listener *limitListener
 	from     netip.Prefix
+	memory   idleCharge
 
 	// Used only by the reading goroutine.
 	bytesRead int           // counted until buffered is set
@@ -192,6 +193,7 @@ func (c *conn) markStarted() {
 func (c *conn) Read(p []byte) (int, error) {
 	first := c.awaitFirstRequest()
 	n, err := c.read(p)
+	c.memory.received(p[:n])
 	if first && err == nil {
 		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of the header
 	}
@@ -204,6 +206,9 @@ func (c *conn) Read(p []byte) (int, error) {
 }
 
 func (c *conn) read(p []byte) (int, error) {
+	if c.buffered != nil && c.buffered.Buffered() == 0 && c.memory.isIdle() {
+		c.buffered, c.bytesRead = nil, 0
+	}
 	if c.buffered != nil {
 		return c.buffered.Read(p)
 	}
@@ -227,5 +232,6 @@ func (c *conn) Close() error {
 	c.listener.mu.Lock()
 	c.listener.release(c)
 	c.listener.mu.Unlock()
+	c.memory.to.end(&c.memory.charge)
 	return c.Conn.Close()
 }

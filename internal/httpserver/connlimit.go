@@ -56,6 +56,7 @@ type limitListener struct {
 	encrypted      bool                // connections are already encrypted (libp2p) and need no TLS
 	onReject       func()              // called for each rejected connection; may be nil
 	isProxy        func(net.Addr) bool // selects the addresses that have only the total limit; may be nil
+	memory         *unadmitted         // may be nil
 	rejections     sync.WaitGroup
 
 	mu           sync.Mutex
@@ -95,6 +96,7 @@ func (l *limitListener) Accept() (net.Conn, error) {
 // admit registers a connection, evicting an idle one if needed. It returns nil if there is no slot.
 func (l *limitListener) admit(raw net.Conn) *conn {
 	c := &conn{Conn: raw, listener: l, from: addressOf(raw.RemoteAddr())}
+	c.memory.to, c.memory.evict = l.memory, func() { _ = c.Close() }
 	if c.from.IsValid() && l.isProxy != nil && l.isProxy(raw.RemoteAddr()) {
 		c.from = netip.Prefix{}
 	}
@@ -239,13 +241,18 @@ func trackState(nc net.Conn, state http.ConnState) {
 	if c == nil {
 		return
 	}
+	secure, isTLS := nc.(*tls.Conn)
 	switch state {
+	case http.StateNew:
+		c.memory.begin(isTLS, false)
 	case http.StateActive:
+		c.memory.pause()
 		c.markStarted()
 		c.listener.mu.Lock()
 		c.listener.markActive(c)
 		c.listener.mu.Unlock()
 	case http.StateIdle:
+		c.memory.begin(isTLS, isTLS && secure.ConnectionState().NegotiatedProtocol == "h2")
 		c.endDrain()
 		c.listener.mu.Lock()
 		c.listener.markIdle(c)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
@@ -26,7 +25,8 @@ const (
 	readHeaderTimeout = 10 * time.Second
 	idleTimeout       = 2 * time.Minute
 	shutdownTimeout   = 5 * time.Second
-	maxStreams        = 100 // concurrent requests per HTTP/2 connection
+	maxStreams        = 100      // concurrent requests per HTTP/2 connection
+	maxFrameBytes     = 64 << 10 // an HTTP/2 connection keeps a buffer for its largest frame
 )
 
 // API configures the server of one HTTP API.
@@ -95,13 +95,14 @@ type Shared struct {
 // Server serves one HTTP API. It listens from the start, and responds with 503 until SetHandler is
 // called. The zero value has no listeners.
 type Server struct {
-	api       API
-	shared    Shared
-	listeners []*limitListener
-	libp2p    *libp2pListener // nil without libp2p
-	handler   atomic.Pointer[http.Handler]
-	server    *http.Server
-	stopping  chan struct{} // closed at shutdown
+	api        API
+	shared     Shared
+	listeners  []*limitListener
+	libp2p     *libp2pListener // nil without libp2p
+	unadmitted *unadmitted     // nil without Shared.Memory
+	handler    atomic.Pointer[http.Handler]
+	server     *http.Server
+	stopping   chan struct{} // closed at shutdown
 }
 
 // Open opens the listeners of an API. Call Run to serve them.
@@ -109,16 +110,20 @@ func Open(a API, shared Shared) (*Server, error) {
 	shared.Timeouts = shared.Timeouts.orDefaults()
 	a.onRefused = func(reason string) { shared.Events.reportRefused(a.Name, reason) }
 	s := &Server{api: a, shared: shared, stopping: make(chan struct{})}
+	if shared.Memory != nil {
+		s.unadmitted = &unadmitted{limit: int(min(max(shared.Memory.Share()/unadmittedShare, minUnadmitted), maxUnadmitted)),
+			onEvict: func() { a.reportRefused(RefusedConnections) }}
+	}
 	if err := s.listen(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	inner := bodydrain.Handler(a.limitRequests(a.checkAccess(shared.Auth, s.limitShares(s))))
+	inner := s.unadmitted.drainBodies(a.limitRequests(a.checkAccess(shared.Auth, s.limitShares(s))))
 	s.server = &http.Server{
 		Handler:           a.keepReconnecting(s.behindProxies(s.observe(shared.Timeouts.wrap(a.NoBodyTimeout, inner)))),
 		MaxHeaderBytes:    maxHeaderBytes,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrameBytes},
 		ConnContext:       withConn,
 		ConnState:         trackState,
 		ErrorLog:          slog.NewLogLogger(shared.Logger.With("api", a.Name).Handler(), slog.LevelDebug),
@@ -141,6 +146,7 @@ func (s *Server) listen() error {
 	add := func(l net.Listener, encrypted bool) {
 		ll := newLimitListener(l, limits, timeouts.Idle, func(c net.Conn) { s.rejectConn(c, encrypted) })
 		ll.encrypted, ll.onReject = encrypted, func() { a.reportRefused(RefusedConnections) }
+		ll.memory = s.unadmitted
 		ll.isProxy = func(from net.Addr) bool { return s.proxies().Trusts(from.String()) }
 		s.listeners = append(s.listeners, ll)
 	}

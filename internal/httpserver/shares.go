@@ -34,6 +34,7 @@ func (s *Server) limitShares(next http.Handler) http.Handler {
 		}
 		ctx, request := share.Begin(r.Context(), s.shared.Memory, slots)
 		defer request.End()
+		s.unadmitted.recharge(r, 0)
 		out := &shareWriter{ResponseWriter: w, request: request, api: &s.api}
 		if s.admit(ctx, request, r) == nil {
 			r = r.WithContext(ctx)
@@ -51,16 +52,21 @@ func (s *Server) admit(ctx context.Context, request *share.Request, r *http.Requ
 			return err
 		}
 	}
-	memory := requestMemory + targetFactor*len(r.RequestURI)
+	memory := requestMemory + targetFactor*len(r.RequestURI) + fieldsMemory(r)
+	if err := request.HoldNow(int64(memory)); err != nil || s.api.Memory == nil {
+		return err
+	}
+	return request.Hold(ctx, s.api.Memory(r))
+}
+
+// fieldsMemory estimates the bytes of a request's header fields.
+func fieldsMemory(r *http.Request) (memory int) {
 	for name, values := range r.Header {
 		for _, value := range values {
 			memory += headerMemory + len(name) + len(value)
 		}
 	}
-	if err := request.HoldNow(int64(memory)); err != nil || s.api.Memory == nil {
-		return err
-	}
-	return request.Hold(ctx, s.api.Memory(r))
+	return memory
 }
 
 // shareWriter replaces the response to a refused request, whatever its handler made of the error.
