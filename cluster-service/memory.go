@@ -33,35 +33,33 @@ func (e environment) tuneGC(peers int) (stop func()) {
 	return heaptuner.Start(uint64(peers) * heaptuner.PeerHeadroom)
 }
 
-// cgroupMemory returns the memory limit of this process in bytes, and whether there is one. It
-// checks the process's own cgroup (systemd), then the root cgroup (containers).
-func cgroupMemory(root fs.FS) (int64, bool) {
-	for _, file := range []string{
-		path.Join("sys/fs/cgroup", ownCgroup(root), "memory.max"), // cgroup version 2
-		"sys/fs/cgroup/memory.max",
-		"sys/fs/cgroup/memory/memory.limit_in_bytes", // cgroup version 1; no limit is a number close to 2^63
+// cgroupMemory returns the memory limit of this process in bytes, and whether there is one. That is the
+// lowest limit from its own cgroup (systemd) up to the root cgroup (containers).
+func cgroupMemory(root fs.FS) (lowest int64, found bool) {
+	for _, version := range []struct{ controller, file string }{
+		{"", "memory.max"},                  // version 2
+		{"memory", "memory.limit_in_bytes"}, // version 1; no limit is a number close to 2^63
 	} {
-		data, err := fs.ReadFile(root, file)
-		if err != nil {
-			continue
-		}
-		limit, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
-		if err == nil && limit > 0 && limit < 1<<60 {
-			return limit, true
+		for group, below := path.Join("/", ownCgroup(root, version.controller)), ""; group != below; group, below = path.Dir(group), group {
+			data, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", version.controller, group, version.file)) // a missing file is no limit
+			limit, err := strconv.ParseInt(strings.TrimSpace(string(data)), 10, 64)
+			if err == nil && limit > 0 && limit < 1<<60 && (!found || limit < lowest) {
+				lowest, found = limit, true
+			}
 		}
 	}
-	return 0, false
+	return lowest, found
 }
 
-// ownCgroup returns the cgroup v2 path of this process.
-func ownCgroup(root fs.FS) string {
+// ownCgroup returns the cgroup of this process for a controller of version 1, or with "" that of version 2.
+func ownCgroup(root fs.FS, controller string) string {
 	data, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err != nil {
 		return ""
 	}
 	for line := range strings.Lines(string(data)) {
-		if dataDir, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok {
-			return dataDir
+		if fields := strings.SplitN(strings.TrimSpace(line), ":", 3); len(fields) == 3 && fields[1] == controller {
+			return fields[2]
 		}
 	}
 	return ""
