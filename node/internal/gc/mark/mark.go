@@ -1,11 +1,11 @@
 package mark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"sync"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -54,7 +54,10 @@ type Set struct {
 	marked  bloom.Set    // by multihash
 	seen    dag.Set      // visited roots and blocks that may have links
 	limited dag.LevelSet // visited to a limited depth
-	missing []step       // missing blocks of incomplete DAGs, which may arrive later
+	// missing has the missing roots of incomplete DAGs, and the parents of their other missing blocks. One
+	// parent can have tens of thousands of those.
+	missing map[Root]bool
+	reading map[Root]bool // by the workers
 	busy    int
 	closed  bool // no more roots will be added
 	err     error
@@ -63,17 +66,19 @@ type Set struct {
 // step is a CID to visit.
 type step struct {
 	Root
-	isRoot bool // a root is added to seen even if it is a leaf, because roots are listed repeatedly
+	parent *Root // nil for a root, which is added to seen even if it is a leaf, because roots are listed repeatedly
 }
 
 // New returns a set that extends base, which may be nil and is not modified. Blocks that base found
 // missing are visited again, because they may have arrived and may link to existing blocks.
 func New(store Store, base *Set) *Set {
-	m := &Set{store: store, base: base}
+	m := &Set{store: store, base: base, missing: map[Root]bool{}, reading: map[Root]bool{}}
 	m.marked.Begin(0)
 	m.marked.Complete()
 	if base != nil {
-		m.stack = slices.Clone(base.missing)
+		for r := range base.missing {
+			m.stack = append(m.stack, step{Root: r})
+		}
 	}
 	m.cond = sync.NewCond(&m.mu)
 	return m
@@ -119,7 +124,7 @@ func (m *Set) add(r Root) bool {
 	for len(m.stack) >= maxQueued && m.err == nil {
 		m.cond.Wait()
 	}
-	m.push(step{r, true})
+	m.push(step{Root: r})
 	m.cond.Signal()
 	return m.err == nil
 }
@@ -159,12 +164,13 @@ func (m *Set) work(ctx context.Context) {
 		if err != nil {
 			m.fail(err)
 		}
+		parent := s.Root
 		queued := make(map[cid.Cid]bool, len(links)) // a block may repeat one link thousands of times
 		m.mu.Lock()
 		for _, c := range links {
 			if !queued[c] {
 				queued[c] = true
-				next := step{Root: s.Root}
+				next := step{parent, &parent}
 				if next.Cid = c; next.Levels != dag.AllLevels {
 					next.Levels--
 				}
@@ -193,29 +199,35 @@ func (m *Set) next() (step, bool) {
 }
 
 // follow returns a block's links on its first visit.
-func (m *Set) follow(ctx context.Context, s step) ([]cid.Cid, error) {
+func (m *Set) follow(ctx context.Context, s step) (links []cid.Cid, err error) {
 	leaf := s.Cid.Type() == cid.DagProtobuf && m.store.IsLeaf(ctx, s.Cid)
-	if leaf && !s.isRoot {
+	if leaf && s.parent != nil {
 		return nil, nil // checking again is cheaper than remembering it
 	}
 	m.mu.Lock()
-	first := !m.seen.Has(s.Cid)
-	if s.Levels == dag.AllLevels {
-		m.seen.Visit(s.Cid)
-	} else if first {
-		first = m.limited.Request(s.Cid, s.Levels)
+	known := m.seen.Has(s.Cid) || s.Levels != dag.AllLevels && m.limited.Requested(s.Cid) >= s.Levels || m.reading[s.Root]
+	if !known {
+		m.reading[s.Root] = true
 	}
 	m.mu.Unlock()
-	if leaf || !first {
+	if known {
 		return nil, nil
 	}
-	links, err := linksOf(ctx, m.store, s.Root)
+	if !leaf {
+		links, err = linksOf(ctx, m.store, s.Root)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.reading, s.Root)
 	var missing *MissingBlockError
-	if errors.As(err, &missing) && !s.Complete {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.missing = append(m.missing, s)
+	switch {
+	case errors.As(err, &missing) && !s.Complete:
+		m.missing[*cmp.Or(s.parent, &s.Root)] = true
 		return nil, nil
+	case s.Levels == dag.AllLevels:
+		m.seen.Visit(s.Cid)
+	default:
+		m.limited.Request(s.Cid, s.Levels)
 	}
 	return links, err
 }

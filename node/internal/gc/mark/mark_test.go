@@ -252,3 +252,28 @@ func heap() uint64 {
 	runtime.ReadMemStats(&s)
 	return s.HeapAlloc
 }
+
+// A pin of a few blocks can have millions of links that never arrive.
+func TestMissingLinksAreNotRemembered(t *testing.T) {
+	old := blockOf(t, "old")
+	late := blockOf(t, "late", old.Cid())
+	links := []cid.Cid{late.Cid()}
+	for i := range 500 {
+		links = append(links, blockOf(t, fmt.Sprint(i)).Cid())
+	}
+	root := blockOf(t, "", links...)
+	s := storeOf(root, old)
+	feed := func(add func(Root) bool) error {
+		add(Root{Cid: root.Cid(), Wanted: true})
+		return nil
+	}
+	first := New(s, nil)
+	if err := first.Run(t.Context(), feed); err != nil || len(first.missing)+first.seen.Len() > 2 {
+		t.Errorf("%d missing and %d seen blocks are remembered: %v", len(first.missing), first.seen.Len(), err)
+	}
+	s.has[late.Cid()] = late
+	second := New(s, first)
+	if err := second.Run(t.Context(), feed); err != nil || !second.Has(old.Cid()) {
+		t.Errorf("the link of a block that arrived later is not marked: %v", err)
+	}
+}
