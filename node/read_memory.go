@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -21,7 +22,7 @@ type meteredBlocks struct{ blockstore.Blockstore }
 
 // decorateBlocks adds the denylists, the memory accounting and servesEmptyBlock to Kubo's blockstore.
 func decorateBlocks(r repo.Repo, base kubonode.BaseBlocks) kubonode.BaseBlocks {
-	return meteredBlocks{checkBlocks(r, servesEmptyBlock{base})}
+	return meteredBlocks{checkBlocks(r, leasedPuts{servesEmptyBlock{base}})}
 }
 
 func (s meteredBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
@@ -59,5 +60,28 @@ func meterCommand(ctx context.Context, call kuborpc.Call) (context.Context, erro
 		retention = dag.KeepsNothing
 	}
 	ctx, _ = dag.MeterReads(ctx, retention)
+	dag.SetGrowth(ctx, growthOf(call))
 	return ctx, share.Of(ctx).Hold(ctx, firstBlockMemory)
+}
+
+// growthOf returns what a command accumulates while it reads.
+func growthOf(call kuborpc.Call) dag.Growth {
+	isSet := func(option string) bool {
+		value, _ := strconv.ParseBool(strings.ToLower(call.Options.Get(option)))
+		return value || call.Options.Has(option) && call.Options.Get(option) == ""
+	}
+	switch call.Name {
+	case "dag/export", "dag/stat":
+		return dag.Growth{Visited: true}
+	case "refs":
+		return dag.Growth{Visited: isSet("unique") || isSet("u")}
+	case "get":
+		return dag.Growth{Entries: dag.KeptEntries}
+	case "ls":
+		if isSet("stream") || isSet("s") {
+			return dag.Growth{Entries: dag.StreamedEntries}
+		}
+		return dag.Growth{Entries: dag.EncodedEntries, AllDirectories: len(call.Args) != 1}
+	}
+	return dag.Growth{}
 }

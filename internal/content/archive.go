@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // WriteArchive writes the content at path to w. After an error the archive is incomplete, although
@@ -34,6 +35,8 @@ const (
 	rememberedBlocks = 1 << 18
 	// maxPendingLinks limits the links that wait to be followed.
 	maxPendingLinks = 1 << 21
+	// pendingLinkMemory is the bytes that each of them takes.
+	pendingLinkMemory = 80
 )
 
 // writeCAR writes a CARv1 in which every block follows one that links to it.
@@ -51,6 +54,8 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	seen := dag.Recent{Limit: rememberedBlocks}
+	var memory share.Peak
+	defer memory.Release(ctx)
 	for stack := []cid.Cid{r.Cid.Cid}; len(stack) > 0; {
 		var batch, below []cid.Cid
 		for ; len(stack) > 0 && len(batch) < batchSize; stack = stack[:len(stack)-1] {
@@ -71,6 +76,9 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 		slices.Reverse(below)
 		if stack = append(stack, below...); len(stack) > maxPendingLinks {
 			return api.Errorf(api.CodeTooLarge, "%s has too many links for its depth; download its parts separately", r.Cid)
+		}
+		if err := memory.Raise(ctx, int64(seen.Len()*dag.SetEntryMemory+len(stack)*pendingLinkMemory)); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -16,11 +16,8 @@ func LevelsOf(depth int) uint8 { return uint8(min(max(depth+1, AllLevels), math.
 
 // LevelSet records for each CID the most levels (see AllLevels) that a depth-limited traversal
 // needs from it. A block reached by several paths is revisited only if a path needs more levels, so
-// at most once per level. An entry takes two bytes more than in a Set. AllLevels is not a valid count here.
-type LevelSet struct {
-	kinds map[kind]map[digest]levelState
-	count int
-}
+// at most once per level. AllLevels is not a valid count here.
+type LevelSet struct{ states map[digest]levelState }
 
 // levelState holds how many levels from a block are needed and how many were traversed; 0 means none.
 type levelState struct{ requested, followed uint8 }
@@ -28,44 +25,35 @@ type levelState struct{ requested, followed uint8 }
 // Request records that levels are needed from c. It reports false if at least as many were
 // requested before.
 func (r *LevelSet) Request(c cid.Cid, levels uint8) bool {
-	k, d := entry(c)
-	of, known := r.kinds[k]
-	if !known {
-		if r.kinds == nil {
-			r.kinds = map[kind]map[digest]levelState{}
-		}
-		of = map[digest]levelState{}
-		r.kinds[k] = of
+	if r.states == nil {
+		r.states = map[digest]levelState{}
 	}
-	now := of[d]
+	d := digestOf(c)
+	now := r.states[d]
 	if now.requested >= levels {
 		return false
 	}
-	if now.requested == 0 {
-		r.count++
-	}
 	now.requested = levels
-	of[d] = now
+	r.states[d] = now
 	return true
 }
 
 // Requested returns the levels needed from c, or 0 if it was never requested.
 func (r *LevelSet) Requested(c cid.Cid) uint8 {
-	k, d := entry(c)
-	return r.kinds[k][d].requested
+	return r.states[digestOf(c)].requested
 }
 
 // Follow records that the levels requested from c are being traversed. It returns that count and
 // the count traversed before, which is 0 the first time.
 func (r *LevelSet) Follow(c cid.Cid) (now, before uint8) {
-	k, d := entry(c)
-	at := r.kinds[k][d]
+	d := digestOf(c)
+	at := r.states[d]
 	if at.requested == 0 {
 		return 0, 0
 	}
-	r.kinds[k][d] = levelState{at.requested, at.requested}
+	r.states[d] = levelState{at.requested, at.requested}
 	return at.requested, at.followed
 }
 
 // Len returns the number of CIDs.
-func (r *LevelSet) Len() int { return r.count }
+func (r *LevelSet) Len() int { return len(r.states) }

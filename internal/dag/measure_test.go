@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	format "github.com/ipfs/go-ipld-format"
 	"github.com/ipld/go-ipld-prime/codec/dagcbor"
 	"github.com/ipld/go-ipld-prime/datamodel"
 	prime "github.com/ipld/go-ipld-prime/multicodec"
@@ -121,5 +124,46 @@ func TestReadMeter(t *testing.T) {
 			t.Errorf("case %d: %v, want code %q; %d bytes are still held", i, err, c.want, memory.Used())
 		}
 		request.End()
+	}
+}
+
+// A reader pays for the CIDs that it remembers, and for all shards of the directory that it lists.
+func TestGrowth(t *testing.T) {
+	data, _ := unixfs.HAMTShardData(nil, 256, multihash.MURMUR3X64_64)
+	sharded, tree := merkledag.NodeWithData(data), unixfs.EmptyDirNode()
+	var shards, leaves []blocks.Block
+	for i := range 100 {
+		shard := merkledag.NodeWithData(data)
+		for j := range 60 {
+			_ = shard.AddRawLink(fmt.Sprintf("%02Xfile%d", j, i), &format.Link{Cid: EmptyRaw})
+			leaves = append(leaves, merkledag.NewRawNode([]byte{byte(i), byte(j)}))
+		}
+		_, _ = sharded.AddNodeLink(fmt.Sprintf("%02X", i), shard), tree.AddNodeLink(fmt.Sprint(i), shard)
+		shards = append(shards, shard)
+	}
+	one, many := append([]blocks.Block{sharded}, shards...), append([]blocks.Block{tree}, shards...)
+	for i, c := range []struct {
+		read   []blocks.Block
+		growth Growth
+		fits   bool
+	}{
+		{leaves, Growth{}, true},
+		{leaves, Growth{Visited: true}, false},
+		{one, Growth{Entries: StreamedEntries}, true},
+		{one, Growth{Entries: KeptEntries}, false},
+		{many, Growth{Entries: KeptEntries}, true},
+		{many, Growth{Entries: KeptEntries, AllDirectories: true}, false},
+		{many, Growth{Entries: KeptEntries, EntryPrefix: 20_000}, false},
+	} {
+		ctx, request := share.Begin(t.Context(), share.NewMemory(1<<20), share.NewSlots("slots", 1))
+		ctx, _ = MeterReads(ctx, KeepsPath)
+		SetGrowth(ctx, c.growth)
+		var err error
+		for next := 0; next < len(c.read) && err == nil; next++ {
+			err = CountRead(ctx, c.read[next])
+		}
+		if request.End(); (err == nil) != c.fits {
+			t.Errorf("case %d: %v", i, err)
+		}
 	}
 }

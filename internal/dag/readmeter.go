@@ -30,7 +30,7 @@ const (
 const (
 	readAheadBlocks   = 12 // boxo has 5 to 15 blocks of a file in memory
 	renderedCopies    = 3
-	pendingLinkMemory = 48
+	pendingLinkMemory = 56
 	levelMemory       = 1 << 10 // the stack frames of a recursive traversal
 )
 
@@ -39,22 +39,27 @@ type readMeter struct {
 	retention Retention
 	seed      maphash.Seed
 
-	lock    chan struct{}       // held while waiting for memory, which stops the reader's other goroutines too
+	lock    chan struct{} // held while waiting for memory, which stops the reader's other goroutines too
+	growth  Growth
 	pending map[uint64]position // links that were not read yet, by their hash
 	parents int32               // blocks with links so far
 	levels  []level             // by depth
-	total   int64               // of all levels
+	total   int64               // of all levels, and of what has accumulated
 	peak    share.Peak
 }
 
 // position is the place of a block in a DAG. That of a root is zero.
-type position struct{ depth, parent int32 }
+type position struct {
+	depth, parent int32
+	shardOf       *directory // nil unless the block is a shard below the root of a directory
+}
 
 // level is the memory for the blocks at one depth.
 type level struct {
 	parent   int32
 	siblings int64 // of the children of parent that were read
 	peak     int64
+	entries  int64 // of the largest directory
 }
 
 type readMeterKey struct{}
@@ -87,23 +92,38 @@ func CountRead(ctx context.Context, b blocks.Block) error {
 	if err != nil {
 		return err
 	}
-	depth := m.place(b.Cid(), shape.Memory)
-	if err := m.peak.Raise(ctx, m.total+int64(len(m.pending))*pendingLinkMemory); err != nil || IsLeaf(b) {
+	at := m.place(b.Cid(), shape.Memory)
+	m.countVisit()
+	if err := m.charge(ctx); err != nil || IsLeaf(b) {
 		return err
 	}
 	m.parents++
-	m.expect(b, position{depth + 1, m.parents})
-	return nil
+	m.expect(b, position{depth: at.depth + 1, parent: m.parents})
+	m.countEntries(b, at)
+	return m.charge(ctx)
 }
+
+func (m *readMeter) charge(ctx context.Context) error {
+	return m.peak.Raise(ctx, m.total+int64(len(m.pending))*pendingLinkMemory)
+}
+
+func (m *readMeter) countVisit() {
+	if m.growth.Visited {
+		m.total += visitedMemory
+	}
+}
+
+func (m *readMeter) keyOf(c cid.Cid) uint64 { return maphash.String(m.seed, c.KeyString()) }
 
 // expect records the position of the children of b. Inline blocks may not be read, so their children stand for them.
 func (m *readMeter) expect(b blocks.Block, at position) {
 	links, _ := Links(b) // the reader reports a malformed block
 	for _, link := range links {
 		if inline, ok := Identity(link); ok && len(inline.RawData()) <= maxInline {
+			m.countVisit()
 			m.expect(inline, at)
 		} else {
-			m.pending[maphash.String(m.seed, link.KeyString())] = at
+			m.pending[m.keyOf(link)] = at
 		}
 	}
 }
@@ -111,9 +131,9 @@ func (m *readMeter) expect(b blocks.Block, at position) {
 // maxInline is the largest inline block that Kubo reads, in bytes.
 const maxInline = 128
 
-// place adds a block to its level, and returns its depth.
-func (m *readMeter) place(c cid.Cid, memory int64) int32 {
-	key := maphash.String(m.seed, c.KeyString())
+// place adds a block to its level, and returns its position.
+func (m *readMeter) place(c cid.Cid, memory int64) position {
+	key := m.keyOf(c)
 	at := m.pending[key]
 	delete(m.pending, key)
 	if int(at.depth) == len(m.levels) {
@@ -135,7 +155,7 @@ func (m *readMeter) place(c cid.Cid, memory int64) int32 {
 	if memory > l.peak {
 		m.total, l.peak = m.total+memory-l.peak, memory
 	}
-	return at.depth
+	return at
 }
 
 func isUnixFS(c cid.Cid) bool { return c.Type() == cid.Raw || c.Type() == cid.DagProtobuf }

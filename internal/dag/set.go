@@ -6,57 +6,47 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Set is a compact set of CIDs. It stores a 32-byte digest per CID, or 45 to 92 bytes with map overhead.
-type Set struct {
-	kinds map[kind]map[digest]struct{}
-	count int
-}
+// SetEntryMemory is the most bytes that a CID takes in a Set or a LevelSet.
+const SetEntryMemory = 44
 
-// kind distinguishes CIDs that have the same digest.
-type kind struct {
-	codec, hash uint64
-	other       bool // the digest is not 32 bytes long, so the SHA-256 of the multihash is stored
-}
+// Set is a compact set of CIDs.
+type Set struct{ digests map[digest]struct{} }
 
-type digest [sha256.Size]byte
+// digest is half the SHA-256 of a codec and a multihash. A part of the multihash would not do: anybody
+// can write a link that has it in common with another's block.
+type digest [sha256.Size / 2]byte
+
+func digestOf(c cid.Cid) digest {
+	var buffer [80]byte
+	text := buffer[:0]
+	if c.Version() == 0 {
+		text = append(text, 1, cid.DagProtobuf)
+	}
+	sum := sha256.Sum256(append(text, c.KeyString()...))
+	return digest(sum[:])
+}
 
 // Visit adds c, ignoring its CID version, and reports whether it is new.
 func (s *Set) Visit(c cid.Cid) bool {
-	k, d := entry(c)
-	of, ok := s.kinds[k]
-	if !ok {
-		if s.kinds == nil {
-			s.kinds = map[kind]map[digest]struct{}{}
-		}
-		of = map[digest]struct{}{}
-		s.kinds[k] = of
+	if s.digests == nil {
+		s.digests = map[digest]struct{}{}
 	}
-	before := len(of)
-	of[d] = struct{}{}
-	if len(of) == before {
-		return false
-	}
-	s.count++
-	return true
+	before := len(s.digests)
+	s.digests[digestOf(c)] = struct{}{}
+	return len(s.digests) > before
 }
 
 // Has reports whether c is in the set.
 func (s *Set) Has(c cid.Cid) bool {
-	k, d := entry(c)
-	_, ok := s.kinds[k][d]
+	if s.digests == nil {
+		return false
+	}
+	_, ok := s.digests[digestOf(c)]
 	return ok
 }
 
 // Len returns the number of CIDs.
-func (s *Set) Len() int { return s.count }
-
-func entry(c cid.Cid) (kind, digest) {
-	hash, p, codec := c.Hash(), c.Prefix(), c.Type()
-	if p.MhLength != sha256.Size || len(hash) < sha256.Size {
-		return kind{codec: codec, other: true}, sha256.Sum256(hash)
-	}
-	return kind{codec: codec, hash: p.MhType}, digest(hash[len(hash)-sha256.Size:])
-}
+func (s *Set) Len() int { return len(s.digests) }
 
 // Recent remembers between Limit and twice Limit of the most recently added CIDs.
 type Recent struct {
@@ -77,3 +67,6 @@ func (r *Recent) Visit(c cid.Cid) bool {
 
 // Has reports whether c is remembered.
 func (r *Recent) Has(c cid.Cid) bool { return r.newer.Has(c) || r.older.Has(c) }
+
+// Len returns the number of remembered CIDs.
+func (r *Recent) Len() int { return r.newer.Len() + r.older.Len() }

@@ -20,7 +20,7 @@ const (
 	// seenLimit caps the non-raw blocks of one pin. With 256 KiB chunks that is 4 TiB with dag-pb
 	// leaves, or 174 times as much with raw leaves.
 	seenLimit = 16 << 20
-	// leafLimit caps the raw blocks that a walk remembers: 256 GiB of default chunks, in under 100 MB.
+	// leafLimit caps the raw blocks that a walk remembers: 256 GiB of default chunks, in under 50 MB.
 	leafLimit = 1 << 20
 )
 
@@ -33,7 +33,7 @@ const (
 type Walk struct {
 	// Decoders, if not nil, is a semaphore that limits how many walks decode a large block at once.
 	Decoders chan struct{}
-	// Pending, if not nil, pays for the pending links beyond freeStack bytes.
+	// Pending, if not nil, pays for the pending links and the seen blocks beyond freeMemory bytes.
 	Pending *share.Lease
 	paid    int
 
@@ -150,11 +150,37 @@ func (w *Walk) count(c cid.Cid, size int) (levels, followed uint8) {
 // Visit counts a stored block and schedules its links. It fails with api.CodeInvalid if the links
 // cannot be decoded or the DAG exceeds the limits.
 func (w *Walk) Visit(b blocks.Block) error {
+	if w.needsDecoder(b) {
+		w.Decoders <- struct{}{}
+		defer func() { <-w.Decoders }()
+	}
+	return w.visit(b)
+}
+
+// VisitStored is like Visit. If it has to wait for a decoder, it lets go of the block and then calls reread.
+func (w *Walk) VisitStored(b blocks.Block, reread func() (blocks.Block, error)) (err error) {
+	if !w.needsDecoder(b) {
+		return w.visit(b)
+	}
+	select {
+	case w.Decoders <- struct{}{}:
+	default:
+		w.Decoders <- struct{}{}
+		b, err = reread()
+	}
+	defer func() { <-w.Decoders }()
+	if err != nil {
+		return err
+	}
+	return w.visit(b)
+}
+
+func (w *Walk) visit(b blocks.Block) error {
 	levels, followed := w.count(b.Cid(), len(b.RawData()))
 	if !w.NeedsContent(b.Cid()) || followed > 0 && followed == levels {
 		return nil
 	}
-	links, err := w.linksOf(b)
+	links, err := Links(b)
 	if err != nil {
 		return err
 	}
@@ -186,21 +212,22 @@ func (w *Walk) Visit(b blocks.Block) error {
 	case w.seen.Len()+w.levelSet.Len() > w.seenLimit:
 		return api.Errorf(api.CodeInvalid, "DAG has more than %d non-raw blocks; pin its parts separately", w.seenLimit)
 	}
-	return w.payForStack()
+	return w.pay()
 }
 
-// freeStack is enough for the pending links of files and of most directories.
-const freeStack = 256 << 10
+// freeMemory is enough for the walk of a file of a gigabyte, and of most directories.
+const freeMemory = 256 << 10
 
-// payForStack fails with api.CodeUnavailable, because a later attempt or a larger peer may have the memory.
-func (w *Walk) payForStack() error {
-	more := len(w.stack) - freeStack - w.paid
+// pay fails with api.CodeUnavailable, because a later attempt or a larger peer may have the memory.
+func (w *Walk) pay() error {
+	memory := len(w.stack) + SetEntryMemory*(w.seen.Len()+w.leaves.Len()+w.levelSet.Len())
+	more := memory - freeMemory - w.paid
 	if w.Pending == nil || more <= 0 {
 		return nil
 	}
 	if w.Pending.Grow(int64(more)) != nil {
-		return api.Errorf(api.CodeUnavailable, "the %s of pending links in this DAG exceed its namespace's share of this peer's memory; "+
-			"pin fewer such DAGs at a time, or pin its parts separately", api.Bytes(len(w.stack)))
+		return api.Errorf(api.CodeUnavailable, "the %s of visited and pending links in this DAG exceed its namespace's share of this peer's memory; "+
+			"pin fewer such DAGs at a time, or pin its parts separately", api.Bytes(memory))
 	}
 	w.paid += more
 	return nil
@@ -209,10 +236,6 @@ func (w *Walk) payForStack() error {
 // largeBlock is the size in bytes above which decoding a block can take more than a few MiB.
 const largeBlock = 64 << 10
 
-func (w *Walk) linksOf(b blocks.Block) ([]cid.Cid, error) {
-	if w.Decoders != nil && len(b.RawData()) > largeBlock && !IsLeaf(b) {
-		w.Decoders <- struct{}{}
-		defer func() { <-w.Decoders }()
-	}
-	return Links(b)
+func (w *Walk) needsDecoder(b blocks.Block) bool {
+	return w.Decoders != nil && len(b.RawData()) > largeBlock && !IsLeaf(b) && w.NeedsContent(b.Cid())
 }

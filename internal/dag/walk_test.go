@@ -165,6 +165,17 @@ func TestWalkMemory(t *testing.T) {
 			}
 		}
 	})
+	t.Run("seen blocks are paid for", func(t *testing.T) {
+		w := newWalk()
+		w.Pending = share.NewBytes("memory", 100<<10).Lease("a")
+		var err error
+		for i := 1; err == nil && i < 10_000; i++ {
+			err = w.Visit(linking(take(w), numbered(cid.DagProtobuf, i)))
+		}
+		if api.CodeOf(err) != api.CodeUnavailable {
+			t.Errorf("error %v", err)
+		}
+	})
 	t.Run("too many blocks", func(t *testing.T) {
 		w := newWalk()
 		w.seenLimit = 1000

@@ -188,5 +188,6 @@ func (b filteredBackend) GetCAR(ctx context.Context, p path.ImmutablePath, param
 			return boxo.ContentPathMetadata{}, nil, err
 		}
 	}
+	meterCAR(ctx, params)
 	return b.BlocksBackend.GetCAR(ctx, p, params)
 }

@@ -105,6 +105,7 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 	response, req := &recorder.Writer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
 	req.browser = strings.Contains(r.Header.Get("Accept"), "text/html")
 	ctx, _ = dag.MeterReads(ctx, dag.KeepsPath)
+	dag.SetGrowth(ctx, dag.Growth{Entries: dag.KeptEntries, EntryPrefix: len(r.URL.Path)}) // a listing links to each entry
 	h.ServeHTTP(&errorWriter{ResponseWriter: response, req: req}, r.WithContext(context.WithValue(ctx, requestKey{}, req)))
 	if (ctx.Err() != nil || req.missing() != nil) && !isComplete(r, response) {
 		panic(http.ErrAbortHandler)

@@ -20,3 +20,12 @@ func (b filteredBackend) GetBlock(ctx context.Context, p path.ImmutablePath) (bo
 	}
 	return b.BlocksBackend.GetBlock(ctx, p)
 }
+
+// meterCAR charges for the index of a CAR. Only one of an entity reads directories as such.
+func meterCAR(ctx context.Context, params boxo.CarParams) {
+	growth := dag.Growth{Visited: true}
+	if params.Scope == boxo.DagScopeEntity {
+		growth.Entries = dag.KeptEntries
+	}
+	dag.SetGrowth(ctx, growth)
+}
