@@ -193,7 +193,7 @@ func (o *openNode) visitVerified(ctx context.Context, w *dag.Walk, c cid.Cid) (b
 	if err != nil {
 		return false, fmt.Errorf("read block %s: %w", c, err)
 	}
-	return true, w.Visit(b)
+	return true, w.VisitStored(b, func() (blocks.Block, error) { return o.read(ctx, c) })
 }
 
 // read reads and verifies a local block.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -15,13 +16,13 @@ import (
 )
 
 const (
-	// fetchWindow is the maximum number of outstanding block requests per fetch. Peers send only about
-	// a megabyte ahead, so a window of large blocks is never in memory at once.
+	// fetchWindow is the maximum number of outstanding block requests per fetch. See fetchBuffer.
 	fetchWindow = 512
 	// writeBatchBlocks and writeBatchBytes limit one write to the store.
 	writeBatchBlocks = 256
 	writeBatchBytes  = 8 << 20
-	// arrivalBuffer is how many received blocks can queue up during a write.
+	// arrivalBuffer is how many blocks from members can queue up during a write. Those from bitswap all
+	// can, because it would otherwise keep them uncounted.
 	arrivalBuffer = 32
 	// maxDecoders is how many fetches decode a large block at once.
 	maxDecoders = 2
@@ -68,7 +69,7 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 		progress = func(uint64, uint64) {}
 	}
 	f := &fetch{node: n, open: o, walk: w, root: c, holders: holders, progress: progress, permit: more,
-		tokens: n.limiter.NewReservation(isBackground(pin)), buffered: n.counters.newBufferGauge()}
+		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize}
 	defer f.tokens.Close()
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
@@ -121,21 +122,23 @@ func (o *openNode) sizeLimits(ctx context.Context, limit uint64, pin *api.Pin) (
 
 // fetch is the state of one Fetch call.
 type fetch struct {
-	node      *Node
-	open      *openNode
-	walk      *dag.Walk
-	root      cid.Cid
-	sizeLimit uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
-	maxSize   uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
-	holders   []peer.AddrInfo
-	progress  func(blocks, bytes uint64)
-	permit    func(context.Context) error // Fetch's more callback; nil once it has been called
-	tokens    *ratelimit.Reservation
-	buffered  *bufferGauge
-	base      *basePin // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
-	stalled   bool     // a bitswap session has stalled
-	denied    bool     // every member has denied having the pending blocks, and none has arrived since
-	supplier  peer.ID  // the member that a search has just found, or ""
+	node       *Node
+	open       *openNode
+	walk       *dag.Walk
+	root       cid.Cid
+	sizeLimit  uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
+	maxSize    uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
+	holders    []peer.AddrInfo
+	progress   func(blocks, bytes uint64)
+	permit     func(context.Context) error // Fetch's more callback; nil once it has been called
+	tokens     *ratelimit.Reservation
+	buffered   *bufferGauge // of the current session
+	blockSize  int          // estimated size of the next blocks
+	base       *basePin     // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
+	stalled    bool         // a bitswap session has stalled
+	overflowed bool         // the last session had no room for a block
+	denied     bool         // every member has denied having the pending blocks, and none has arrived since
+	supplier   peer.ID      // the member that a search has just found, or ""
 
 	missing     []cid.Cid          // not requested yet
 	unavailable []cid.Cid          // blocks that none of the cluster members tried could supply
@@ -156,7 +159,7 @@ func (f *fetch) run(ctx context.Context) error {
 		if b, ok := f.node.roots.get(ctx, f.root, f.holders); ok {
 			f.missing = nil
 			f.tokens.Received(len(b.RawData()))
-			if err := f.walk.Visit(b); err != nil {
+			if err := f.walk.VisitStored(b, func() (blocks.Block, error) { return f.open.read(ctx, f.root) }); err != nil {
 				return err
 			}
 			if err := f.advance(ctx); err != nil {

@@ -20,8 +20,8 @@ func (s sender) GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, erro
 // Received blocks count as buffered until they are written or the session ends.
 func TestArrivalsCountAsBuffered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c counters
-		buffered, received := c.newBufferGauge(), make(sender, 5)
+		c := fetchBuffer{budget: 1 << 20}
+		buffered, received := c.open(), make(sender, 5)
 		for i := range 5 {
 			received <- rawBlock(t, make([]byte, 1000+i))
 		}
@@ -31,13 +31,13 @@ func TestArrivalsCountAsBuffered(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if got := c.buffered.Load(); got != 3003 { // two are queued, and one is blocked on the channel
+		if got := c.held.Load(); got != 3003 { // two are queued, and one is blocked on the channel
 			t.Errorf("%d bytes are held, want 3003", got)
 		}
 		cancel()
 		requests.running.Wait()
-		if buffered.reset(); c.buffered.Load() != 0 {
-			t.Errorf("%d bytes are held at the end", c.buffered.Load())
+		if buffered.close(); c.held.Load() != 0 {
+			t.Errorf("%d bytes are held at the end", c.held.Load())
 		}
 	})
 }
@@ -75,5 +75,41 @@ func TestNothingBufferedAfterFetches(t *testing.T) {
 		if buffered := b.Stats().FetchHeld; buffered != 0 {
 			t.Errorf("%s: %d bytes are held still", end.name, buffered)
 		}
+	}
+}
+
+// Sessions that write nothing hold a bounded amount, however much their sources send.
+func TestArrivalsStayWithinTheBudget(t *testing.T) {
+	buffer, block := fetchBuffer{budget: 8 << 20}, rawBlock(t, make([]byte, 1<<20))
+	for range 20 {
+		received := make(sender, 50)
+		for range cap(received) {
+			received <- block
+		}
+		close(received)
+		requests := newRequestGroup(received, make(chan blocks.Block, fetchWindow), nil, buffer.open())
+		if err := requests.request(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		if requests.running.Wait(); len(requests.overflow) == 0 || buffer.held.Load() > 17<<20 {
+			t.Fatalf("%d bytes are held", buffer.held.Load())
+		}
+	}
+	if !buffer.open().admit(100) {
+		t.Error("a small pin has to wait")
+	}
+}
+
+// A fetch requests the blocks again that it had no room for.
+func TestFetchWithoutRoom(t *testing.T) {
+	a, b := start(t, testConfig(t)), start(t, testConfig(t))
+	b.fetchBuffer.budget = 0 // room for one block
+	joinCluster(a, b)
+	ctx, pin := testContext(t), dataPin(add(t, a, random(t, 2<<20), "pin=false"))
+	if err := b.Fetch(ctx, pin, []peer.AddrInfo{info(a)}, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	if missing, err := b.Check(ctx, pin, 0, nil); err != nil || missing.Defined() {
+		t.Errorf("block %s is missing: %v", missing, err)
 	}
 }

@@ -138,8 +138,8 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 	}
 	session, leave := r.join(parent, o)
 	ctx, cancel := context.WithCancel(parent)
-	arrivals, buffered := make(chan blocks.Block, arrivalBuffer), n.counters.newBufferGauge()
-	defer buffered.reset()
+	arrivals, buffered := make(chan blocks.Block, len(wants)), n.fetchBuffer.open()
+	defer buffered.close()
 	requests := newRequestGroup(session, arrivals, nil, buffered)
 	defer requests.running.Wait()
 	defer cancel()
@@ -184,8 +184,8 @@ func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openN
 		groups[key] = append(groups[key], ws[0])
 	}
 	ctx, cancel := context.WithCancel(parent)
-	arrivals, rest, buffered := make(chan blocks.Block, arrivalBuffer), make(chan []cid.Cid), n.counters.newBufferGauge()
-	defer buffered.reset()
+	arrivals, rest, buffered := make(chan blocks.Block, arrivalBuffer), make(chan []cid.Cid), n.fetchBuffer.open()
+	defer buffered.close()
 	requested := 0
 	for _, group := range groups {
 		source := n.members.Source(idsOf(group[0].holders), n.peers.memberIDs())

@@ -22,6 +22,10 @@ const memberRetryInterval = time.Minute
 // round fetches from cluster members first and then over bitswap. It returns errNextRound if it
 // should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
+	if f.overflowed {
+		f.overflowed = false
+		f.node.fetchBuffer.awaitRoom(ctx)
+	}
 	if !f.atRoot() || !first { // skip the members if rootBatcher has just requested the root from them
 		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err
@@ -63,12 +67,17 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 //
 //   - nil when nothing is pending, or when rest has reported over fetchWindow unavailable blocks;
 //   - errStalled when no block arrived for StallTimeout;
-//   - errNextRound when again fires, when a search has found a member with the blocks, or when
-//     the fetch must call awaitPermit.
+//   - errNextRound when again fires, when a search has found a member with the blocks, when
+//     there was no room for a block, or when the fetch must call awaitPermit.
 func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
 	ctx, cancel := context.WithCancel(parent)
-	arrivals := make(chan blocks.Block, arrivalBuffer)
-	defer f.buffered.reset()
+	queue := arrivalBuffer
+	if rest == nil {
+		queue = fetchWindow
+	}
+	arrivals := make(chan blocks.Block, queue)
+	f.buffered = f.node.fetchBuffer.open()
+	defer f.buffered.close()
 	requests := newRequestGroup(source, arrivals, rest, f.buffered)
 	defer requests.running.Wait()
 	search := memberSearch{fetch: f, enabled: again != nil}
@@ -81,7 +90,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 		if f.permit != nil && !f.atRoot() && len(f.missing) > 0 {
 			return errNextRound
 		}
-		if len(f.missing) > 0 && (len(f.pending) == 0 || len(f.missing) >= fetchWindow/8) {
+		if len(f.missing) > 0 && (len(f.pending) == 0 || search.result == nil && f.requestable() >= max(f.buffered.window(f.blockSize)/8, 1)) {
 			if err := f.request(ctx, requests); err != nil {
 				return err
 			}
@@ -98,6 +107,8 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 			}
 			stall.Reset(f.node.config.StallTimeout)
 			search.postpone()
+		case size := <-requests.overflow:
+			return f.endOverflow(ctx, arrivals, size)
 		case <-search.due:
 			search.start(ctx)
 		case found := <-search.result:
@@ -114,6 +125,22 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 			return ctx.Err()
 		}
 	}
+}
+
+// requestable returns how many of the missing blocks fit in the session's window.
+func (f *fetch) requestable() int {
+	return min(len(f.missing), max(f.buffered.window(f.blockSize)-len(f.pending), 0))
+}
+
+// endOverflow stores what has arrived before a block of the given size found no room.
+func (f *fetch) endOverflow(ctx context.Context, arrivals <-chan blocks.Block, size int) error {
+	for len(arrivals) > 0 {
+		if err := f.store(ctx, drainArrivals(<-arrivals, arrivals)); err != nil {
+			return err
+		}
+	}
+	f.blockSize, f.overflowed = max(f.blockSize, size), true
+	return errNextRound
 }
 
 func (f *fetch) waitRateLimit(ctx context.Context, blocks int) error {
@@ -154,6 +181,14 @@ func drainArrivals(first blocks.Block, arrivals <-chan blocks.Block) []blocks.Bl
 
 // store writes received blocks and continues the traversal from them.
 func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
+	if err := f.writeAndVisit(ctx, batch); err != nil {
+		return err
+	}
+	f.progress(f.walk.Progress())
+	return f.advance(ctx)
+}
+
+func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
 	size, wanted := totalSize(batch), batch[:0]
 	for _, b := range batch {
 		c, ok := f.pending[dag.Key(b.Cid())]
@@ -168,9 +203,12 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 		}
 		wanted = append(wanted, b)
 		f.tokens.Received(len(b.RawData()))
+		if size := len(b.RawData()); size > f.blockSize || dag.IsLeaf(b) || c.Type() != cid.DagProtobuf {
+			f.blockSize = max(size, f.blockSize-f.blockSize/32) // the inner blocks of a file do not lower it
+		}
 	}
 	err := f.open.write(ctx, wanted)
-	f.buffered.add(-size)
+	defer f.buffered.add(-size) // the blocks may wait for a decoder
 	if err != nil {
 		// Put the blocks back in f.missing: they are no longer pending, so requeue would not restore them.
 		for _, b := range wanted {
@@ -188,8 +226,7 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 			return err
 		}
 	}
-	f.progress(f.walk.Progress())
-	return f.advance(ctx)
+	return nil
 }
 
 // noteRepeat records another link to a pending block. A raw leaf that the walk returns again counts
@@ -232,8 +269,7 @@ func (f *fetch) requestQuota() (int, error) {
 		}
 		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.sizeLimit))
 	}
-	const usual = 256 << 10 // default chunk size of importers
-	return max(int(min((f.sizeLimit-size)/usual, fetchWindow))+1-len(f.pending), 0), nil
+	return max(int(min((f.sizeLimit-size)/usualBlockSize, fetchWindow))+1-len(f.pending), 0), nil
 }
 
 // checkMaxSize returns too_large if the pin exceeds its own MaxSize. It applies to local blocks
@@ -256,7 +292,7 @@ func (f *fetch) request(ctx context.Context, requests *requestGroup) error {
 	if err != nil {
 		return err
 	}
-	n := min(f.tokens.BatchSize(len(f.missing), len(f.pending)), quota)
+	n := min(f.tokens.BatchSize(len(f.missing), len(f.pending)), quota, f.requestable())
 	if err := f.waitRateLimit(ctx, n); err != nil {
 		return err
 	}
@@ -292,25 +328,35 @@ type requestGroup struct {
 	out      chan<- blocks.Block
 	rest     chan<- []cid.Cid
 	buffered *bufferGauge   // incremented on receipt; the consumer decrements it after writing
+	overflow chan int       // gets the size of a block that found no room, which has ended its request
 	running  sync.WaitGroup // cancel the requests' contexts before waiting
 }
 
 // newRequestGroup returns a group that sends blocks to out. If rest is not nil, each request sends
 // the CIDs it did not get to rest, after its blocks.
 func newRequestGroup(session fetcher, out chan<- blocks.Block, rest chan<- []cid.Cid, buffered *bufferGauge) *requestGroup {
-	return &requestGroup{session: session, out: out, rest: rest, buffered: buffered}
+	return &requestGroup{session: session, out: out, rest: rest, buffered: buffered, overflow: make(chan int, 1)}
 }
 
 // request starts a request that runs until it is complete or ctx ends. It takes ownership of cids.
 func (f *requestGroup) request(ctx context.Context, cids []cid.Cid) error {
+	ctx, cancel := context.WithCancel(ctx)
 	in, err := f.session.GetBlocks(ctx, cids)
 	if err != nil {
+		cancel()
 		return fmt.Errorf("request %d blocks: %w", len(cids), err)
 	}
 	f.running.Go(func() {
+		defer cancel()
 		received := make(map[string]bool, len(cids))
 		for b := range in {
-			f.buffered.add(len(b.RawData()))
+			if !f.buffered.admit(len(b.RawData())) {
+				select {
+				case f.overflow <- len(b.RawData()):
+				default:
+				}
+				return
+			}
 			select {
 			case f.out <- b:
 				received[dag.Key(b.Cid())] = true

@@ -54,6 +54,7 @@ type Node struct {
 	roots        *rootBatcher
 	decoders     chan struct{} // see dag.Walk.Decoders
 	pendingLinks *share.Pool   // see dag.Walk.Pending
+	fetchBuffer  fetchBuffer
 	members      *peerfetch.Members
 	limiter      *ratelimit.Limiter
 
@@ -107,6 +108,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 	}
 	c, detach := c.withDefaults().withDetachableCallbacks()
 	gcLock := gclock.New()
+	memoryLimit := debug.SetMemoryLimit(-1) // -1 only reads the limit
 	n := &Node{
 		config:          c,
 		logger:          logger,
@@ -115,7 +117,8 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		peers:           newPeerManager(c, logger, id),
 		descents:        make(chan struct{}, maxDescents),
 		decoders:        make(chan struct{}, maxDecoders),
-		pendingLinks:    share.NewBytes("memory for pending links", debug.SetMemoryLimit(-1)/16), // -1 only reads the limit
+		pendingLinks:    share.NewBytes("memory for pending links", memoryLimit/8),
+		fetchBuffer:     fetchBuffer{budget: memoryLimit / 16},
 		roots:           newRootBatcher(),
 		members:         peerfetch.NewMembers(c.Lend, c.Nearby),
 		limiter:         ratelimit.New(c.FetchRate),

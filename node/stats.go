@@ -13,7 +13,6 @@ import (
 
 type counters struct {
 	fetchedBlocks, fetchedBytes    atomic.Uint64
-	buffered                       atomic.Int64 // bytes received by fetches and not yet written
 	collections, collectionsFailed atomic.Uint64
 	collectionTime                 atomic.Uint64 // nanoseconds
 	removedBlocks, freedBytes      atomic.Uint64
@@ -30,24 +29,6 @@ func totalSize(batch []blocks.Block) (bytes int) {
 	}
 	return bytes
 }
-
-func (c *counters) newBufferGauge() *bufferGauge { return &bufferGauge{total: &c.buffered} }
-
-// bufferGauge counts the bytes that one session has received and not yet written. Stats reports the
-// sum over all sessions.
-type bufferGauge struct {
-	total *atomic.Int64
-	own   atomic.Int64
-}
-
-// add counts received bytes, or written bytes if the argument is negative.
-func (h *bufferGauge) add(bytes int) {
-	h.own.Add(int64(bytes))
-	h.total.Add(int64(bytes))
-}
-
-// reset removes the session's remaining bytes from the sum. Call it once no more blocks can arrive.
-func (h *bufferGauge) reset() { h.total.Add(-h.own.Swap(0)) }
 
 func (c *counters) addRemoved(size int) {
 	c.removedBlocks.Add(1)
@@ -68,7 +49,7 @@ func (n *Node) Stats() contract.Stats {
 	c := &n.counters
 	out := contract.Stats{
 		FetchedCount: c.fetchedBlocks.Load(), FetchedBytes: c.fetchedBytes.Load(),
-		FetchWaited: n.limiter.Waited(), FetchHeld: c.buffered.Load(),
+		FetchWaited: n.limiter.Waited(), FetchHeld: n.fetchBuffer.held.Load(),
 		Collections: c.collections.Load(), CollectionsFailed: c.collectionsFailed.Load(),
 		CollectionTime:  time.Duration(c.collectionTime.Load()),
 		CollectedBlocks: c.removedBlocks.Load(), CollectedBytes: c.freedBytes.Load(),

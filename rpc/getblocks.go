@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -52,7 +53,12 @@ func (c *blockServer) handleGet(s network.Stream) (failed bool) {
 	requests, replies := make(chan []api.Cid, 1), make(chan Frame[api.Block])
 	requests <- wanted
 	close(requests)
-	go func() { _ = c.node.GetBlocks(ctx, requests, replies) }() // the error is in the last frame
+	lease := c.unsent.Lease(string(s.Conn().RemotePeer()))
+	defer lease.Close()
+	read := func(ctx context.Context, wanted []api.Cid) iter.Seq2[api.Block, error] {
+		return chargedBlocks(ctx, lease, c.node.handler.Blocks(ctx, wanted))
+	}
+	go func() { _ = sendWeightedFrames(ctx, weighBlock, getFrameBytes, requests, replies, read) }() // the error is in the last frame
 	to, ended := bufio.NewWriterSize(s, streamBufferSize), false
 	for frame := range replies {
 		if err != nil {
@@ -63,6 +69,7 @@ func (c *blockServer) handleGet(s network.Stream) (failed bool) {
 			cancel()
 		}
 		ended = frame.End
+		lease.Shrink(lentMemory(frame.Items...))
 		recycle(frame.Items)
 	}
 	if err != nil || !ended {
@@ -72,6 +79,8 @@ func (c *blockServer) handleGet(s network.Stream) (failed bool) {
 	_ = s.Close()
 	return false
 }
+
+func weighBlock(b api.Block) int { return len(b.Data) + getFrameBytes/batchSize }
 
 // recycle returns the buffers of large sent blocks to the pool. Reusing them while they are still
 // in the CPU cache avoids allocation and clearing.

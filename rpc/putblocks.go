@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/multiformats/go-multistream"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits of the blocks protocol, which carries the blocks of an add unencoded; gorpc would write
@@ -45,9 +47,10 @@ type blockServer struct {
 	roleOf func(peer.ID) Role
 	node   *nodeService
 	events Events
+	unsent *share.Pool // the memory of blocks that were read for a member; set by register
 
 	mu       sync.Mutex
-	unstored map[peer.ID]chan struct{} // semaphores of size maxUnstored
+	unstored map[peer.ID]chan struct{} // semaphores of at most maxUnstored
 }
 
 // backlog tracks the slots that one stream holds in its member's semaphore of unstored batches.
@@ -60,7 +63,8 @@ func (c *blockServer) backlogOf(id peer.ID) backlog {
 		c.unstored = map[peer.ID]chan struct{}{}
 	}
 	if c.unstored[id] == nil {
-		c.unstored[id] = make(chan struct{}, maxUnstored)
+		fitting := debug.SetMemoryLimit(-1) / 16 / maxBatch // -1 only reads the limit
+		c.unstored[id] = make(chan struct{}, min(max(fitting, 2*window), maxUnstored))
 	}
 	return backlog{all: c.unstored[id], own: make(chan struct{}, maxUnstored)}
 }
@@ -89,6 +93,7 @@ func (b backlog) release() bool {
 }
 
 func (c *blockServer) register() {
+	c.unsent = share.NewBytes("memory for unsent blocks", max(debug.SetMemoryLimit(-1)/16, maxGetFrame)) // -1 only reads the limit
 	c.serve(api.BlocksProtocol, "PutBlocks", c.handlePut, func(s network.Stream, err *api.Error) error {
 		return writeMessage(s, Reply[uint64]{Err: err}, maxReply)
 	})

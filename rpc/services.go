@@ -305,8 +305,7 @@ func (s *nodeService) Connected(ctx context.Context, _ Nothing, out *Reply[[]pee
 }
 
 func (s *nodeService) GetBlocks(ctx context.Context, in <-chan []api.Cid, out chan<- Frame[api.Block]) error {
-	weigh := func(b api.Block) int { return len(b.Data) + getFrameBytes/batchSize }
-	return sendWeightedFrames(ctx, weigh, getFrameBytes, in, out, s.handler.Blocks)
+	return sendWeightedFrames(ctx, weighBlock, getFrameBytes, in, out, s.handler.Blocks)
 }
 
 func (s *nodeService) CollectGarbage(ctx context.Context, in <-chan Nothing, out chan<- Frame[api.RepoGCKey]) error {

@@ -49,8 +49,8 @@ func Open(c Config) (host.Host, error) {
 		libp2p.Transport(incoming.hostTransport),
 		libp2p.Security(libp2ptls.ID, c.newTLS),
 		libp2p.Security(noise.ID, noise.New),
-		libp2p.Muxer(muxer.ID, muxer.New()),
-		libp2p.Muxer(transferMuxer, muxer.New()),
+		libp2p.Muxer(muxer.ID, muxer.NewBounded()),
+		libp2p.Muxer(transferMuxer, muxer.NewBounded()),
 		libp2p.DisableRelay(),
 		// This turns off the AutoNAT client, which no member serves. Closing it deadlocks if peers are
 		// being identified, because libp2p leaves a full subscription to the same event open.

@@ -42,7 +42,7 @@ func openTransfers(c Config, h host.Host, incoming *transferListener) (*swarm.Sw
 	if c.Traffic != nil {
 		options = append(options, swarm.WithMetrics(c.Traffic))
 	}
-	muxers := []upgrader.StreamMuxer{{ID: transferMuxer, Muxer: muxer.New()}}
+	muxers := []upgrader.StreamMuxer{{ID: transferMuxer, Muxer: muxer.NewBounded()}}
 	security, err := c.newTLS(libp2ptls.ID, c.Key, muxers)
 	if err != nil {
 		return nil, err
