@@ -1,6 +1,7 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -43,11 +44,14 @@ func NewLatest(pinset SearchPinset, statuses SearchStatuses) *Latest {
 // Search returns the newest matching pins and the number of matches. Where possible it reads few
 // more pins than it returns.
 func (s *Latest) Search(ctx context.Context, wanted api.PinSearch) (api.FoundPins, error) {
-	return searcher{s.source}.find(ctx, wanted)
+	return searcher{s.source, &heldPins{}}.find(ctx, wanted)
 }
 
 // searcher plans and runs a search.
-type searcher struct{ searchSource }
+type searcher struct {
+	searchSource
+	held *heldPins
+}
 
 func (s searcher) find(ctx context.Context, wanted api.PinSearch) (api.FoundPins, error) {
 	found := topN{limit: wanted.Limit + 1} // one extra, to find the page boundary
@@ -83,10 +87,14 @@ func (s searcher) search(ctx context.Context, q query, found *topN) error {
 }
 
 // candidates returns the pins that match q, ignoring status. all is false if an index lookup found
-// more than maxCandidates.
+// more than maxCandidates or candidateBytes.
 func (s searcher) candidates(ctx context.Context, q query) (pins []entry, all bool, err error) {
+	bytes := 0
 	for _, c := range q.Cids {
 		on, err := s.on(ctx, c)
+		if bytes += memoryOf(on); err == nil {
+			err = s.held.hold(ctx, bytes)
+		}
 		if err != nil {
 			return nil, false, err
 		}
@@ -102,7 +110,7 @@ func (s searcher) candidates(ctx context.Context, q query) (pins []entry, all bo
 		if !q.Selects(pin) {
 			continue
 		}
-		if len(pins) == maxCandidates {
+		if bytes += variableMemory(&pin.Pin); len(pins) == maxCandidates || bytes > candidateBytes {
 			return nil, false, nil
 		}
 		pins = append(pins, pin)
@@ -119,6 +127,9 @@ func (s searcher) addMatching(ctx context.Context, q query, pins []entry, found 
 		}
 		for i, pin := range batch {
 			found.addIfMatch(q, pin, infos[i])
+		}
+		if err := s.held.hold(ctx, found.bytes); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -163,25 +174,29 @@ const unpinnedStatuses = api.StatusError | api.StatusPinning | api.StatusUnpinni
 
 // searchUnpinned adds to found the matching pins that are queued, being fetched or failed on some peer.
 func (s searcher) searchUnpinned(ctx context.Context, q query, found *topN) error {
-	return s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
+	var refused error
+	err := s.eachUnpinned(ctx, q, func(pins []entry, infos []api.GlobalPinInfo) bool {
 		for i, pin := range pins {
 			found.addIfMatch(q, pin, infos[i])
 		}
-		return true
+		refused = s.held.hold(ctx, found.bytes)
+		return refused == nil
 	})
+	return cmp.Or(err, refused)
 }
 
 // eachUnpinned calls fn with batches of pins that are unfinished on some peer and match q, ignoring
 // status, until fn returns false.
 func (s searcher) eachUnpinned(ctx context.Context, q query, fn func([]entry, []api.GlobalPinInfo) bool) error {
 	var pins []entry
-	more := true
+	more, bytes := true, 0
 	flush := func() error {
 		infos, err := s.statusesOf(ctx, pins)
 		if err == nil && len(pins) > 0 {
 			more = fn(pins, infos)
 		}
-		pins = pins[:0]
+		clear(pins)
+		pins, bytes = pins[:0], 0
 		return err
 	}
 	for pin, err := range s.unfinished(ctx) {
@@ -191,7 +206,7 @@ func (s searcher) eachUnpinned(ctx context.Context, q query, fn func([]entry, []
 		if pin.Type != api.TypeData || !q.Selects(pin) {
 			continue
 		}
-		if pins = append(pins, pin); len(pins) < searchBatch {
+		if pins, bytes = append(pins, pin), bytes+variableMemory(&pin.Pin); len(pins) < searchBatch && bytes < batchBytes {
 			continue
 		}
 		if err := flush(); err != nil || !more {

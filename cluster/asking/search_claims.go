@@ -11,7 +11,7 @@ import (
 // result of its own, so a CID can appear several times.
 func (c *Statuses) SearchClaims(ctx context.Context, namespace string, wanted api.PinSearch) (api.FoundPins, error) {
 	c.agreement.CatchUp(ctx)
-	return searcher{claimSource{c, namespace}}.find(ctx, wanted)
+	return searcher{claimSource{c, namespace}, &heldPins{}}.find(ctx, wanted)
 }
 
 // ClaimStatus returns one claim (a namespace's request to pin a CID) as a pin, with its status.
@@ -99,6 +99,7 @@ func (s claimSource) statusesOf(ctx context.Context, entries []entry) ([]api.Glo
 		if err != nil {
 			return nil, err
 		}
+		pin.Metadata = nil // it can be large, and another namespace's
 		if placed[e.Cid] = pin; exists {
 			pins = append(pins, pin)
 		}

@@ -65,6 +65,9 @@ func (s searcher) walkNewest(ctx context.Context, q query, n int) (_ []entry, ok
 		}
 		if q.Selects(pin) {
 			page.add(pin, api.GlobalPinInfo{})
+			if err := s.held.hold(ctx, page.bytes); err != nil {
+				return nil, false, err
+			}
 		} else if missed++; missed > maxCandidates && len(page.rows) < n {
 			return nil, false, nil
 		}
@@ -76,18 +79,24 @@ func (s searcher) walkNewest(ctx context.Context, q query, n int) (_ []entry, ok
 func (s searcher) scan(ctx context.Context, q query, n int) (_ []entry, ok bool, err error) {
 	n = max(n, searchBatch)
 	var pins []entry
+	bytes := 0
 	latest := func() {
 		next := pagesOf(pins)
 		pins, _ = next(n)
+		clear(pins[len(pins):cap(pins)])
+		bytes = memoryOf(pins)
 	}
 	for pin, err := range s.matching(ctx, q.filter()) {
 		if err != nil {
 			return nil, false, err
 		}
 		if q.Selects(pin) {
-			pins = append(pins, pin)
+			pins, bytes = append(pins, pin), bytes+variableMemory(&pin.Pin)
 		}
-		if len(pins) == 4*n {
+		if err := s.held.hold(ctx, bytes); err != nil {
+			return nil, false, err
+		}
+		if len(pins) == 4*n || len(pins) > n+n/4 && bytes > candidateBytes {
 			latest()
 		}
 	}
@@ -100,6 +109,7 @@ type topN struct {
 	limit int
 	count int
 	rows  []row
+	bytes int // the variableMemory of rows
 }
 
 type row struct {
@@ -126,8 +136,10 @@ func (n *topN) add(pin entry, info api.GlobalPinInfo) {
 		return
 	}
 	if len(n.rows) == n.limit {
+		n.bytes -= variableMemory(&n.rows[n.limit-1].pin.Pin)
 		n.rows = n.rows[:n.limit-1]
 	}
+	n.bytes += variableMemory(&pin.Pin)
 	n.rows = slices.Insert(n.rows, at, r)
 }
 

@@ -44,16 +44,18 @@ func (c *Statuses) statusSelected(ctx context.Context, q api.StatusQuery) iter.S
 			return true
 		}
 		var batch []api.Pin
+		bytes := 0
 		for pin, err := range c.state.Select(ctx, filter) {
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				yield(api.GlobalPinInfo{}, err)
 				return
 			}
-			if batch = append(batch, pin); len(batch) >= size() {
+			if batch, bytes = append(batch, pin), bytes+variableMemory(&pin); len(batch) >= size() || bytes > batchBytes {
 				if !emit(batch) {
 					return
 				}
-				batch = batch[:0]
+				clear(batch)
+				batch, bytes = batch[:0], 0
 			}
 		}
 		emit(batch)
@@ -178,8 +180,10 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		c.agreement.CatchUp(ctx)
+		var held heldPins
+		defer held.Release(ctx)
 		for cids := range slices.Chunk(q.Cids, statusBatch) {
-			infos, err := c.statusOfEach(ctx, cids, q)
+			infos, err := c.statusOfEach(ctx, cids, q, &held)
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)
 				return
@@ -195,14 +199,18 @@ func (c *Statuses) statusEach(ctx context.Context, q api.StatusQuery) iter.Seq2[
 
 // statusOfEach returns the statuses that q selects, keyed by Cid.KeyString. CIDs that are not in
 // the pinset are rare and are fetched one by one.
-func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery) (map[string]api.GlobalPinInfo, error) {
+func (c *Statuses) statusOfEach(ctx context.Context, cids []api.Cid, q api.StatusQuery, held *heldPins) (map[string]api.GlobalPinInfo, error) {
 	out := map[string]api.GlobalPinInfo{}
 	status := func(ctx context.Context, id api.Cid, _ bool) (api.GlobalPinInfo, error) {
 		return c.callHolders(ctx, id, q, c.local.LocalStatus, c.remote.Status)
 	}
 	var pins []api.Pin
+	bytes := 0
 	for _, id := range cids {
 		pin, exists, err := pinIn(c.state, q.Pins.Namespace, id.Cid)
+		if bytes += variableMemory(&pin); err == nil {
+			err = held.hold(ctx, bytes)
+		}
 		switch {
 		case err != nil:
 			return nil, err

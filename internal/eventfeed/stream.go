@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -58,7 +59,7 @@ func (s *stream) run(ctx context.Context, q api.EventQuery, check func(context.C
 	if err := s.write(cursorText(q.After)); err != nil {
 		return err
 	}
-	if err := s.send(first); err != nil {
+	if err := s.send(ctx, first); err != nil {
 		return err
 	}
 	beat := time.NewTicker(heartbeat)
@@ -101,11 +102,11 @@ func (s *stream) step(ctx context.Context, beat <-chan time.Time, check func(con
 			return err
 		}
 	}
-	return s.send(p)
+	return s.send(ctx, p)
 }
 
 // send writes the selected events of a page that follow the cursor, and advances the cursor.
-func (s *stream) send(p *page) error {
+func (s *stream) send(ctx context.Context, p *page) error {
 	// The token of a removed namespace's subscriber may not have been checked again yet.
 	if s.feed.log.NamespaceCreated(s.filter.Namespace) > s.created {
 		return api.Errorf(api.CodeNotFound, "the namespace %s was removed; subscribe again for the events of the new one with that name", s.filter.Namespace)
@@ -116,6 +117,15 @@ func (s *stream) send(p *page) error {
 	if s.cursor = p.last; err != nil || count == 0 {
 		return err
 	}
+	// A subscriber that does not read keeps the text, and the events that it was made from.
+	request, memory := share.Of(ctx), 2*int64(len(text))
+	if s.feed.recent.Load().pageAfter(p.after) == p {
+		memory = 0 // the page is shared
+	}
+	if err := request.HoldNow(memory); err != nil {
+		return err
+	}
+	defer request.Free(memory)
 	s.feed.sent.Add(uint64(count))
 	return s.write(text)
 }

@@ -75,7 +75,7 @@ func (r *Request) Hold(ctx context.Context, bytes int64) error {
 
 // HoldNow is like Hold, but does not wait. It is for memory that is in use already.
 func (r *Request) HoldNow(bytes int64) error {
-	if r == nil {
+	if r == nil || bytes <= 0 {
 		return nil
 	}
 	return r.Refuse(r.memory.Grow(bytes))
