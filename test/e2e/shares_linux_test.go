@@ -16,7 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 )
 
@@ -109,14 +112,68 @@ func smallRecords(n uint32) string {
 	return string(binary.BigEndian.AppendUint32([]byte{0x9a}, n)) + strings.Repeat("\xa1\x61a\x01", int(n))
 }
 
+// numberedText repeats a format with the numbers below n.
+func numberedText(format string, n int) string {
+	var text strings.Builder
+	for i := range n {
+		fmt.Fprintf(&text, format, i)
+	}
+	return text.String()
+}
+
+// directoryNode returns a directory with n numbered links to one CID.
+func directoryNode(name string, n int, target string) *merkledag.ProtoNode {
+	node := unixfs.EmptyDirNode()
+	for i := range n {
+		_ = node.AddRawLink(fmt.Sprint(name, i), &ipld.Link{Cid: cid.MustParse(target)})
+	}
+	return node
+}
+
+func (s sharer) putNode(port int, node *merkledag.ProtoNode) string {
+	s.want(http.StatusOK, port, "POST /api/v0/block/put?cid-codec=dag-pb", sharerFile(string(node.RawData())))
+	return node.Cid().String()
+}
+
+// putLargeBlocks stores a directory of n blocks of 2 MiB on one peer.
+func (s sharer) putLargeBlocks(port, n int) string {
+	node := unixfs.EmptyDirNode()
+	for i := range n {
+		block := bytes.Repeat([]byte{byte(i)}, 2<<20)
+		s.want(http.StatusOK, port, "POST /api/v0/block/put", sharerFile(string(block)))
+		_ = node.AddNodeLink(fmt.Sprint(i), merkledag.NewRawNode(block))
+	}
+	return s.putNode(port, node)
+}
+
+// sendUnfinishedHeaders opens n connections whose headers take about 10 MiB each, and leaves them open.
+func (s sharer) sendUnfinishedHeaders(port, n int) {
+	header := "GET / HTTP/1.1\r\n" + numberedText("%x:\r\n", 120_000)
+	for range n {
+		if conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
+			s.t.Cleanup(func() { _ = conn.Close() })
+			_, _ = io.WriteString(conn, header) // the peer may close the connection
+		}
+	}
+}
+
 // A peer stays within 1 GiB, and serves one namespace while another sends every kind of costly request.
 func TestCostlyRequestsStayWithinMemory(t *testing.T) {
-	p := newCluster(t, 1, map[string]string{"GOMEMLIMIT": "920MiB"}).peers[0] // what a cgroup of 1 GiB sets
+	peers := newCluster(t, 2, map[string]string{"GOMEMLIMIT": "920MiB", // what a cgroup of 1 GiB sets
+		"CLUSTER_RAFT_HEARTBEAT_TIMEOUT": "2s"}).peers // the requests keep all cores busy
+	p, other := peers[0], peers[1].ports.proxy
 	a, b := newSharer(t, p, "a"), newSharer(t, p, "b")
 	rest, proxy, block := p.ports.rest, p.ports.proxy, smallRecords(250_000)
 	root, car := singleBlockCAR(cid.DagCBOR, block)
 	b.want(http.StatusOK, proxy, "POST /api/v0/dag/put?input-codec=dag-cbor&pin=true", sharerFile(block))
 	long := strings.Repeat("x", 9<<20)
+	directory, remote := b.putNode(proxy, directoryNode(long[:300], 5000, "bafkqaaa")), b.putLargeBlocks(other, 8)
+	var pins strings.Builder
+	for n := range 20 {
+		c, _ := singleBlockCAR(cid.Raw, fmt.Sprint(n))
+		fmt.Fprintf(&pins, `{"cid":%q,"metadata":{%s"k":""}}`+"\n", c, numberedText(`"%d":"",`, 1000))
+	}
+	b.want(http.StatusOK, rest, "POST /pins", pins.String())
 	var requests sync.WaitGroup
 	for _, c := range []struct {
 		port          int
@@ -135,13 +192,19 @@ func TestCostlyRequestsStayWithinMemory(t *testing.T) {
 		{rest, "POST /pins/ipfs/" + root + "/0/a", ""},
 		{rest, "POST /pins", strings.Repeat(fmt.Sprintf(`{"cid":%q,"metadata":{"k":%q}}`+"\n", root, long[:15_000]), 50)},
 		{rest, "GET /pins", ""},
+		{p.ports.pinsvc, "GET /pins?limit=1000&status=queued,pinning,pinned,failed", ""},
+		{proxy, "POST /api/v0/ls?arg=" + directory, ""},
+		{p.ports.gateway, "GET /ipfs/" + directory + "?format=car", ""},
+		{proxy, "POST /api/v0/dag/stat?progress=false&arg=" + remote, ""},
+		{proxy, "POST /api/v0/pin/add?arg=" + remote, ""},
+		{rest, "POST /add?wrap-with-directory=true", numberedText(strings.Replace(sharerFilePart, `"f"`, `"%d"`, 1)+"\r\nx\r\n", 500) + "--cut--\r\n"},
 		{rest, "POST /add", sharerFilePart + "X-Long: " + long + "\r\n\r\nx\r\n--cut--\r\n"},
 		{rest, "POST /add?chunker=size-1048576", sharerFile(long)},
 	} {
 		for range 4 {
 			requests.Go(func() {
 				switch status, text := b.send(c.port, c.request, c.body); {
-				case status == 0 && c.request == "POST /pins": // refused after its first results
+				case status == 0 && (c.request == "POST /pins" || strings.Contains(c.request, "wrap-with") || strings.Contains(c.request, "=car")): // refused after its first results
 				case status != http.StatusOK && status != http.StatusRequestEntityTooLarge && status != http.StatusTooManyRequests &&
 					status != http.StatusServiceUnavailable:
 					t.Errorf("%s: status %d: %q", c.request, status, text)
@@ -154,6 +217,7 @@ func TestCostlyRequestsStayWithinMemory(t *testing.T) {
 		a.want(http.StatusOK, proxy, "POST /api/v0/dag/put", sharerFile(fmt.Sprint(n)))
 	}
 	requests.Wait()
+	b.sendUnfinishedHeaders(p.ports.pinsvc, 100)
 
 	// A block that is too costly to decode can still be stored, pinned and read.
 	block = smallRecords(520_000)
@@ -163,6 +227,11 @@ func TestCostlyRequestsStayWithinMemory(t *testing.T) {
 	b.want(http.StatusOK, p.ports.gateway, "GET /ipfs/"+root+"?format=raw", "")
 	b.want(http.StatusRequestEntityTooLarge, proxy, "POST /api/v0/dag/get?arg="+root, "")
 	b.want(http.StatusRequestEntityTooLarge, p.ports.gateway, "GET /ipfs/"+root+"/0/a", "")
+
+	// Listings that would take more than a share: of one directory many times, and below a long path.
+	b.want(http.StatusRequestEntityTooLarge, proxy, "POST /api/v0/ls?size=false&resolve-type=false"+strings.Repeat("&arg="+directory, 100), "")
+	parent := b.putNode(proxy, directoryNode(long[:60_000], 1, directory))
+	b.want(http.StatusRequestEntityTooLarge, p.ports.gateway, "GET /ipfs/"+parent+"/"+long[:60_000]+"0/", "")
 
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	_, peak, _ := bytes.Cut(status, []byte("VmHWM:"))
