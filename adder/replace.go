@@ -18,11 +18,19 @@ const (
 	probeInterval = 250 * time.Millisecond
 	// spareInterval is the pause after a search for a peer to replace an unresponsive one.
 	spareInterval = time.Second
+	// recoveryTime is how long a destination may stay unresponsive if the add must start again without it.
+	recoveryTime = 5 * time.Second
 )
+
+// silence is a series of failed probes.
+type silence struct {
+	cause  error
+	lasted time.Duration
+}
 
 // open adds a destination, and watches it if it is another peer.
 func (s *sink) open(ctx context.Context, id peer.ID) {
-	t := s.adder.openTarget(ctx, id)
+	t := s.adder.openTarget(ctx, id, s.sent.batches)
 	s.targets = append(s.targets, t)
 	if s.adder.deps.Probe != nil && id != s.adder.deps.Self {
 		go s.watch(ctx, t)
@@ -31,16 +39,23 @@ func (s *sink) open(ctx context.Context, id peer.ID) {
 
 // watch tells await when a destination does not respond, until the destination or ctx is done.
 func (s *sink) watch(ctx context.Context, t *target) {
+	var since time.Time
 	for backoff.Sleep(ctx, probeInterval) && !t.ended() {
-		if !s.waiting.Load() {
+		var err error
+		if s.waiting.Load() {
+			err = s.adder.deps.Probe(ctx, t.peer)
+		}
+		if err == nil || ctx.Err() != nil {
+			since = time.Time{}
 			continue
 		}
-		if err := s.adder.deps.Probe(ctx, t.peer); err != nil && ctx.Err() == nil {
-			select {
-			case t.unresponsive <- err:
-				backoff.Sleep(ctx, spareInterval)
-			default:
-			}
+		if since.IsZero() {
+			since = time.Now()
+		}
+		select {
+		case t.unresponsive <- silence{err, time.Since(since)}:
+			backoff.Sleep(ctx, spareInterval)
+		default:
 		}
 	}
 }
@@ -55,8 +70,8 @@ func (s *sink) await(ctx context.Context, t *target, queue chan<- []api.Block) e
 			return nil
 		case <-t.done:
 			return nil
-		case err := <-t.unresponsive:
-			if s.drop(ctx, t, err) {
+		case silent := <-t.unresponsive:
+			if s.drop(ctx, t, silent) {
 				return nil
 			}
 		case <-ctx.Done():
@@ -65,9 +80,9 @@ func (s *sink) await(ctx context.Context, t *target, queue chan<- []api.Block) e
 	}
 }
 
-// drop gives up an unresponsive destination if the add can succeed without it. Otherwise the
-// destination keeps its StallTimeout in which to recover.
-func (s *sink) drop(ctx context.Context, t *target, cause error) bool {
+// drop gives up an unresponsive destination if the add can succeed without it, or after
+// recoveryTime if a new add can. Otherwise the destination keeps its StallTimeout in which to recover.
+func (s *sink) drop(ctx context.Context, t *target, silent silence) bool {
 	var others []peer.ID
 	failed := s.failed()
 	for _, other := range s.targets {
@@ -79,13 +94,13 @@ func (s *sink) drop(ctx context.Context, t *target, cause error) bool {
 	}
 	if len(others) < s.minimum {
 		possible := s.canResend() || len(others) > 0 && s.canRefetch()
-		if !possible || len(others)+len(s.spares(ctx, others, failed)) < s.minimum {
+		if !possible && silent.lasted < recoveryTime || len(others)+len(s.spares(ctx, others, failed)) < s.minimum {
 			return false
 		}
 	}
 	s.targets = slices.DeleteFunc(s.targets, func(other *target) bool { return other == t })
-	s.fail(t.peer, cause)
-	t.cancel(cause)
+	s.fail(t.peer, silent.cause)
+	t.cancel(silent.cause)
 	go t.release() // a write to a full connection can outlast its context
 	return true
 }
@@ -148,13 +163,13 @@ func (s *sink) spares(ctx context.Context, working, failed []peer.ID) []peer.ID 
 func (s *sink) beginStreaming(ctx context.Context) error {
 	deps := s.adder.deps
 	for !s.streaming && deps.Probe != nil && !slices.Contains(s.working(), deps.Self) {
-		if err := deps.Probe(ctx, s.targets[0].peer); err == nil || ctx.Err() != nil || !s.drop(ctx, s.targets[0], err) {
+		if err := deps.Probe(ctx, s.targets[0].peer); err == nil || ctx.Err() != nil || !s.drop(ctx, s.targets[0], silence{cause: err}) {
 			break
 		}
 		if err := s.check(ctx); err != nil {
 			return err
 		}
 	}
-	s.streaming = true
+	s.discardSent()
 	return nil
 }

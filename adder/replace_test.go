@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,5 +77,60 @@ func TestUnresponsiveDestination(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// The only destination freezes for good after some batches.
+func TestOnlyDestinationFreezesMidway(t *testing.T) {
+	const batch = 256 << 10
+	for name, test := range map[string]struct {
+		size, accepted int
+		memory         int64
+		replaced       bool
+	}{
+		"early in a large add": {size: 20 << 20, accepted: 2 << 20, replaced: true},
+		"at the last batch":    {size: 3 << 20, accepted: 3 << 20, replaced: true},
+		"late":                 {size: 20 << 20, accepted: 18 << 20},
+		"with little memory":   {size: 3 << 20, accepted: 2 << 20, memory: 8 << 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, began := newWorld(1, first), time.Now()
+				var offered atomic.Int64
+				frozen := func() bool { return offered.Load() > int64(test.accepted) }
+				w.hold = func(ctx context.Context, id peer.ID) error {
+					if id == first && offered.Add(batch) > int64(test.accepted) {
+						<-ctx.Done()
+					}
+					return ctx.Err()
+				}
+				a := w.adder(Config{BatchBytes: batch, MaxMemory: test.memory})
+				a.deps.Cluster = withSpares{w, []peer.ID{second}}
+				a.deps.Probe = func(_ context.Context, id peer.ID) error {
+					if id == first && frozen() {
+						return api.Errorf(api.CodeUnavailable, "silent")
+					}
+					return nil
+				}
+				add := func() error {
+					body := parts(t, part{"f", bytes.NewReader(noise(1, test.size))})
+					return a.Add(t.Context(), body, api.NewAddParams(), func(api.AddedOutput) error { return nil })
+				}
+				err := add()
+				if !test.replaced {
+					if api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), "add the content again") || len(w.pins) > 0 {
+						t.Errorf("%d pins, error %v", len(w.pins), err)
+					}
+					err = add()
+				}
+				if took := time.Since(began); err != nil || took > 10*time.Second {
+					t.Fatalf("after %s: %v", took, err)
+				}
+				synctest.Wait()
+				if got := w.pins[0].Allocations; !slices.Equal(got, []peer.ID{second}) || len(w.stores[second]) != test.size/batch+1 || a.budget.Used() != 0 {
+					t.Errorf("pinned on %q with %d blocks; %d bytes are still reserved", got, len(w.stores[second]), a.budget.Used())
+				}
+			})
+		})
 	}
 }

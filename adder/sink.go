@@ -24,7 +24,7 @@ const blocksPerBatch = 2048
 
 // sink batches the blocks of one add and sends each batch to every destination. At most
 // QueueBatches+2 batches per destination are in memory: the queued ones, one being filled and one
-// being sent. It is not safe for concurrent use.
+// being sent. See reserveResend for the exception. It is not safe for concurrent use.
 type sink struct {
 	adder    *Adder
 	plan     plan
@@ -41,7 +41,8 @@ type sink struct {
 	recent   map[string]struct{}
 	older    map[string]struct{}
 
-	streaming bool        // batch is not the first
+	sent      retained
+	streaming bool        // a batch was sent and discarded
 	waiting   atomic.Bool // the add is waiting for a destination
 }
 
@@ -141,13 +142,18 @@ func (s *sink) place(ctx context.Context) error {
 }
 
 func (s *sink) flush(ctx context.Context) error {
-	if err := s.beginStreaming(ctx); err != nil {
-		return err
+	if !s.reserveResend() {
+		if err := s.beginStreaming(ctx); err != nil {
+			return err
+		}
 	}
 	for _, t := range slices.Clone(s.targets) {
 		if err := s.await(ctx, t, t.batches); err != nil {
 			return err
 		}
+	}
+	if !s.streaming {
+		s.sent.batches = append(s.sent.batches, s.batch)
 	}
 	s.batch, s.bytes = nil, 0
 	return s.check(ctx)
@@ -191,6 +197,9 @@ func (s *sink) tooFewError() error {
 		rest += fmt.Sprintf("; peer %s: %v", f.peer, f.err)
 	}
 	first := s.failures[0]
+	if api.CodeOf(first.err) == api.CodeUnavailable {
+		rest += "; add the content again"
+	}
 	return api.Errorf(api.CodeOf(first.err), "only %d peers could store the blocks, but %d are required; nothing was pinned: peer %s: %w%s",
 		len(s.targets), s.minimum, first.peer, first.err, rest)
 }
@@ -216,6 +225,7 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 		}
 	}
 	s.batch = nil
+	s.discardSent()
 	return s.working(), nil
 }
 

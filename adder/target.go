@@ -17,19 +17,22 @@ var errStalled = errors.New("peer accepted no blocks")
 // overlap.
 type target struct {
 	peer    peer.ID
+	missed  [][]api.Block       // sent before batches
 	batches chan []api.Block    // closed after the last batch
 	done    chan struct{}       // closed once the destination is flushed, or has failed and is closed
 	err     error               // valid after done; nil if the peer has every block
 	close   func() (broke bool) // closes a flushed destination
 
 	cancel       context.CancelCauseFunc
-	unresponsive chan error // receives failed probes while the sink waits for this target
-	sealed       bool       // batches is closed
+	unresponsive chan silence // receives failed probes while the sink waits for this target
+	sealed       bool         // batches is closed
 }
 
-// openTarget starts a target. It ends when batches is closed, on the first error, or when ctx is cancelled.
-func (a *Adder) openTarget(ctx context.Context, id peer.ID) *target {
-	t := &target{peer: id, batches: make(chan []api.Block, a.queueLength()), done: make(chan struct{}), unresponsive: make(chan error)}
+// openTarget starts a target, which first gets the missed batches. It ends when batches is closed, on
+// the first error, or when ctx is cancelled.
+func (a *Adder) openTarget(ctx context.Context, id peer.ID, missed [][]api.Block) *target {
+	t := &target{peer: id, missed: missed, batches: make(chan []api.Block, a.queueLength()),
+		done: make(chan struct{}), unresponsive: make(chan silence)}
 	ctx, t.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(t.done)
@@ -84,6 +87,13 @@ func (t *target) release() (kept bool) {
 const keepAlive = 30 * time.Second
 
 func (t *target) forward(ctx context.Context, destination Destination, stallTimer *time.Timer, stall time.Duration) error {
+	for _, batch := range t.missed {
+		stallTimer.Reset(stall)
+		if err := destination.Put(ctx, batch); err != nil {
+			return err
+		}
+	}
+	t.missed = nil
 	alive := time.NewTicker(keepAlive)
 	defer alive.Stop()
 	for {
