@@ -182,4 +182,7 @@ type PinResult struct {
 	Claim *Claim `json:",omitempty"` // the claim record that was written or removed, if any
 	// Warning says what the caller may expect and did not get, such as an option that is not in effect.
 	Warning string `json:",omitempty" codec:",omitempty"`
+	// Confirmed is the number of complete copies that the leader sees. It is set only for a request to
+	// Reallocate that lists every holder as Failed.
+	Confirmed int `json:"-" codec:",omitempty"`
 }

@@ -23,6 +23,9 @@ const maxRedecisions = 1000
 
 // decidePin chooses the holders of a pin and commits it. It runs on the leader.
 func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinResult, err error) {
+	if reachesNoHolder(&req) {
+		return c.decideUnreached(ctx, req)
+	}
 	ctx, decision := span.Start(ctx, "decide pin")
 	defer func() { decision.End(err) }()
 	decision.SetCid(req.Cid)

@@ -124,6 +124,7 @@ type wait struct {
 	stalledSince time.Time             // since when no holder has been fetching a missing copy; zero while one is
 	stoppedSince time.Time             // since when all holders report too_large; zero: they do not
 	nextRequest  time.Time             // no holders are requested before then
+	nextQuery    time.Time             // askLeader does nothing before then
 }
 
 func newWait(cluster Cluster, write Write) *wait {
@@ -166,6 +167,8 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
 	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // must be seen in two polls, because the first error may predate this write
 		return false, now.permanent
+	case w.reachesNoHolder() && w.askLeader(ctx):
+		return true, nil
 	case w.stoppedByQuota():
 		return false, api.Errorf(api.CodeOverQuota, "%s was stopped after %s: it is larger than the quota of namespace %s or the peers' "+
 			"size limit allows. It stays listed and resumes if there is room; unpin it otherwise", w.Pin.Cid, api.Bytes(now.bytes), w.Pin.Namespace)

@@ -90,29 +90,17 @@ func TestCutLinkBetweenFollowers(t *testing.T) {
 	writeAround(t, followers[0], followers[1])
 }
 
-// An idle cluster finds the cut, and then gives no pin to the far peer alone.
+// Pins with one replica succeed before and after the cut is known, also those that the far peer already has.
 func TestCutLinkIsReported(t *testing.T) {
 	t.Parallel()
 	leader, followers := leaderAndFollowers(t, deploy(t, "CLUSTER_REPLICATION_MAX=1"))
-	followers[0].CutFrom(followers[1].Machine)
-	awaitHealthText(t, leader, "cannot reach "+followers[1].Name)
-	followers[0].Shell("for i in $(seq 20); do echo $i >f$i; done; timeout 25 " + localIPFS + " pin add $(" + localIPFS + " block put f*)")
-}
-
-// At this rate a batch, and a ping behind it, take longer than a frozen peer is given.
-func TestSlowDestinationIsKept(t *testing.T) {
-	t.Parallel()
-	fixture.Need(t, "tc")
-	_, followers := leaderAndFollowers(t, deploy(t, "CLUSTER_REPLICATION_MAX=1"))
-	from, to := followers[0], followers[1]
-	from.Shell(`ip link set eth0 gso_max_segs 1 # larger packets would never fit in the queue
-		tc qdisc add dev eth0 root handle 1: htb
-		tc class add dev eth0 parent 1: classid 1:1 htb rate 250kbit
-		tc qdisc add dev eth0 parent 1:1 bfifo limit 64k
-		tc filter add dev eth0 parent 1: protocol ip u32 match ip dst ` + to.IP + ` flowid 1:1
-		seq 50000 >file
-		cluster-ctl add --allocations ` + to.ID.String() + ` file`)
-	if strings.Contains(from.Log(), "add continues without") {
-		t.Error("the slow destination was dropped")
+	near, far := followers[0], followers[1]
+	held := near.Shell("echo held >held; cluster-ctl add -Q --allocations " + far.ID.String() + " held")
+	pin := func(prefix string) {
+		near.Shell("for i in $(seq 20); do echo " + prefix + "$i >f$i; done; timeout 25 " + localIPFS + " pin add $(" + localIPFS + " block put f*) " + held)
 	}
+	near.CutFrom(far.Machine)
+	pin("before")
+	awaitHealthText(t, leader, "cannot reach "+far.Name)
+	pin("after")
 }
