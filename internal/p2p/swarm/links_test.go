@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 func nobody(peer.ID) bool { return false }
@@ -86,4 +88,54 @@ func TestCutLinkRaisesAlert(t *testing.T) {
 			t.Errorf("after the repair: %q", got)
 		}
 	})
+}
+
+// Only the destination's own pings get through, whenever in its round the sender probes.
+func TestSlowDestinationIsKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stuck := func(ctx context.Context, _ peer.ID) error { <-ctx.Done(); return ctx.Err() }
+		all := func(peer.ID) bool { return true }
+		sender := &liveness{signs: &signs{}, ping: stuck}
+		destination := &AddressBook{self: "to", down: nobody, up: all, connected: all, transfers: all,
+			liveness: liveness{signs: &signs{}, ping: func(ctx context.Context, id peer.ID) error {
+				sender.signs.hear("to")
+				return stuck(ctx, id)
+			}}}
+		const rounds = 30
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() {
+			links := []memberLink{{&api.Member{ID: "from"}, &link{}}}
+			for round := range rounds {
+				destination.checkLinks(t.Context(), links, round, &running)
+				time.Sleep(addressInterval)
+			}
+		})
+		for at := time.Millisecond; at < (rounds-1)*addressInterval; at += 130 * time.Millisecond {
+			running.Go(func() {
+				time.Sleep(at)
+				if err := sender.Probe(t.Context(), "to"); err != nil {
+					t.Errorf("at %s: %v", at, err)
+				}
+			})
+		}
+	})
+}
+
+// On real connections, a transfer is noticed, and any data ends a member's silence.
+func TestTransferIsASignOfLife(t *testing.T) {
+	secret, gater := newSecret(), NewGater()
+	from, err := Open(Config{Key: newKey(t), Secret: secret, Connections: 64, Gater: gater})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer from.Close()
+	to, state := openHost(t, secret), new(atomic.Int32)
+	serveNames(to)
+	state.Store(silent)
+	gater.signs.states.Store(to.ID(), state)
+	openStream(t, from, to, api.BlocksProtocol)
+	if transfers := carriesBlocks(to, from.ID()); !transfers || state.Load() != heard {
+		t.Errorf("transfer: %t, state %d", transfers, state.Load())
+	}
 }
