@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
@@ -58,4 +59,11 @@ func TestNameOnSeveralPeers(t *testing.T) {
 	point(a, "2")
 	b.Start()
 	resolves("through a peer that missed two updates", last.Name, point(b, "3"))
+
+	// The DHT's timeouts for the frozen peer add up to more than this limit.
+	b.Signal(syscall.SIGSTOP)
+	path := "/ipfs/" + last.Root.String() + "/4"
+	a.Shell("timeout 20 " + localIPFS + " name publish --resolve=false --key dist-shared " + path)
+	b.Signal(syscall.SIGCONT)
+	resolves("while a peer was frozen", last.Name, path)
 }

@@ -28,6 +28,7 @@ type Names struct {
 	cluster Cluster
 	members *Router
 	network routing.ValueStore // nil without a DHT
+	dhtHost *dhtHost           // likewise
 }
 
 // NewNames returns the Names of a node, which are usable once Kubo has applied Option.
@@ -40,6 +41,8 @@ func (n *Names) Option(network libp2p.RoutingOption) libp2p.RoutingOption {
 		if n.members, err = newRouter(n.cluster, args); err != nil || network == nil {
 			return n.members, err
 		}
+		n.dhtHost = &dhtHost{Host: args.Host, isMember: n.cluster.Has}
+		args.Host = n.dhtHost
 		router, err := network(args)
 		n.network = router
 		return router, err
@@ -52,6 +55,7 @@ func (n *Names) Put(ctx context.Context, key string, record []byte) error {
 	if err := n.members.PutValue(ctx, key, record); err != nil || n.network == nil {
 		return err
 	}
+	n.skipSilent(ctx, key)
 	if err := n.network.PutValue(ctx, key, record); err != nil {
 		n.cluster.Logger.Debug("cannot send an IPNS record to the network", "err", err)
 	}
@@ -111,6 +115,7 @@ func (n *Names) last(ctx context.Context, key crypto.PrivKey) (name ipns.Name, r
 		return name, nil, err
 	}
 	if name = ipns.NameFromPeer(id); n.network != nil {
+		n.skipSilent(ctx, string(name.RoutingKey()))
 		bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 		defer cancel()
 		record, _ = n.cluster.Lookup(bounded, name.String()) // a new name has none
