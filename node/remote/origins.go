@@ -23,6 +23,65 @@ const (
 type originList struct {
 	mu    sync.Mutex
 	named map[peer.ID]time.Time
+	busy  map[peer.ID]chan struct{} // closed when the calls to the node about an entry have ended
+}
+
+// lock waits until no other call changes an origin's entry. named is zero if this peer has added none.
+func (l *originList) lock(ctx context.Context, id peer.ID) (named time.Time, err error) {
+	for ctx.Err() == nil {
+		l.mu.Lock()
+		if l.busy == nil {
+			l.named, l.busy = map[peer.ID]time.Time{}, map[peer.ID]chan struct{}{}
+		}
+		ended, busy := l.busy[id]
+		if !busy {
+			l.busy[id], named = make(chan struct{}), l.named[id]
+			l.mu.Unlock()
+			return named, nil
+		}
+		l.mu.Unlock()
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
+	return named, ctx.Err()
+}
+
+func (l *originList) unlock(id peer.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	close(l.busy[id])
+	delete(l.busy, id)
+}
+
+// renew records that an origin was named now. It returns false if the list has no room for it.
+func (l *originList) renew(id peer.ID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, ours := l.named[id]; !ours && len(l.named) >= maxListedOrigins {
+		return false
+	}
+	l.named[id] = time.Now()
+	return true
+}
+
+func (l *originList) forget(id peer.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.named, id)
+}
+
+// olderThan returns the origins that were last named at least age ago.
+func (l *originList) olderThan(age time.Duration) (ids []peer.ID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, named := range l.named {
+		if time.Since(named) >= age {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // split separates the holders that are members from the origins.
@@ -55,44 +114,44 @@ func (p *peering) askOrigins(ctx context.Context, origins []peer.AddrInfo, dials
 // listOrigin adds an origin to the node's peering list, unless the node's operator has.
 func (p *peering) listOrigin(ctx context.Context, origin peer.AddrInfo) error {
 	l := &p.origins
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if _, ours := l.named[origin.ID]; !ours {
+	named, err := l.lock(ctx, origin.ID)
+	if err != nil {
+		return err
+	}
+	defer l.unlock(origin.ID)
+	if named.IsZero() {
 		var listed struct{ Peers []peer.AddrInfo }
 		err := p.quickCall(ctx, "swarm/peering/ls", nil, nil, &listed)
-		if err != nil || len(l.named) >= maxListedOrigins || slices.ContainsFunc(listed.Peers, func(i peer.AddrInfo) bool { return i.ID == origin.ID }) {
+		if err != nil || slices.ContainsFunc(listed.Peers, func(i peer.AddrInfo) bool { return i.ID == origin.ID }) {
 			return err
 		}
 	}
 	addrs, err := peer.AddrInfoToP2pAddrs(&origin)
-	if err != nil {
+	if err != nil || !l.renew(origin.ID) {
 		return err
 	}
 	args := make([]string, len(addrs))
 	for i, addr := range addrs {
 		args[i] = addr.String()
 	}
-	if l.named == nil {
-		l.named = map[peer.ID]time.Time{}
-	}
-	l.named[origin.ID] = time.Now()
 	return p.quickCall(ctx, "swarm/peering/add", args, nil, &struct{}{})
 }
 
 // unlistOrigins removes the entries that were last named at least age ago. Their connections stay open.
 func (p *peering) unlistOrigins(ctx context.Context, age time.Duration) {
 	l := &p.origins
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, unlistTimeout)
 	defer cancel()
-	for id, named := range l.named {
-		if time.Since(named) < age {
-			continue
-		}
-		if err := p.quickCall(ctx, "swarm/peering/rm", []string{id.String()}, nil, &struct{}{}); err != nil && ctx.Err() != nil {
+	for _, id := range l.olderThan(age) {
+		named, err := l.lock(ctx, id)
+		if err != nil {
 			return
 		}
-		delete(l.named, id)
+		if time.Since(named) >= age { // a fetch may have named it meanwhile
+			if err := p.quickCall(ctx, "swarm/peering/rm", []string{id.String()}, nil, &struct{}{}); err == nil || ctx.Err() == nil {
+				l.forget(id)
+			}
+		}
+		l.unlock(id)
 	}
 }
