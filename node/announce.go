@@ -6,6 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -35,6 +36,36 @@ func (o *openNode) announce(pins []api.Pin, what Provide) error {
 		return nil
 	}
 	return o.core.Provider.StartProviding(false, roots...)
+}
+
+// noteRoots records the roots of new pins, in case their announcement does not reach the network.
+func (p *peerManager) noteRoots(pins []api.Pin) {
+	for i := range pins {
+		if c := pins[i].Cid.Cid; p.config.Public && announce.Allowed(c) {
+			p.unannounced.Add(c.Hash())
+		}
+	}
+}
+
+// announceMissed announces the roots that were pinned during an outage, once it has ended.
+func (p *peerManager) announceMissed(ctx context.Context, o *openNode, isMember func(peer.ID) bool) {
+	if roots := p.unannounced.Update(p.reach.Online(ctx, o.core, isMember)); len(roots) > 0 {
+		if err := o.core.Provider.ProvideOnce(roots...); err != nil {
+			p.logger.Warn("cannot announce the pins that were made while offline", "count", len(roots), "err", err)
+		}
+	}
+}
+
+// loadUnannounced reads the roots that the last process could not announce. save stores those of this one.
+func (p *peerManager) loadUnannounced(ctx context.Context, o *openNode) (save func()) {
+	ctx, store := context.WithoutCancel(ctx), o.core.Repo.Datastore()
+	warn := func(err error) {
+		if err != nil {
+			p.logger.Warn("pins that were made while offline are announced only within ipfs.provide_interval", "err", err)
+		}
+	}
+	warn(p.unannounced.Load(ctx, store))
+	return func() { warn(p.unannounced.Save(ctx, store)) }
 }
 
 func init() { announce.RegisterReprovider(depthLimitedRoots) }

@@ -10,6 +10,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core/coreiface/options"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -116,6 +117,32 @@ func TestRootsAreAnnouncedAgain(t *testing.T) {
 		for !findsProvider(t, between, pin.Cid.Cid) {
 			if !backoff.Sleep(ctx, 20*time.Millisecond) {
 				t.Fatalf("nobody was told of the %s pin", pin.Mode)
+			}
+		}
+	}
+}
+
+// A root that only the members were told of is announced again once the node reaches another.
+func TestRootIsAnnouncedAfterOutage(t *testing.T) {
+	t.Parallel()
+	ctx, member, outside := testContext(t), inDHT(t, deadAddr, ""), inDHT(t, deadAddr, "")
+	holder := inDHT(t, deadAddr, "")
+	holder.Peer([]peer.AddrInfo{info(member)})
+	blk := rawBlock(t, []byte("pinned during an outage"))
+	if err := errors.Join(holder.PutBlocks(ctx, []blocks.Block{blk}), holder.Pin(ctx, []api.Pin{dataPin(blk.Cid())})); err != nil {
+		t.Fatal(err)
+	}
+	for i, n := range []*Node{member, outside} {
+		kubo := n.ops.current().core
+		if err := kubo.PeerHost.Connect(ctx, info(holder)); err != nil {
+			t.Fatal(err)
+		}
+		for {
+			if found, _ := kubo.DHT.LAN.ProviderStore().GetProviders(ctx, blk.Cid().Hash()); len(found) > 0 {
+				break
+			}
+			if !backoff.Sleep(ctx, 20*time.Millisecond) {
+				t.Fatalf("node %d was not told", i)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
 
@@ -40,6 +41,8 @@ type peerManager struct {
 	originDials *semaphore.Weighted // see maxOriginDials
 	dialing     sync.Map            // the origins being dialled
 	introduced  introductions
+	unannounced announce.Backlog
+	reach       announce.Reach // only run uses it
 
 	mu         sync.Mutex
 	self       peer.ID                   // "" until the repository exists
@@ -148,6 +151,8 @@ func (p *peerManager) setSelfID(id peer.ID) {
 func (p *peerManager) run(ctx context.Context, o *openNode) {
 	links := &memberLinks{peers: p, open: o}
 	defer links.dials.Wait()
+	save := p.loadUnannounced(ctx, o)
+	defer save()
 	redial := time.Tick(redialInterval)
 	configured, _ := p.config.peeringPeers() // validated by New
 	for _, info := range configured {
@@ -169,6 +174,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 			links.closeIdle()
 			links.dialIfIsolated(ctx)
 			p.dialIntroduced(ctx, o, &links.dials)
+			p.announceMissed(ctx, o, links.isMember)
 			if links.noteWants() {
 				recheck = time.After(searchDelay)
 			}

@@ -1,0 +1,60 @@
+package announce
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ipfs/kubo/core"
+	dht "github.com/libp2p/go-libp2p-kad-dht"
+	"github.com/libp2p/go-libp2p-kad-dht/provider/buffered"
+	"github.com/libp2p/go-libp2p-kad-dht/provider/dual"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// statsTimeout bounds the wait for a provider that is busy with its list of keys.
+const statsTimeout = 100 * time.Millisecond
+
+// Reach tells whether a node's announcements leave its cluster. The zero value is ready to use. It is
+// not safe for concurrent use.
+type Reach struct {
+	public bool // the public DHT was reached once, so the LAN DHT no longer counts
+	online bool
+}
+
+// Online reports whether the node is connected to a DHT server that is no member, and its provider takes keys.
+func (r *Reach) Online(ctx context.Context, kubo *core.IpfsNode, isMember func(peer.ID) bool) bool {
+	if kubo.DHT == nil {
+		return true
+	}
+	leaves := func(d *dht.IpfsDHT) bool {
+		return slices.ContainsFunc(d.RoutingTable().ListPeers(), func(id peer.ID) bool {
+			return !isMember(id) && kubo.PeerHost.Network().Connectedness(id) == network.Connected
+		})
+	}
+	public := leaves(kubo.DHT.WAN)
+	r.public = r.public || public
+	r.online = (public || !r.public && leaves(kubo.DHT.LAN)) && (r.online || takesKeys(ctx, kubo, public))
+	return r.online
+}
+
+// takesKeys reports whether a DHT's provider has measured the network. Until then it discards new keys.
+func takesKeys(ctx context.Context, kubo *core.IpfsNode, public bool) bool {
+	queue, ok := kubo.Provider.(*buffered.SweepingProvider)
+	if !ok {
+		return true
+	}
+	both, ok := queue.Provider.(*dual.SweepingProvider)
+	if !ok {
+		return true
+	}
+	sweeping := both.LAN
+	if public {
+		sweeping = both.WAN
+	}
+	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
+	defer cancel()
+	now, err := sweeping.Stats(ctx)
+	return err == nil && now.Connectivity.Status == "online" && now.Schedule.AvgPrefixLength >= 0
+}
