@@ -15,6 +15,8 @@ type UnpinRequest struct {
 	// Claim, if set, is the key of the one claim to remove. Otherwise all of the namespace's claims on
 	// the CID are removed.
 	Claim *string `json:",omitempty"`
+	// AnyProtects makes the removal of one claim need Force if any claim of the namespace on the CID is protected.
+	AnyProtects bool `json:",omitempty" codec:",omitempty"`
 	// After, if set, postpones the removal until the claim with this ID is fully pinned or removed.
 	After *ClaimID `json:",omitempty"`
 	By    Caller   // the caller
