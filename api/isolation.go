@@ -10,3 +10,7 @@ const MaxClaimsPerCid = 100
 
 // Ref identifies a claim among the claims of all namespaces on its CID.
 func (c Claim) Ref() string { return c.Namespace + "/" + c.ID.Key }
+
+// MaxUploadURLs is the number of unused upload URLs and API tokens at which a namespace other than the
+// default gets no further URL. Every peer stores them.
+const MaxUploadURLs = 10_000

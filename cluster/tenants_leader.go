@@ -83,7 +83,22 @@ func (l Leader) putToken(req api.ManageRequest) (agreement.Command, error) {
 	case token.Scopes.ClusterWide() && token.Namespace != api.DefaultNamespace:
 		return nil, api.Errorf(api.CodeInvalid, "only tokens of the default namespace can have the scopes metrics, node and admin")
 	}
-	return state.PutAPITokenCommand{Token: token, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}, nil
+	return state.PutAPITokenCommand{Token: token, By: req.By, RequestID: req.RequestID, At: l.deps.Wall()}, l.checkURLCount(token)
+}
+
+// checkURLCount rejects a new upload URL beyond api.MaxUploadURLs. URLs that are being committed do not count yet.
+func (l Leader) checkURLCount(token api.StoredToken) error {
+	if token.Upload == nil || token.Namespace == api.DefaultNamespace {
+		return nil
+	}
+	if count, err := l.deps.State.CountAPITokens(token.Namespace); err != nil || count < api.MaxUploadURLs {
+		return err
+	}
+	if _, retried, err := l.deps.State.APIToken(token.ID); err != nil || retried {
+		return err
+	}
+	return api.Errorf(api.CodeOverQuota, "namespace %s has reached the limit of %d unused upload URLs and tokens; "+
+		"use some or wait until they expire, and create URLs with a shorter expiry", token.Namespace, api.MaxUploadURLs)
 }
 
 // removeToken returns the command that deletes an API token. It does so even if the token is gone,

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +114,28 @@ func TestManagementRefusals(t *testing.T) {
 		if got := w.audit(api.AuditQuery{}); len(got) != start {
 			t.Errorf("refused requests changed something: %q", got[start:])
 		}
+	})
+}
+
+func TestUploadURLsAreLimited(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		url := func(namespace, id string) api.StoredToken {
+			token := storedToken(namespace+id, namespace)
+			token.Upload = &api.UploadGrant{}
+			return token
+		}
+		create := func(namespace, id string) error { return w.cluster.PutAPIToken(w.as(namespace), url(namespace, id)) }
+		for n := range api.MaxUploadURLs - 1 {
+			_, err := w.cluster.agreement.Propose(t.Context(), state.PutAPITokenCommand{Token: url("a", strconv.Itoa(n))})
+			wantCode(t, "below the limit", err, "")
+		}
+		wantCode(t, "the last one", create("a", "last"), "")
+		wantCode(t, "its retry", create("a", "last"), "")
+		wantCode(t, "one more", create("a", "more"), api.CodeOverQuota)
+		wantCode(t, "another namespace", create("b", "first"), "")
+		wantCode(t, "removal", w.cluster.RemoveAPIToken(w.as("a"), "a0"), "")
+		wantCode(t, "after a removal", create("a", "more"), "")
+		wantCode(t, "an API token", w.cluster.PutAPIToken(t.Context(), storedToken("token", "a")), "")
 	})
 }
 

@@ -86,6 +86,17 @@ func (r *reader) APITokens(namespace string) iter.Seq2[api.StoredToken, error] {
 	})
 }
 
+// CountAPITokens returns the number of a namespace's tokens, including its upload URLs. It reads only their index.
+func (r *reader) CountAPITokens(namespace string) (count int, err error) {
+	err = r.withSnapshot(func(_ *generation, snapshot pebble.Reader) error {
+		return layout.Scan(snapshot, layout.Scope(layout.PrefixTokenByScope, namespace), func(_, _ []byte) error {
+			count++
+			return nil
+		})
+	})
+	return count, err
+}
+
 func scanAPITokens(r pebble.Reader, each func(api.StoredToken) error) error {
 	return layout.Scan(r, []byte{layout.PrefixAPIToken}, func(key, value []byte) error {
 		token, err := layout.DecodeAPIToken(string(key[1:]), value)
