@@ -70,6 +70,7 @@ func (t *tx) trimChanges() error {
 	if !by(1) {
 		return nil
 	}
+	defer t.g.trimmed.limit(t.limits.changes, t.keepsTrimmed)
 	return trim(t.g.db, t.batch, layout.PrefixChange, t.meta.ChangeFloor, func(index uint64, value []byte) (bool, error) {
 		if !by(0) {
 			return false, nil
@@ -78,11 +79,17 @@ func (t *tx) trimChanges() error {
 		if err := changes.UnmarshalVTUnsafe(value); err != nil {
 			return false, err
 		}
+		if err := t.keepTrimmed(api.DefaultNamespace, t.meta.ChangeFloor, index); err != nil {
+			return false, err
+		}
 		t.meta.Changes -= uint64(len(changes.Cids))
 		t.meta.ChangeIndexes--
 		t.meta.ChangeFloor = index
 		for _, name := range changes.Namespaces {
 			if namespace := t.namespaces.edit(string(name)); namespace != nil {
+				if err := t.keepTrimmed(string(name), namespace.ChangeFloor, index); err != nil {
+					return false, err
+				}
 				namespace.ChangeFloor = index
 			}
 			if err := t.batch.Delete(layout.NamespaceChangeKey(string(name), index), nil); err != nil {
@@ -112,7 +119,7 @@ func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 // claims, and moves of its pins. An empty name or api.AllNamespaces selects all changes.
 //
 // The default namespace skips over the changes of the others. Any other namespace reads only its own,
-// and fails with gone only if one of those was dropped.
+// and fails with gone only if one of those was dropped. Both continue in trimmedChanges.
 func (r *reader) NamespaceChanges(namespace string, since uint64, enough int) ([]api.Change, error) {
 	g, err := r.databases.acquire()
 	if err != nil {
@@ -125,10 +132,16 @@ func (r *reader) NamespaceChanges(namespace string, since uint64, enough int) ([
 	snapshot := g.db.NewSnapshot()
 	defer snapshot.Close()
 	prefix, floor, err := feedOf(snapshot, namespace)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
-	case since < floor:
+	}
+	var out []api.Change
+	complete := since >= floor
+	if !complete {
+		out, complete = g.trimmed.between(namespace, since, min(floor, published), enough)
+	}
+	switch {
+	case !complete:
 		return nil, api.Errorf(api.CodeGone, "changes after index %d are no longer kept; "+
 			"list the pinset, then follow the changes after index %d", since, published)
 	case since > published:
@@ -136,14 +149,16 @@ func (r *reader) NamespaceChanges(namespace string, since uint64, enough int) ([
 			"retry later or use another peer", since, published)
 	}
 	it, err := snapshot.NewIter(&pebble.IterOptions{
-		LowerBound: binary.BigEndian.AppendUint64(slices.Clip(prefix), since+1),
+		LowerBound: binary.BigEndian.AppendUint64(slices.Clip(prefix), max(since, min(floor, published))+1),
 		UpperBound: binary.BigEndian.AppendUint64(slices.Clip(prefix), published+1)})
 	if err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
 	}
-	var out []api.Change
 	for ok := it.First(); ok && err == nil && len(out) < enough; ok = it.Next() {
-		out, err = appendChanges(out, it, namespace == api.DefaultNamespace)
+		var value []byte
+		if value, err = it.ValueAndErr(); err == nil {
+			out, err = appendChanges(out, binary.BigEndian.Uint64(it.Key()[len(it.Key())-8:]), value, namespace == api.DefaultNamespace)
+		}
 	}
 	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
 		return nil, fmt.Errorf("read changes: %w", err)
@@ -164,16 +179,11 @@ func feedOf(r pebble.Reader, namespace string) (prefix []byte, floor uint64, err
 	return layout.Scope(layout.PrefixNamespaceChange, namespace), stored.GetChangeFloor(), err
 }
 
-func appendChanges(out []api.Change, it *pebble.Iterator, skipForeign bool) ([]api.Change, error) {
-	value, err := it.ValueAndErr()
-	if err != nil {
-		return nil, err
-	}
+func appendChanges(out []api.Change, index uint64, value []byte, skipForeign bool) ([]api.Change, error) {
 	changes := &statepb.Changes{}
 	if err := changes.UnmarshalVTUnsafe(value); err != nil {
 		return nil, fmt.Errorf("decode changes: %w", err)
 	}
-	index := binary.BigEndian.Uint64(it.Key()[len(it.Key())-8:])
 	for i, data := range changes.Cids {
 		if skipForeign && len(changes.Foreign) > 0 && int(changes.Foreign[0]) == i {
 			changes.Foreign = changes.Foreign[1:]
@@ -232,6 +242,7 @@ func changedAt(db *pebble.DB, index uint64) ([][]byte, error) {
 // removeFeed deletes the change feed of a namespace, so that a later one with its name starts empty.
 func (t *tx) removeFeed(namespace string) error {
 	delete(t.feeds, namespace)
+	t.g.trimmed.reset(namespace, t.index)
 	for _, s := range t.pins.changes {
 		s.changedFor = slices.DeleteFunc(s.changedFor, func(name string) bool { return name == namespace })
 	}

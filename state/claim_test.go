@@ -186,14 +186,15 @@ func TestTokenIsRedeemedOnce(t *testing.T) {
 // A quiet namespace keeps its place in the feed however much the others write.
 func TestNamespaceFeedIsTrimmed(t *testing.T) {
 	p := withNamespaces(t, vfs.NewMem())
-	p.SetLimits(100, 100, 3, 10)
+	p.SetLimits(100, 10, 3, 10) // too small to keep any trimmed change
 	seen := accept(t, p, putClaim(testClaim("a", 0, ""), 0))[0].Index
 	for n := 1; n < 10; n++ {
 		accept(t, p, putClaim(testClaim("b", n, ""), 0))
 	}
 	last := accept(t, p, putClaim(testClaim("a", 10, ""), 0))[0].Index
 	same(t, "feed", must(p.NamespaceChanges("a", seen, 100)), []api.Change{{Index: last, Cid: api.NewCid(testCid(10))}})
-	for name, since := range map[string]uint64{"a": seen - 1, "b": seen, api.DefaultNamespace: seen} {
+	same(t, "changes of the default namespace", len(must(p.NamespaceChanges(api.DefaultNamespace, 0, 100))), 0)
+	for name, since := range map[string]uint64{"a": seen - 1, "b": seen, api.AllNamespaces: seen} {
 		if _, err := p.NamespaceChanges(name, since, 100); api.CodeOf(err) != api.CodeGone {
 			t.Errorf("trimmed changes of %s: %v", name, err)
 		}

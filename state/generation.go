@@ -44,6 +44,8 @@ type generation struct {
 
 	filter cidFilter
 
+	trimmed trimmedChanges
+
 	mu sync.RWMutex // guards the fields below; Apply writes them after its commit
 	cachedState
 	recent recentCache
@@ -106,7 +108,8 @@ func databaseConfig(fs vfs.FS, cache *pebble.Cache) pebbledb.Config {
 // openGeneration opens the database in dir. If it is missing or empty, it is initialized when
 // create is set and is an error otherwise.
 func openGeneration(fs vfs.FS, dir string, cache *pebble.Cache, create bool, known uint32) (*generation, error) {
-	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: pebbledb.NewBursts()}
+	g := &generation{fs: fs, dir: dir, refs: 1, recent: newRecent(), bursts: pebbledb.NewBursts(),
+		trimmed: trimmedChanges{feeds: map[string]trimmedFeed{}}}
 	c := databaseConfig(fs, cache)
 	c.Existing, c.Bursts = !create, g.bursts
 	var err error
