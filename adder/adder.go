@@ -67,7 +67,7 @@ type Deps struct {
 	Reserved func(ctx context.Context) uint64
 	// Memory is the peer's memory for requests. If nil, adds have a pool of their own; see Config.MaxMemory.
 	Memory *share.Pool
-	// Unpinned limits the adds that pin nothing. It may be nil.
+	// Unpinned limits the adds that pin nothing or fail. It may be nil.
 	Unpinned *share.Unpinned
 	Logger   *slog.Logger // may be nil
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
@@ -166,7 +166,21 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		s.close()
 	}()
 	out := &outputs{emit: emit, memory: memory}
-	if err := a.importUpload(ctx, upload, plan, s, out); err != nil {
+	if err := a.store(ctx, upload, s, out); err != nil {
+		if !params.NoPin { // otherwise the meter has charged the blocks
+			a.deps.Unpinned.ChargeFailed(ctx, s.written-uint64(s.bytes), err)
+		}
+		return err
+	}
+	if plan.car {
+		out.roots = describeParts(out.roots, params)
+	}
+	return out.release()
+}
+
+// store writes the blocks of an upload and, unless its parameters say otherwise, pins its roots.
+func (a *Adder) store(ctx context.Context, upload *multipart.Reader, s *sink, out *outputs) error {
+	if err := a.importUpload(ctx, upload, s.plan, s, out); err != nil {
 		return uploadError(ctx, err)
 	}
 	if err := s.meter.measure(ctx, out.roots); err != nil {
@@ -176,17 +190,13 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	if err != nil {
 		return err
 	}
-	if params.OnlyHash || params.NoPin {
-		for i := range out.roots {
-			out.roots[i].Allocations, out.roots[i].Copies = holders, len(holders)
-		}
-	} else if err := a.commit(ctx, s, holders, out.roots); err != nil {
-		return err
+	if !s.plan.params.OnlyHash && !s.plan.params.NoPin {
+		return a.commit(ctx, s, holders, out.roots)
 	}
-	if plan.car {
-		out.roots = describeParts(out.roots, params)
+	for i := range out.roots {
+		out.roots[i].Allocations, out.roots[i].Copies = holders, len(holders)
 	}
-	return out.release()
+	return nil
 }
 
 // reserve takes the memory that is enough for most adds: one batch being filled and one being sent.
@@ -211,6 +221,9 @@ func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) er
 		return err
 	}
 	if err := a.quotaOf(ctx, params).check(ctx, size, 1); err != nil {
+		return err
+	}
+	if err := a.deps.Unpinned.CheckFailed(api.CallerOf(ctx).In(), size); err != nil {
 		return err
 	}
 	_, err = a.deps.Cluster.Allocate(ctx, plan.options())

@@ -54,6 +54,9 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := m.quota.check(ctx, m.bytes, 1); err != nil {
 		return err
 	}
+	if err := m.quota.deps.Unpinned.CheckFailed(m.quota.namespace, m.bytes); err != nil {
+		return err
+	}
 	if m.nodes[at].uploaded = !m.copying; !m.quota.pins && !m.copying {
 		if err := m.quota.deps.Unpinned.Charge(m.quota.namespace, int64(len(data))); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/url"
+	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
@@ -28,6 +29,7 @@ type partLimiter struct {
 	cutOff  func(error)                        // receives the reason for ending the body early
 	parts   *multipart.Reader
 	archive *car.BlockReader // the current part, if it is a CAR
+	rest    *bufio.Reader    // the part that archive reads, until its end
 	checked bytes.Buffer     // consumed by the parser, not yet returned by Read
 	parsed  bool             // the parser has finished
 	body    *stickyReader
@@ -69,10 +71,16 @@ func (l *partLimiter) advance() error {
 	if l.archive != nil {
 		block, err := l.archive.Next()
 		if err != nil {
-			l.archive, l.parsed = nil, !errors.Is(err, io.EOF)
+			l.archive = nil
 			return nil
 		}
 		return l.admit(block.Cid(), block.RawData())
+	}
+	if l.rest != nil { // the node skips some parts, so those after a malformed one must be checked too
+		if _, err := l.rest.Discard(l.rest.Size()); err != nil {
+			l.rest = nil
+		}
+		return nil
 	}
 	part, err := l.parts.NextPart()
 	if l.parsed = err != nil; l.parsed {
@@ -93,8 +101,10 @@ func (l *partLimiter) openArchive(part *bufio.Reader) error {
 	if size, _ := binary.Uvarint(start); size > maxCARHeader {
 		return errors.New("the file is not a CAR, or its header is over 1MiB; send a CAR with fewer roots")
 	}
-	archive, err := car.NewBlockReader(part, car.WithTrustedCAR(true), car.MaxAllowedSectionSize(maxCARSection)) // the node verifies the blocks
-	l.archive, l.parsed = archive, err != nil
+	l.rest = part
+	if archive, err := car.NewBlockReader(part, car.WithTrustedCAR(true), car.MaxAllowedSectionSize(maxCARSection)); err == nil {
+		l.archive = archive // the node verifies the blocks
+	}
 	return nil
 }
 
@@ -121,7 +131,8 @@ const (
 	pinMemory = 2 << 10
 )
 
-// pinsBlocksKey marks the context of an upload whose blocks the proxy pins afterwards.
+// pinsBlocksKey marks the context of an upload whose blocks the proxy pins afterwards. Its value is an
+// *atomic.Uint64 that counts their bytes.
 type pinsBlocksKey struct{}
 
 // blockAccount charges the blocks of one upload to its namespace before the node gets them.
@@ -164,8 +175,13 @@ func (a *blockAccount) admit(ctx context.Context, c cid.Cid, data []byte) error 
 		return err
 	}
 	request.ChargeBody(heldBackFactor, 0)
-	if ctx.Value(pinsBlocksKey{}) != nil {
+	namespace, size := api.CallerOf(ctx).In(), uint64(min(len(data), maxBlockSize))
+	if stored, pins := ctx.Value(pinsBlocksKey{}).(*atomic.Uint64); pins {
+		if err := a.unpinned.CheckFailed(namespace, stored.Load()+size); err != nil {
+			return request.Refuse(err)
+		}
+		stored.Add(size)
 		return request.Hold(ctx, pinMemory)
 	}
-	return request.Refuse(a.unpinned.Charge(api.CallerOf(ctx).In(), int64(min(len(data), maxBlockSize))))
+	return request.Refuse(a.unpinned.Charge(namespace, int64(size)))
 }

@@ -92,7 +92,7 @@ type Deps struct {
 	Replacements Replacements
 	Node         http.Handler // the RPC API of this peer's IPFS node, under /api/v0
 	WebUI        http.Handler // serves paths outside /api/v0; nil means 404
-	// HoldOff blocks GC on this peer until release is called. It may be nil if GC never runs.
+	// HoldOff keeps GC from removing the blocks that Node stores, until release is called. It may be nil if GC never runs.
 	HoldOff func(ctx context.Context) (release func(), err error)
 	// RegisterMFS returns once the cluster has accepted a pin of the node's current MFS tree. If it is
 	// nil, MFS is not pinned.

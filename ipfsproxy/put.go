@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -45,25 +46,28 @@ func (v dagPutOutput) text() string { return v.enc.encode(v.Cid) + "\n" }
 // put stores blocks unpinned in the node and pins them in the cluster, preferring this peer because
 // it has them. It relays the node's response once they have enough complete copies.
 func (p *proxy) put(ctx context.Context, c *call, a *response) error {
-	rec, changes, err := p.storeAndPin(ctx, c)
+	var stored atomic.Uint64
+	rec, changes, err := p.storeAndPin(ctx, c, &stored)
 	if err != nil {
+		p.deps.Unpinned.ChargeFailed(ctx, stored.Load(), err)
 		return err
 	}
+	p.deps.Unpinned.ChargeFailed(ctx, stored.Load(), rec.err())
 	if err := p.await(ctx, changes, false, nil); err != nil {
 		return err
 	}
 	return a.relayPut(c, rec)
 }
 
-// storeAndPin blocks GC until the pins protect the stored blocks. It returns the node's response,
-// and pins nothing if that has an error status.
-func (p *proxy) storeAndPin(ctx context.Context, c *call) (*recorder, []pinChange, error) {
+// storeAndPin protects the blocks from GC until they are pinned, and adds their sizes to stored. It returns
+// the node's response, and pins nothing if that has an error status.
+func (p *proxy) storeAndPin(ctx context.Context, c *call, stored *atomic.Uint64) (*recorder, []pinChange, error) {
 	release, err := p.deps.HoldOff(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	defer release()
-	r := c.request.Clone(context.WithValue(ctx, pinsBlocksKey{}, true))
+	r := c.request.Clone(context.WithValue(ctx, pinsBlocksKey{}, stored))
 	c.values.Set("pin", "false")
 	c.values.Del("encoding")
 	c.values.Del("enc")

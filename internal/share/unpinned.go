@@ -21,6 +21,7 @@ type Unpinned struct {
 
 	mu       sync.Mutex
 	accounts map[string]unpinnedAccount
+	failed   map[string]unpinnedAccount // see ChargeFailed
 }
 
 type unpinnedAccount struct {
@@ -28,13 +29,19 @@ type unpinnedAccount struct {
 
 	// At the last charge:
 	at          time.Time
-	pinned      uint64 // the namespace's usage
+	pinned      uint64    // the namespace's usage
+	created     time.Time // of the namespace
 	collections uint64
+}
+
+// continues reports whether the bytes of old still count: no GC has run, and the namespace is the same one.
+func (a unpinnedAccount) continues(old unpinnedAccount) bool {
+	return a.collections == old.collections && a.created.Equal(old.created)
 }
 
 // NewUnpinned returns an empty ledger. collections returns the number of this peer's successful GC runs.
 func NewUnpinned(lookup func(name string) (api.Namespace, bool), collections func() uint64) *Unpinned {
-	return &Unpinned{lookup: lookup, collections: collections, accounts: map[string]unpinnedAccount{}}
+	return &Unpinned{lookup: lookup, collections: collections, accounts: map[string]unpinnedAccount{}, failed: map[string]unpinnedAccount{}}
 }
 
 // Charge counts bytes that are about to be stored without a pin, or fails with api.CodeOverQuota.
@@ -49,8 +56,8 @@ func (u *Unpinned) Charge(namespace string, bytes int64) error {
 	if !limited {
 		return nil
 	}
-	old, now := u.accounts[namespace], unpinnedAccount{at: time.Now(), pinned: n.Usage.Bytes, collections: u.collections()}
-	if old.collections == now.collections {
+	old, now := u.accounts[namespace], unpinnedAccount{at: time.Now(), pinned: n.Usage.Bytes, created: n.Created, collections: u.collections()}
+	if now.continues(old) {
 		drained := float64(n.Quota.MaxBytes) * now.at.Sub(old.at).Seconds() / unpinnedDrain.Seconds()
 		pinned := now.pinned - min(now.pinned, old.pinned) // clients store blocks first and then pin their root
 		now.bytes = max(0, old.bytes-drained-float64(pinned))

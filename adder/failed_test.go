@@ -1,0 +1,39 @@
+package adder
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+)
+
+func TestFailedUploadsCannotFillTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const quota = 2 << 20
+		w := newTenant(api.Quota{MaxBytes: quota}, api.NamespaceUsage{})
+		a, seed := w.adder(), uint64(0)
+		a.deps.Unpinned = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 })
+		add := func(what string, size int, want api.Code) {
+			t.Helper()
+			seed++
+			err := a.Add(actingIn(t, "acme"), parts(t, part{"x", bytes.NewReader(noise(seed, size))}), api.NewAddParams(),
+				func(api.AddedOutput) error { return nil })
+			if api.CodeOf(err) != want {
+				t.Fatalf("%s: got %v, want %q", what, err, want)
+			}
+		}
+		add("too large", quota+1, api.CodeOverQuota)
+		for range 5 {
+			add("after one failure", quota-4096, "")
+		}
+		for range 10 {
+			add("too large", quota+1, api.CodeOverQuota)
+		}
+		add("after many failures", quota-4096, api.CodeOverQuota)
+		time.Sleep(time.Hour)
+		add("an hour later", quota-4096, "")
+	})
+}
