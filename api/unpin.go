@@ -33,6 +33,9 @@ type UnpinPreview struct {
 	LastCopy *bool `json:"last_copy"`
 	// KeptBy is another pin whose DAG contains the content.
 	KeptBy *Cid `json:"kept_by,omitempty"`
+	// KeeperPending is true if the outcome is unknown because another pin covers the content but is unfinished,
+	// and a size limit may stop it. Only administrators get it.
+	KeeperPending bool `json:"keeper_pending,omitempty"`
 	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
 	OtherNamespaces []string `json:"other_namespaces,omitempty"`
 

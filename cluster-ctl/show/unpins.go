@@ -17,6 +17,8 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 		fmt.Fprint(w, " | protected")
 	}
 	switch {
+	case p.KeptBy != nil && *p.KeptBy == p.Pin.Cid:
+		fmt.Fprint(w, " | still pinned for other requests")
 	case p.KeptBy != nil:
 		fmt.Fprintf(w, " | still pinned as part of %s", p.KeptBy)
 	case p.LastCopy != nil && *p.LastCopy:
@@ -36,6 +38,7 @@ type Unpins struct {
 	removed       int // pins that would be removed
 	protected     int // pins that stay because they are protected
 	last, unsure  int // removed pins that lose, or may lose, their last copy
+	pending       int // removed pins whose content only an unfinished pin covers
 }
 
 // Add counts one pin. force overrides protection.
@@ -46,6 +49,8 @@ func (u *Unpins) Add(p api.UnpinPreview, force bool) {
 	}
 	u.removed++
 	switch {
+	case p.KeeperPending:
+		u.pending++
 	case p.LastCopy == nil:
 		u.unsure++
 	case *p.LastCopy:
@@ -60,7 +65,11 @@ func (u *Unpins) Text(w io.Writer) {
 		parts = append(parts, fmt.Sprintf("%d of them would lose the last copy at the next GC", u.last))
 	}
 	if u.unsure > 0 {
-		parts = append(parts, fmt.Sprintf("%d of them may lose the last copy (checking all other pins would take too long)", u.unsure))
+		parts = append(parts, fmt.Sprintf("%d of them may lose the last copy (not all other pins could be checked)", u.unsure))
+	}
+	if u.pending > 0 {
+		parts = append(parts, fmt.Sprintf("%d of them may lose the last copy (another pin covers the content, "+
+			"but is unfinished and may exceed its size limit)", u.pending))
 	}
 	if u.protected > 0 {
 		parts = append(parts, fmt.Sprintf("%d would stay because of protection (use --force to unpin)", u.protected))

@@ -97,7 +97,7 @@ func (s *Service) addKeepers(ctx context.Context, namespace string, p *api.Unpin
 			return err
 		}
 		if len(claims) > 0 && !slices.ContainsFunc(claims, func(c api.Claim) bool { return c.Options.Mode == api.ModeRecursive && !mayStop(c) }) {
-			p.KeptBy, p.LastCopy = nil, nil
+			p.KeptBy, p.LastCopy, p.KeeperPending = nil, nil, true
 		}
 	}
 	claims, err := s.pinset.ClaimsOn(p.Cid.Cid)
@@ -108,9 +108,9 @@ func (s *Service) addKeepers(ctx context.Context, namespace string, p *api.Unpin
 		switch {
 		case claim.Namespace == namespace || !claim.Options.Mode.Covers(p.Pin.Mode):
 		case !mayStop(claim):
-			p.LastCopy = new(false)
-		case p.LastCopy != nil && *p.LastCopy:
-			p.LastCopy = nil
+			p.LastCopy, p.KeeperPending = new(false), false
+		case p.LastCopy == nil || *p.LastCopy:
+			p.LastCopy, p.KeeperPending = nil, true
 		}
 	}
 	p.OtherNamespaces, err = s.otherNamespaces(ctx, namespace, p.Cid)
