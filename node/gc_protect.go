@@ -24,7 +24,8 @@ type fetchRoots struct {
 }
 
 // Lease protects the blocks written by PutBlocks from GC until LeaseLinger after release is called,
-// so that an add can write its blocks before their pin exists. It does not block GC.
+// so that an add can write its blocks before their pin exists. It does not block GC. It also protects the
+// blocks of the RPC commands block/put, dag/put and dag/import.
 func (n *Node) Lease(context.Context) (release func(), err error) {
 	if n.ops.current() == nil {
 		return nil, api.Errorf(api.CodeUnavailable, "start an add: the IPFS node is not open")

@@ -115,6 +115,9 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		}
 		defer release()
 	}
+	if call.Name == "block/put" || call.Name == "dag/put" || call.Name == "dag/import" {
+		ctx = context.WithValue(ctx, putKey{}, n)
+	}
 	ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 	defer end()
 	if ctx, err = meterCommand(n.withMembers(ctx, !storesNothing[call.Name]), call); err != nil {

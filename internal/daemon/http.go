@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/writeack"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
+	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 )
@@ -222,7 +223,7 @@ func (d *Daemon) openHandlers() {
 		Node:         d.node.RPC(),
 		Unpinned:     d.unpinned,
 		WebUI:        d.node.WebUI(),
-		HoldOff:      d.node.HoldOff,
+		HoldOff:      d.protectPuts,
 		Wall:         d.now,
 		RegisterMFS:  d.files.Register,
 		Replacements: service.Updates(),
@@ -231,4 +232,13 @@ func (d *Daemon) openHandlers() {
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
 	d.gateway.SetHandler(d.httpTraffic.Count(d.node.Gateway(d.blockSources().NewSession)))
+}
+
+// protectPuts keeps the blocks that the node's RPC API stores until release is called. Only the embedded node
+// can do so without delaying GC.
+func (d *Daemon) protectPuts(ctx context.Context) (release func(), err error) {
+	if embedded, ok := d.node.(*node.Node); ok {
+		return embedded.Lease(ctx)
+	}
+	return d.node.HoldOff(ctx)
 }

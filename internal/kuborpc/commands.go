@@ -84,9 +84,9 @@ var commands = map[string]command{
 	"pin/verify": toCluster(api.ScopeRead),
 	"repo/gc":    toCluster(api.ScopeAdmin),
 	"repo/stat":  toCluster(api.ScopeNode),
-	"block/put":  {by: Node, scopes: addScope, locks: true, classify: classifyPut},
-	"dag/put":    {by: Node, scopes: addScope, locks: true, classify: classifyPut},
-	"dag/import": {by: Node, scopes: addScope, locks: true, classify: classifyImport},
+	"block/put":  {by: Node, scopes: addScope, classify: classifyPut},
+	"dag/put":    {by: Node, scopes: addScope, classify: classifyPut},
+	"dag/import": {by: Node, scopes: addScope, classify: classifyImport},
 
 	// Content.
 	"block":                    group,

@@ -5,6 +5,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -80,6 +82,46 @@ func TestSharedCIDAsAdministrator(t *testing.T) {
 	one.wantCtl("pin rm --dry-run --namespace cy CID", "loses its last copy.*smaller depth.*: bob")
 	one.send("rest POST /add?cid-version=1&wrap-with-directory=true&namespace=ann FILE")
 	one.wantCtl("pin rm --dry-run --namespace cy CID", "still pinned as part of")
+	collectDuringPut(t, p)
+
+	absent := newOneCID(p, "never added")
+	absent.send("rest POST /pins/CID?namespace=ann")
+	absent.send("rest POST /pins/CID?namespace=bob&max-size=100")
+	absent.wantCtl("pin rm --dry-run --namespace ann CID", `may lose the last copy \(another pin .* size limit\)`)
+}
+
+// collectDuringPut runs GC while a tenant's 'block put --pin' has stored one block and waits for more.
+func collectDuringPut(t *testing.T, p *testPeer) {
+	const part = "--end\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n"
+	first := newOneCID(p, "the first block")
+	newOneCID(p, "garbage").send("proxy POST /api/v0/block/put FILE")
+	body, client := io.Pipe()
+	defer client.Close()
+	done := make(chan error, 1)
+	go func() {
+		start := strings.NewReader(part + first.content + "\r\n" + part + strings.Repeat("x", 64<<10))
+		response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/block/put?pin=true&namespace=ann", p.ports.proxy),
+			"multipart/form-data; boundary=end", io.MultiReader(start, body))
+		if err == nil {
+			err = response.Body.Close()
+		}
+		done <- err
+	}()
+	const stat = "proxy POST /api/v0/block/stat?offline=true&arg=CID"
+	eventually(t, 20*time.Second, "the first block", func(context.Context) error {
+		if got := first.send(stat); got.status != http.StatusOK {
+			return fmt.Errorf("block stat: %s", got.body)
+		}
+		return nil
+	})
+	p.mustCtl(30*time.Second, "ipfs", "gc")
+	first.wantBody(stat, `"Size":15`)
+	fmt.Fprint(client, "\r\n--end--\r\n")
+	client.Close()
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	first.wantCtl("status --namespace ann CID", ": PINNED")
 }
 
 // A pin over quota leaves the cluster healthy, and its remedy lists it. The same failure in the default
