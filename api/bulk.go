@@ -38,6 +38,8 @@ type BulkLine struct {
 	Unpin   bool       `codec:",omitempty"`
 	Force   bool       `codec:",omitempty"` // apply the line even if the pin is protected
 	Options PinOptions `codec:",omitempty"`
+	// Claim, if set, restricts an unpin to one Pinning Service API request; see RequestKey.
+	Claim *string `codec:",omitempty"`
 	// Import is set if the pin comes from an export. It is not part of the JSON form.
 	Import *Import `codec:",omitempty"`
 	// Revision, if not 0, restricts an unpin to this revision of the pin. It is not part of the JSON form.
@@ -224,9 +226,10 @@ func ParseBulkText(text string, unpin bool, options PinOptions) (BulkLine, error
 	return line, line.setTarget(text)
 }
 
-// setTarget sets Cid or Path from text.
+// setTarget sets Cid and Claim, or Path, from text.
 func (l *BulkLine) setTarget(text string) (err error) {
 	l.Cid, l.Path, err = ParsePath(text)
+	l.Claim = RequestKey(text)
 	return err
 }
 
@@ -237,6 +240,8 @@ func (l BulkLine) MarshalJSON() ([]byte, error) { return l.AppendJSON(nil) }
 func (l *BulkLine) AppendJSON(to []byte) ([]byte, error) {
 	w := objectWriter{buf: append(to, '{')}
 	switch subject := l.Path; {
+	case l.Unpin && l.Claim != nil:
+		w.put("unpin", ClaimID{Cid: l.Cid, Key: *l.Claim}.String(), true)
 	case l.Unpin && l.Cid.Defined():
 		w.put("unpin", l.Cid, true)
 	case l.Unpin:

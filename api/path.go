@@ -13,7 +13,7 @@ type Path string
 // /ipfs/, /ipns/ or /ipld/, or a URI such as ipfs://CID. It returns a CID if no resolution is
 // needed, and a Path otherwise. Errors have code invalid.
 //
-// The requestid of a Pinning Service API request stands for its CID.
+// The requestid of a Pinning Service API request stands for its CID. An unpin must also use RequestKey.
 //
 // As in Kubo, ".", ".." and repeated slashes are cleaned, and all other characters, including
 // percent signs, are literal.

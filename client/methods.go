@@ -76,11 +76,14 @@ type UnpinOptions struct {
 	Confirm string // the token (api.Error.Confirm) from an error with api.CodeUnconfirmed
 }
 
-// UnpinPath is like Unpin for any input of api.ParsePath.
+// UnpinPath is like Unpin for any input of api.ParsePath. A requestid removes only that request.
 func (c *Client) UnpinPath(ctx context.Context, path string, o UnpinOptions) (api.PinResult, error) {
 	at, err := pinURLPath(path)
 	if err != nil {
 		return api.PinResult{}, err
+	}
+	if key := api.RequestKey(path); key != nil {
+		at += "." + *key
 	}
 	q := url.Values{}
 	setBool(q, "force", o.Force)

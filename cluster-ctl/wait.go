@@ -87,6 +87,9 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 		return err
 	}
 	p.warn(result.Warning)
+	if until == api.StatusUnpinned && result.Warning != "" { // something else keeps the CID pinned
+		wait.wait = false
+	}
 	return p.afterChange(c.Context, result.Pin, wait)
 }
 

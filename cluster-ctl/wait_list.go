@@ -47,9 +47,9 @@ func (w *listWait) add(pin api.Pin) {
 	}
 }
 
-// addResult adds the pin of a line that succeeded.
+// addResult adds the pin of a line that succeeded. An unpin with a warning leaves its CID pinned.
 func (w *listWait) addResult(result client.BulkResult) error {
-	if w == nil || result.Err != nil {
+	if w == nil || result.Err != nil || w.options.target == api.StatusUnpinned && result.Warning() != "" {
 		return nil
 	}
 	pin, err := result.Pin()

@@ -153,13 +153,14 @@ func (p *proxy) pinRm(ctx context.Context, c *call, a *response) error {
 				return fmt.Errorf("%s is pinned recursively", found)
 			}
 		}
-		_, err = p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: found})
+		result, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: found, Claim: api.RequestKey(arg)})
 		if errors.Is(err, api.ErrNotFound) {
 			return errNotPinned
 		}
 		if err != nil {
 			return err
 		}
+		httproute.Warn(a.w.Header(), result.Warning)
 		out.Pins = append(out.Pins, enc.encode(found.Cid))
 	}
 	return a.emitOnce(out)
@@ -198,7 +199,7 @@ func (p *proxy) pinUpdate(ctx context.Context, c *call, a *response) error {
 		return err
 	}
 	if !from.Equals(to.Cid) {
-		if err := p.replace(ctx, pin, to, c.flag("unpin", true)); err != nil {
+		if err := p.replace(ctx, pin, api.RequestKey(c.args[0]), to, c.flag("unpin", true)); err != nil {
 			return err
 		}
 	}
@@ -210,8 +211,8 @@ func (p *proxy) pinUpdate(ctx context.Context, c *call, a *response) error {
 const replaceTimeout = 10 * time.Second
 
 // replace pins the CID to with the options of the pin old and, if unpin is set, removes old once
-// the new pin is stored.
-func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool) error {
+// the new pin is stored. With claim, it removes only that request for old.
+func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.Cid, unpin bool) error {
 	if old.Protect && unpin { // checked before anything changes
 		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; use unpin=false to keep both pins", old.Cid)
 	}
@@ -226,8 +227,8 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, to api.Cid, unpin bool
 	if p.quickPins {
 		timeout = 0
 	}
-	if old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
-		return p.replaceClaims(ctx, old, change, timeout)
+	if claim != nil || old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
+		return p.replaceClaims(ctx, old, claim, change, timeout)
 	}
 	old = p.deps.Replacements.Begin(ctx, old, to)
 	if err := p.await(ctx, []pinChange{change}, true, nil); err != nil {
@@ -246,7 +247,7 @@ const removalPollInterval = 50 * time.Millisecond
 // replaceClaims finishes 'pin update' for pins stored per namespace (api.Claim): the leader removes
 // the caller's old pin once the new one is complete. It waits up to timeout for that, because
 // clients expect the old pin to be gone.
-func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, next pinChange, timeout time.Duration) error {
+func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, claim *string, next pinChange, timeout time.Duration) error {
 	if err := p.await(ctx, []pinChange{next}, true, nil); err != nil {
 		return err
 	}
@@ -254,9 +255,12 @@ func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, next pinChang
 	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.Timestamp.Equal(before.Timestamp) {
 		return nil // the old CID was pinned again while the new one was fetched, so it stays
 	}
-	_, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, After: &api.ClaimID{Cid: next.pin.Cid}})
-	if err != nil && !errors.Is(err, api.ErrNotFound) {
+	result, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, Claim: claim, After: &api.ClaimID{Cid: next.pin.Cid}})
+	if err != nil && (claim != nil || !errors.Is(err, api.ErrNotFound)) {
 		return fmt.Errorf("%s is pinned, but %s could not be unpinned: %w", next.pin.Cid, old, err)
+	}
+	if claim != nil && result.Warning != "" { // other requests keep the old CID
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -52,12 +52,13 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
+	claim := api.RequestKey(pinTarget(r))
 	if dry {
 		s.refresh(w, r)
-		s.previewUnpin(w, r, c)
+		s.previewUnpin(w, r, api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true})
 		return
 	}
-	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, RequestID: id, Force: force, Confirm: confirm})
+	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, RequestID: id, Force: force, Confirm: confirm})
 	if api.CodeOf(err) == api.CodeNotFound {
 		s.hintOtherForm(w, r, c)
 	}
@@ -69,8 +70,8 @@ func (s *server) confirmUnpins(w http.ResponseWriter, r *http.Request) {
 	s.respond(w, r, confirmed, err)
 }
 
-func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, c api.Cid) {
-	for preview := range s.service.PreviewUnpins(r.Context(), slices.Values([]api.BulkLine{{Line: 1, Cid: c, Unpin: true}})) {
+func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, line api.BulkLine) {
+	for preview := range s.service.PreviewUnpins(r.Context(), slices.Values([]api.BulkLine{line})) {
 		if preview.Err != nil {
 			s.fail(w, r, notPinned(preview.Err))
 			return
@@ -81,13 +82,17 @@ func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, c api.Cid)
 	s.fail(w, r, api.Errorf(api.CodeUnavailable, "the request ended before the dry run finished: %w", context.Cause(r.Context())))
 }
 
+// pinTarget returns the CID, requestid or content path that follows /pins in the request path.
+func pinTarget(r *http.Request) string {
+	if space := pathVar(r, "space"); space != "" {
+		return "/" + space + "/" + pathVar(r, "path")
+	}
+	return pathVar(r, "cid")
+}
+
 // resolve returns the CID that the request path names after /pins/, resolving a content path if needed.
 func (s *server) resolve(r *http.Request) (api.Cid, error) {
-	text := pathVar(r, "cid")
-	if space := pathVar(r, "space"); space != "" {
-		text = "/" + space + "/" + pathVar(r, "path")
-	}
-	c, path, err := api.ParsePath(text)
+	c, path, err := api.ParsePath(pinTarget(r))
 	if err != nil || path == "" {
 		return c, err
 	}

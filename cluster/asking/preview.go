@@ -1,8 +1,10 @@
 package asking
 
 import (
+	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -123,7 +125,12 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			p.Err = api.Errorf(api.CodeNotFound, "%s is not pinned", p.Cid)
 		default:
 			p.Pin, p.Protected = pins[k], pins[k].Protect
-			sought, places = append(sought, p.Cid), append(places, i)
+			if key := lines[i].Claim; key != nil {
+				p.Err = api.AsError(c.restrictToClaim(p, namespace, *key))
+			}
+			if p.Err == nil && p.LastCopy == nil {
+				sought, places = append(sought, p.Cid), append(places, i)
+			}
 		}
 	}
 	if len(sought) == 0 || searchCtx.Err() != nil {
@@ -141,4 +148,22 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 		}
 	}
 	return out
+}
+
+// restrictToClaim turns the preview of unpinning a CID into that of removing one claim on it.
+func (c *Previews) restrictToClaim(p *api.UnpinPreview, namespace, key string) error {
+	claims, err := c.state.ClaimsOf(cmp.Or(namespace, api.DefaultNamespace), p.Cid.Cid)
+	if err != nil {
+		return err
+	}
+	claims = slices.DeleteFunc(claims, func(claim api.Claim) bool { return claim.ReplacedBy.Defined() })
+	at := slices.IndexFunc(claims, func(claim api.Claim) bool { return claim.ID.Key == key })
+	if at < 0 {
+		return api.Errorf(api.CodeNotFound, "there is no pin request %s", api.ClaimID{Cid: p.Cid, Key: key})
+	}
+	p.Pin.PinOptions, p.Protected = claims[at].Options, claims[at].Options.Protect
+	if slices.ContainsFunc(claims, func(other api.Claim) bool { return other.ID.Key != key && other.Options.Mode.Covers(p.Pin.Mode) }) {
+		p.KeptBy, p.LastCopy = new(p.Cid), new(false)
+	}
+	return nil
 }

@@ -258,15 +258,18 @@ func (b *bulk) awaitConflicts(chunk *bulkChunk) {
 // run sends the chunk to the leader and stores its results.
 func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 	defer close(k.done)
-	valid := k.lines[:0]         // valid lines
-	var refused []api.BulkResult // results of invalid lines
-	var places []int             // their indexes in the chunk
+	valid := k.lines[:0]        // lines to send together
+	var others []api.BulkResult // results of the other lines
+	var places []int            // their indexes in the chunk
 	for i, line := range k.lines {
-		if line.Err != nil {
-			refused, places = append(refused, api.BulkResult{Line: line.Line, Cid: line.Cid, Err: line.Err}), append(places, i)
-			continue
+		switch {
+		case line.Err != nil:
+			others, places = append(others, api.BulkResult{Line: line.Line, Cid: line.Cid, Err: line.Err}), append(places, i)
+		case line.Unpin && line.Claim != nil:
+			others, places = append(others, c.unpinRequest(ctx, line)), append(places, i)
+		default:
+			valid = append(valid, line)
 		}
-		valid = append(valid, line)
 	}
 	k.lines = nil
 	if len(valid) > 0 {
@@ -279,8 +282,16 @@ func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 		}
 	}
 	for i, place := range places {
-		k.results = slices.Insert(k.results, place, refused[i])
+		k.results = slices.Insert(k.results, place, others[i])
 	}
+}
+
+// unpinRequest applies a line that removes one claim. It is not sent in a chunk, because a leader of an
+// earlier release would ignore the key there and remove all of the namespace's claims.
+func (c *Pins) unpinRequest(ctx context.Context, line api.BulkLine) api.BulkResult {
+	result, err := c.Unpin(ctx, api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
+		Revision: line.Revision, Confirm: line.Confirm})
+	return api.BulkResult{Line: line.Line, Cid: line.Cid, Pin: result.Pin, Index: result.Index, Warning: result.Warning, Err: api.AsError(err)}
 }
 
 // markUnknown turns the rejections in a resent chunk into unknown_outcome, because the earlier

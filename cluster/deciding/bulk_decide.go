@@ -188,7 +188,7 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 	case line.Unpin && line.Revision != 0 && line.Revision != current.Revision:
 		return nil, false, agreement.ErrNothingToDo
 	case line.Unpin:
-		cmd, err = d.c.planUnpin(api.UnpinRequest{Cid: line.Cid, RequestID: line.RequestID, Force: line.Force,
+		cmd, err = d.c.planUnpin(api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
 			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, &d.counted[i])
 		return cmd, false, err
 	case isPlain(d.by, "", current) && (line.Import == nil || line.Import.Claim == nil):

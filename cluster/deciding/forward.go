@@ -123,6 +123,7 @@ func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, 
 	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.Unpin, c.remote.Unpin, api.CodeNotFound)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
+		result.Warning = c.stillPinned(ctx, &req)
 	}
 	return result, err
 }

@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,6 +86,33 @@ func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) 
 	}
 	return fmt.Sprintf("The pin of %s %s. Earlier requests keep their own options, and the Pinning Service API lists them.",
 		req.Cid, strings.Join(changes, " and "))
+}
+
+// stillPinned says why the CID of a request that was removed or replaced stays pinned in the caller's
+// namespace. It returns "" if nothing else is known to keep it.
+func (c *Pins) stillPinned(ctx context.Context, req *api.UnpinRequest) string {
+	if req.Claim == nil || req.Revision != 0 {
+		return ""
+	}
+	c.agreement.CatchUp(ctx)
+	gone := api.ClaimID{Cid: req.Cid, Key: *req.Claim}
+	all, err := c.decider.deps.State.ClaimsOf(req.By.In(), req.Cid.Cid)
+	others := slices.DeleteFunc(all, func(c api.Claim) bool { return c.ID == gone })
+	active := slices.DeleteFunc(slices.Clone(others), isReplaced)
+	switch {
+	case err != nil || len(others) == 0:
+		return ""
+	case len(active) == 0:
+		return fmt.Sprintf("%s stays pinned until the cluster has removed a request that was replaced", gone.Cid)
+	case slices.ContainsFunc(active, func(c api.Claim) bool { return c.Options.Protect }):
+		return fmt.Sprintf("%s stays pinned because it is protected; 'cluster-ctl pin rm --force CID' unpins it", gone.Cid)
+	}
+	return fmt.Sprintf("%s stays pinned for other requests or uploads (%d, such as the requestid %s); "+
+		"delete those too, or use 'cluster-ctl pin rm CID'", gone.Cid, len(active), active[0].ID)
+}
+
+func isReplaced(claim api.Claim) bool {
+	return claim.ReplacedBy.Defined() || claim.Options.Metadata[api.MetaReplacedBy] != ""
 }
 
 // overridden describes the options of got that differ from those that asked sets.

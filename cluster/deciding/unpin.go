@@ -73,6 +73,10 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
+	if req.Claim != nil && req.After == nil && req.Revision == 0 && len(selected) > 0 && selected[0].ID.IsRequest() && isReplaced(selected[0]) {
+		// It keeps the old content until the new one is complete.
+		return nil, api.Errorf(api.CodeNotFound, "pin request %s was replaced", selected[0].ID)
+	}
 	if len(selected) > 0 {
 		protected := slices.ContainsFunc(selected, func(claim api.Claim) bool { return claim.Options.Protect })
 		if err := c.admitUnpin(req, set.Pin.Revision, protected, len(selected) == len(own), now, counted); err != nil {

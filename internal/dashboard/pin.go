@@ -27,7 +27,8 @@ func (h pinHeader) view(template string) view {
 	return view{Template: template, Title: cmp.Or(clip(h.Pin.Name), shorten(h.Pin.Cid.String())), Section: "pins", Address: h.URL(h.Tab)}
 }
 
-func (v *request) cid() (api.Cid, error) { return api.ParseCid(v.r.PathValue("cid")) }
+// cid returns the CID in the URL. It refuses a requestid, because the pages act on all requests for a CID.
+func (v *request) cid() (api.Cid, error) { return api.DecodeCid(v.r.PathValue("cid")) }
 
 // findPin returns the pin that the URL names.
 func (v *request) findPin(ctx context.Context, tab string) (pinHeader, error) {

@@ -24,7 +24,7 @@ func (s *Service) Allocate(ctx context.Context, options api.PinOptions) (api.Pla
 // Unpin unpins a CID in the caller's namespace. The content stays if another namespace pins it.
 func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
 	result, err := s.cluster.Unpin(ctx, req)
-	if err == nil && result.Pin.Claimed {
+	if err == nil && result.Pin.Claimed && result.Warning == "" {
 		if others := s.pinnedElsewhere(ctx, req.Cid); others != "" {
 			result.Warning = req.Cid.String() + " stays in the cluster, because " + others
 		}

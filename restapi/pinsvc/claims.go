@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -93,33 +92,16 @@ func (s *server) removeClaim(w http.ResponseWriter, r *http.Request) {
 	if err == nil && claim.ID.Key == "" && !claim.Options.Protect {
 		err = s.discardReplaced(r.Context(), claim.ID.Cid)
 	}
+	var removed api.PinResult
 	if err == nil {
-		_, err = s.service.Unpin(r.Context(), api.UnpinRequest{Cid: claim.ID.Cid, Claim: &claim.ID.Key, RequestID: id})
+		removed, err = s.service.Unpin(r.Context(), api.UnpinRequest{Cid: claim.ID.Cid, Claim: &claim.ID.Key, RequestID: id})
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	route.Warn(w.Header(), s.stillPinned(r.Context(), claim.ID))
+	route.Warn(w.Header(), removed.Warning)
 	w.WriteHeader(http.StatusAccepted)
-}
-
-// stillPinned says why the CID of a request that was removed or replaced stays pinned in the caller's
-// namespace. It returns "" if nothing else is known to keep it.
-func (s *server) stillPinned(ctx context.Context, gone api.ClaimID) string {
-	claims, err := s.claims.ClaimsOn(ctx, gone.Cid)
-	others := slices.DeleteFunc(claims, func(c api.Claim) bool { return c.ID == gone })
-	claims = slices.DeleteFunc(slices.Clone(others), isReplaced)
-	switch {
-	case err != nil || len(others) == 0:
-		return ""
-	case len(claims) == 0:
-		return fmt.Sprintf("%s stays pinned until the cluster has removed a request that was replaced", gone.Cid)
-	case slices.ContainsFunc(claims, func(c api.Claim) bool { return c.Options.Protect }):
-		return fmt.Sprintf("%s stays pinned because it is protected; 'cluster-ctl pin rm --force' unpins it", gone.Cid)
-	}
-	return fmt.Sprintf("%s stays pinned for other requests or uploads (%d, such as the requestid %s); "+
-		"delete those too, or use 'cluster-ctl pin rm'", gone.Cid, len(claims), claims[0].ID)
 }
 
 // replaceClaim serves a replace request: it writes the new claim and marks the old one as replaced.
@@ -164,7 +146,7 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 	}
 	// Force is safe: the old request is protected here only if the new one has the same CID and has
 	// inherited the protection.
-	_, err = s.service.Unpin(ctx, api.UnpinRequest{Cid: old.ID.Cid, Claim: &old.ID.Key, After: &nextID, Force: old.Options.Protect,
+	replaced, err := s.service.Unpin(ctx, api.UnpinRequest{Cid: old.ID.Cid, Claim: &old.ID.Key, After: &nextID, Force: old.Options.Protect,
 		RequestID: id + "/unpin"})
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
 		e := api.AsError(err)
@@ -172,7 +154,7 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if old.ID.Cid != nextID.Cid {
-		route.Warn(w.Header(), s.stillPinned(ctx, old.ID))
+		route.Warn(w.Header(), replaced.Warning)
 	}
 	if claims, _ := s.claims.ClaimsOn(ctx, nextID.Cid); slices.ContainsFunc(claims, func(c api.Claim) bool { return c.ID != nextID && !isReplaced(c) }) {
 		route.Warn(w.Header(), result.Warning) // otherwise it is about the request that was just replaced

@@ -73,7 +73,7 @@ func TestOrdinaryInput(t *testing.T) {
 	peers := newCluster(t, 3, nil).peers
 	for name, test := range map[string]func(inputCluster){"links": linkArguments, "unrelated blocks": unrelatedBlocks,
 		"split CAR": splitCAR, "split import": splitImport, "repeated blocks": repeatedBlocks, "list": foreignList,
-		"token": tokenWithCRLF, "modes": storedModes} {
+		"token": tokenWithCRLF, "modes": storedModes, "requestid": unpinByRequestID} {
 		t.Run(name, func(t *testing.T) { test(inputCluster{t, peers, t.TempDir()}) })
 	}
 }

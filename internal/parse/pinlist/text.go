@@ -54,7 +54,7 @@ func (r *Reader) takeReference(line int, text string) bool {
 	if err != nil || path != "" && (strings.Contains(text, "\t") || !utf8.ValidString(text)) {
 		return false
 	}
-	r.queue(Record{Line: line, Bare: true, pin: api.BulkLine{Cid: id, Path: path}})
+	r.queue(Record{Line: line, Bare: true, pin: api.BulkLine{Cid: id, Path: path, Claim: api.RequestKey(text)}})
 	return true
 }
 
