@@ -35,7 +35,7 @@ type AddParams struct {
 	// pins each root. Otherwise the upload must be one CAR with one root.
 	ManyRoots bool
 	// Partial allows an upload in car format to be one part of a larger DAG. It may then have no root.
-	// A root with missing blocks is pinned, and is complete once they arrive. POST /add always sets it.
+	// A root with missing blocks is pinned, and is complete once they arrive.
 	Partial   bool
 	RequestID string
 	// ExpireIn is the lifetime of the pin, counted from the end of the upload, which can be long after

@@ -14,7 +14,8 @@ import (
 func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, params api.AddParams,
 	emit func(api.AddedOutput) error) error {
 	k := call{method: http.MethodPost, path: "/add", query: addQuery(params),
-		upload: &upload{r: body}, contentType: contentType}
+		upload: &upload{r: body}, contentType: contentType, optional: []string{"partial"}} // an older peer refuses only a CAR that is a part
+	setBool(k.query, "partial", params.Partial)
 	if !params.StreamChannels {
 		return c.addBuffered(ctx, k, emit)
 	}

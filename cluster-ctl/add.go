@@ -71,6 +71,7 @@ func addFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "no-stream", Usage: "print all results at the end; with --enc json, as one array"},
 		&cli.BoolFlag{Name: "local", Usage: "upload the blocks to one holder only, preferably the contacted peer; the other holders fetch them"},
 		&cli.BoolFlag{Name: "no-pin", Usage: "store the blocks without pinning them; the next garbage collection can delete them"},
+		&cli.BoolFlag{Name: "complete", Usage: "refuse a CAR that lacks blocks or a root, instead of adding it as one part of a split CAR"},
 		&cli.BoolFlag{Name: "resume", Usage: "upload one large file so that it continues after a broken connection, or when the command is run again"},
 		&cli.BoolFlag{Name: "wait", Usage: "wait until the pin has its minimum number of replicas"},
 		waitTimeoutFlag(),
@@ -103,6 +104,7 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 	}
 	params, err := p.dagParams(c)
 	params.Local, params.NoPin = c.Bool("local"), c.Bool("no-pin")
+	params.Partial = params.Format == "car" && !c.Bool("complete")
 	params.StreamChannels = !c.Bool("no-stream")
 	return params, err
 }

@@ -13,6 +13,9 @@ import (
 
 func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	params := q.addParams(s.now())
+	// Clients of IPFS Cluster send the parts of a split CAR unannounced. Ours, which ask for an end mark,
+	// take success to mean that the content is complete.
+	params.Partial = q.boolean("partial", r.Header.Get(headerEnd) == "") && params.Format == "car"
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -22,7 +25,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
-	params.RequestID, params.Partial = id, params.Format == "car"
+	params.RequestID = id
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
@@ -45,6 +48,9 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 		h.Set("Cache-Control", "no-cache")
 	}
 	out.end(s.adder.Add(r.Context(), body, params, func(item api.AddedOutput) error {
+		if item.Missing != nil && !params.Partial { // only with no-pin
+			return api.Errorf(api.CodeInvalid, "%s, with partial=true", item.Warning)
+		}
 		return writeItem(out, item, func(e *encoder, item api.AddedOutput) { e.value(item) })
 	}))
 }

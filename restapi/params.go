@@ -81,5 +81,8 @@ var addParams = []route.Param{
 	{Name: "nocopy", Kind: route.Bool, Description: "not supported; must be false"},
 }
 
+var partialParam = route.Param{Name: "partial", Kind: route.Bool,
+	Description: "accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has the header `X-Stream-End`"}
+
 var omitRemoteParam = route.Param{Name: "omit-remote", Kind: route.Bool,
 	Description: "leave the peers with status `remote` out of `peer_map`, which may then be empty; in a listing, `filter` takes precedence"}

@@ -204,7 +204,7 @@ func (s *server) pinOperations() []operation {
 		op("POST", "/add", s.add, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace,
 			Summary: "Adds files and pins them. Each file and directory is reported when it is complete, the root last.",
-			Params:  addParams, Sets: []route.Set{pinParams},
+			Params:  append([]route.Param{partialParam}, addParams...), Sets: []route.Set{pinParams},
 			Body: &route.Body{Media: "multipart/form-data", Description: "one part per file and directory, with its path as the file name",
 				Example: "-F file=@hello.txt"},
 			Responses: []any{api.AddedOutput{}, []api.AddedOutput{}}, Stream: true,

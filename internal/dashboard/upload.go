@@ -181,7 +181,7 @@ func (u *uploadReader) addParams() (params api.AddParams, err error) {
 	}
 	params.Name = cmp.Or(params.Name, u.root())
 	if u.fields.Has("car") && u.path == u.root() && u.file.FormName() != directoryField && strings.HasSuffix(strings.ToLower(u.path), ".car") {
-		params.Format = "car"
+		params.Format, params.Partial = "car", true
 	}
 	return params, nil
 }

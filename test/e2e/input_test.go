@@ -99,6 +99,7 @@ func unrelatedBlocks(c inputCluster) {
 
 func splitCAR(c inputCluster) {
 	add := " --token " + c.customer("split") + " add --format car "
+	c.says("! ctl0"+add+`--complete "$DATA/split-1.car"`, "nothing was pinned")
 	if out := c.says("ctl0"+add+`"$DATA/split-1.car"`, "incomplete"); strings.Contains(out, "complete cop") {
 		c.Errorf("after the first part: %s", out)
 	}

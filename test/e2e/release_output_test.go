@@ -77,4 +77,13 @@ func TestReleasePipedOutput(t *testing.T) {
 	compare(claimsRelease, pipedOutput(t, peers[claimsRelease], releaseProgram(t, claimsRelease, "cluster-ctl")), current, rewordedByPeer)
 	compare(lastRelease, older, current, slices.Concat(rewordedCommands, rewordedByPeer))
 	compare("the client of "+lastRelease, older, pipedOutput(t, peers[""], olderCtl), rewordedByPeer)
+
+	// Released clients do not read the field that marks a CAR as incomplete.
+	for release, flag := range map[string]string{lastRelease: "--no-pin", claimsRelease: "-Q"} {
+		out, err := exec.CommandContext(t.Context(), releaseProgram(t, release, "cluster-ctl"), "--host", loopback(peers[""].ports.rest),
+			"add", "--format", "car", flag, "testdata/input/split-1.car").CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "incomplete") {
+			t.Errorf("the client of %s added an incomplete CAR: %v\n%s", release, err, out)
+		}
+	}
 }
