@@ -139,7 +139,8 @@ func (d *dashboard) public(pattern string, serve handler) {
 // protected adds a route whose requests are served only if Sessions admits them.
 func (d *dashboard) protected(pattern string, serve handler) {
 	admitted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := d.newRequest(w, r.WithContext(withAdmission(r.Context(), r.RemoteAddr)))
+		v := d.newRequest(w, r)
+		v.r = r.WithContext(withAdmission(r.Context(), admission{r.RemoteAddr, &v.warnings}))
 		v.admitted, v.caller = true, api.CallerOf(r.Context())
 		v.run(serve)
 	})

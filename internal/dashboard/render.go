@@ -37,6 +37,7 @@ type frame struct {
 	Theme     string
 	Here      string // URL to return to after changing the theme or logging in
 	Notice    string
+	Warnings  []string   // from the API
 	Problem   *api.Error // why the submitted form failed
 	Query     url.Values
 	Submitted url.Values // the form that failed
@@ -63,7 +64,7 @@ func render[T any](v *request, how view, data T) error {
 }
 
 func renderWithStatus[T any](v *request, status int, how view, data T) error {
-	f := frame{view: how, Admitted: v.admitted, Caller: v.caller, LoggedIn: v.Sessions.Present(v.r), Menu: v.menu(),
+	f := frame{view: how, Admitted: v.admitted, Caller: v.caller, LoggedIn: v.Sessions.Present(v.r), Menu: v.menu(), Warnings: v.warnings.list(),
 		Assets: v.assets().version, Theme: v.theme(), Here: v.here(), Notice: noticeText(v.query.Get("done")), Problem: v.problem, Query: v.query}
 	if v.admitted {
 		f.PeerName, f.Version = v.PeerName, v.Version

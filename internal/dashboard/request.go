@@ -36,6 +36,7 @@ type request struct {
 	admitted bool       // Sessions has identified the caller
 	caller   api.Caller // valid if admitted
 	problem  *api.Error // why the submitted form failed
+	warnings warnings
 	deadline time.Time
 }
 
@@ -94,7 +95,11 @@ func form(action, page handler) handler {
 }
 
 // redirect sends the browser to a page, which then shows the notice with the given key, if any.
+// After a warning it shows that and a link instead, because anyone could put text in a URL or a cookie.
 func (v *request) redirect(to, notice string) error {
+	if len(v.warnings.list()) > 0 {
+		return render(v, view{Template: "warned", Title: "Done, with a warning", Address: to}, noticeText(notice))
+	}
 	if notice != "" {
 		to = withParams(to, "done", notice)
 	}

@@ -16,9 +16,15 @@ const apiURL = "http://localhost"
 
 type admissionKey struct{}
 
+// admission ties calls to the API to the request of a browser.
+type admission struct {
+	remoteAddr string
+	warnings   *warnings
+}
+
 // withAdmission marks a context whose caller Sessions has identified.
-func withAdmission(ctx context.Context, remoteAddr string) context.Context {
-	return context.WithValue(ctx, admissionKey{}, remoteAddr)
+func withAdmission(ctx context.Context, a admission) context.Context {
+	return context.WithValue(ctx, admissionKey{}, a)
 }
 
 // transport is an http.RoundTripper that calls a handler in this process and streams its response.
@@ -29,7 +35,7 @@ type transport struct {
 
 // RoundTrip refuses a context without admission, because the API gives a missing caller full rights.
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	remoteAddr, admitted := r.Context().Value(admissionKey{}).(string)
+	browser, admitted := r.Context().Value(admissionKey{}).(admission)
 	if !admitted {
 		return nil, errors.New("the request has no authenticated caller")
 	}
@@ -37,7 +43,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	reader, writer := io.Pipe()
 	out := &pipeWriter{header: http.Header{}, body: writer, begun: make(chan struct{})}
 	in := r.Clone(ctx)
-	in.RemoteAddr, in.RequestURI, in.Body = remoteAddr, r.URL.RequestURI(), http.NoBody
+	in.RemoteAddr, in.RequestURI, in.Body = browser.remoteAddr, r.URL.RequestURI(), http.NoBody
 	if r.Body != nil && r.Body != http.NoBody {
 		in.Body, in.ContentLength = requestBody{r.Body, out}, -1
 	}
@@ -54,6 +60,9 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := responseBody{reader, cancel, done}
 	if ctx.Err() != nil {
 		return nil, errors.Join(context.Cause(ctx), body.Close())
+	}
+	if !out.failed.Load() {
+		browser.warnings.add(out.sent)
 	}
 	return &http.Response{StatusCode: out.status, Status: http.StatusText(out.status), Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: out.sent, ContentLength: -1, Request: r, Body: body}, nil

@@ -22,9 +22,15 @@ const maxUploadResults = 100
 
 type uploadData struct {
 	Namespaces namespaceChoice
-	Added      []pinRow
+	Added      []uploadedPin
 	Unlisted   uint64 // pins beyond maxUploadResults
 	Parts      []uploadedPart
+}
+
+// uploadedPin is a pin that an upload made.
+type uploadedPin struct {
+	pinRow
+	Warning string
 }
 
 // uploadedPart is a CAR that was stored, but is not complete content.
@@ -89,8 +95,8 @@ func (v *request) addFiles(data *uploadData) error {
 			data.Unlisted++
 			continue
 		}
-		data.Added = append(data.Added, pinRow{Cid: root.Cid, Name: params.Name, Namespace: namespace,
-			pinSummary: pinSummary{Bytes: cmp.Or(root.Size, root.Bytes)}})
+		data.Added = append(data.Added, uploadedPin{pinRow{Cid: root.Cid, Name: params.Name, Namespace: namespace,
+			pinSummary: pinSummary{Bytes: cmp.Or(root.Size, root.Bytes)}}, sentence(root.Warning)})
 	}
 	return nil
 }
