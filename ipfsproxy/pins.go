@@ -153,7 +153,8 @@ func (p *proxy) pinRm(ctx context.Context, c *call, a *response) error {
 				return fmt.Errorf("%s is pinned recursively", found)
 			}
 		}
-		result, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: found, Claim: api.RequestKey(arg)})
+		claim := api.RequestKey(arg)
+		result, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: found, Claim: claim, AnyProtects: claim != nil})
 		if errors.Is(err, api.ErrNotFound) {
 			return errNotPinned
 		}

@@ -58,7 +58,8 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		s.previewUnpin(w, r, api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true})
 		return
 	}
-	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, RequestID: id, Force: force, Confirm: confirm})
+	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, AnyProtects: claim != nil,
+		RequestID: id, Force: force, Confirm: confirm})
 	if api.CodeOf(err) == api.CodeNotFound {
 		s.hintOtherForm(w, r, c)
 	}

@@ -161,7 +161,7 @@ func (c *Previews) restrictToClaim(p *api.UnpinPreview, namespace, key string) e
 	if at < 0 {
 		return api.Errorf(api.CodeNotFound, "there is no pin request %s", api.ClaimID{Cid: p.Cid, Key: key})
 	}
-	p.Pin.PinOptions, p.Protected = claims[at].Options, claims[at].Options.Protect
+	p.Pin.PinOptions = claims[at].Options
 	if slices.ContainsFunc(claims, func(other api.Claim) bool { return other.ID.Key != key && other.Options.Mode.Covers(p.Pin.Mode) }) {
 		p.KeptBy, p.LastCopy = new(p.Cid), new(false)
 	}

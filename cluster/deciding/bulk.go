@@ -290,7 +290,7 @@ func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 // earlier release would ignore the key there and remove all of the namespace's claims.
 func (c *Pins) unpinRequest(ctx context.Context, line api.BulkLine) api.BulkResult {
 	result, err := c.Unpin(ctx, api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
-		Revision: line.Revision, Confirm: line.Confirm})
+		Revision: line.Revision, Confirm: line.Confirm, AnyProtects: true})
 	return api.BulkResult{Line: line.Line, Cid: line.Cid, Pin: result.Pin, Index: result.Index, Warning: result.Warning, Err: api.AsError(err)}
 }
 

@@ -104,12 +104,14 @@ func (c *Pins) stillPinned(ctx context.Context, req *api.UnpinRequest) string {
 		return ""
 	case len(active) == 0:
 		return fmt.Sprintf("%s stays pinned until the cluster has removed a request that was replaced", gone.Cid)
-	case slices.ContainsFunc(active, func(c api.Claim) bool { return c.Options.Protect }):
+	case slices.ContainsFunc(active, isProtected):
 		return fmt.Sprintf("%s stays pinned because it is protected; 'cluster-ctl pin rm --force CID' unpins it", gone.Cid)
 	}
 	return fmt.Sprintf("%s stays pinned for other requests or uploads (%d, such as the requestid %s); "+
 		"delete those too, or use 'cluster-ctl pin rm CID'", gone.Cid, len(active), active[0].ID)
 }
+
+func isProtected(claim api.Claim) bool { return claim.Options.Protect }
 
 func isReplaced(claim api.Claim) bool {
 	return claim.ReplacedBy.Defined() || claim.Options.Metadata[api.MetaReplacedBy] != ""

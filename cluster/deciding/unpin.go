@@ -78,7 +78,7 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 		return nil, api.Errorf(api.CodeNotFound, "pin request %s was replaced", selected[0].ID)
 	}
 	if len(selected) > 0 {
-		protected := slices.ContainsFunc(selected, func(claim api.Claim) bool { return claim.Options.Protect })
+		protected := slices.ContainsFunc(selected, isProtected) || req.AnyProtects && slices.ContainsFunc(own, isProtected)
 		if err := c.admitUnpin(req, set.Pin.Revision, protected, len(selected) == len(own), now, counted); err != nil {
 			return nil, err
 		}
