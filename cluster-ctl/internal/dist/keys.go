@@ -118,7 +118,7 @@ func ReadPublicKey(keyOrPath string) (k PublicKey, err error) {
 }
 
 // secretKeyPattern matches a minisign secret key, encrypted or not, in a text file.
-var secretKeyPattern = regexp.MustCompile(`(?m)^RW(RTY0I|QAAEI)[A-Za-z0-9+/]{200}`)
+var secretKeyPattern = regexp.MustCompile(`(?m)^\s*RW(RTY0I|QAAEI)[A-Za-z0-9+/]{200}`)
 
 // checkNotSecret keeps a key that was left in the release directory from being published.
 func checkNotSecret(file node) error {
@@ -128,7 +128,8 @@ func checkNotSecret(file node) error {
 	}
 	defer content.Close()
 	head, err := io.ReadAll(io.LimitReader(content, 1024))
-	if secretKeyPattern.Match(head) {
+	text, _ := io.ReadAll(textfile.NewReader(bytes.NewReader(head))) // as ReadSecretKey reads it; other files need not be text
+	if secretKeyPattern.Match(head) || secretKeyPattern.Match(text) {
 		return errors.New("this is a secret key, which would be published; move it out of the directory")
 	}
 	return err
