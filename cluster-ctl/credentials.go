@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // tlsConfig returns the TLS configuration for the flags, or nil for the system's roots and no
@@ -40,7 +41,7 @@ func (p *program) tlsConfig(c *cli.Context) (*tls.Config, error) {
 // the certificate's key if it names the --cert file, or if no other key is given.
 func (p *program) loadCertificate(c *cli.Context) (tls.Certificate, error) {
 	certFile, keyFile := c.String("cert"), c.String("key")
-	cert, err := os.ReadFile(certFile)
+	cert, err := textfile.ReadPEM(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -59,7 +60,7 @@ func (p *program) loadCertificate(c *cli.Context) (tls.Certificate, error) {
 	}
 	key := cert
 	if keyFile != "" && keyFile != certFile {
-		if key, err = os.ReadFile(keyFile); err != nil {
+		if key, err = textfile.ReadPEM(keyFile); err != nil {
 			return tls.Certificate{}, err
 		}
 	}

@@ -67,7 +67,8 @@ func TestTLSKeyAfterTheCommand(t *testing.T) {
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: own.Certificate[0]})
 	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
 	id, dir := rawCid(t, "a").String(), t.TempDir()
-	for name, content := range map[string]string{"cert": string(cert), "key": string(key), "both": string(cert) + string(key), "list": id} {
+	for name, content := range map[string]string{"cert": "\ufeff" + string(cert), "key": string(key),
+		"both": string(cert) + "\ufeff" + string(key), "list": id} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -1,14 +1,14 @@
 package auth
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"slices"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // ClientCAs is the set of certificate authorities trusted to sign client certificates.
@@ -19,11 +19,10 @@ type ClientCAs struct {
 
 // LoadClientCAs reads CA certificates from a PEM file.
 func LoadClientCAs(file string) (*ClientCAs, error) {
-	rest, err := os.ReadFile(file)
+	rest, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, err
 	}
-	rest = bytes.TrimPrefix(rest, []byte("\ufeff")) // a byte order mark would hide the first block
 	c := &ClientCAs{pool: x509.NewCertPool()}
 	for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {

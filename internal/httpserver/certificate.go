@@ -1,7 +1,6 @@
 package httpserver
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 const (
@@ -99,8 +99,8 @@ func sameCertificate(a, b *tls.Certificate) bool { return a.Leaf.Equal(b.Leaf) }
 
 func (c *Certificate) read() error {
 	c.files = c.stat()
-	chain, err := readPEM(c.certFile)
-	key, keyErr := readPEM(c.keyFile)
+	chain, err := textfile.ReadPEM(c.certFile)
+	key, keyErr := textfile.ReadPEM(c.keyFile)
 	if err := errors.Join(err, keyErr); err != nil {
 		return fmt.Errorf("read the files of http.tls_cert and http.tls_key: %w", err)
 	}
@@ -115,12 +115,6 @@ func (c *Certificate) read() error {
 	}
 	c.current = &pair
 	return nil
-}
-
-// readPEM reads a file and strips a byte order mark, which would hide the first PEM block.
-func readPEM(file string) ([]byte, error) {
-	data, err := os.ReadFile(file)
-	return bytes.TrimPrefix(data, []byte("\ufeff")), err
 }
 
 func (c *Certificate) stat() (now [2]fileState) {

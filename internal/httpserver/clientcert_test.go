@@ -75,18 +75,18 @@ func (a authority) client(t *testing.T) *tls.Certificate {
 	return &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: key}
 }
 
-// A byte order mark does not hide the first certificate.
+// A byte order mark does not hide a certificate, also where files were concatenated.
 func TestByteOrderMarkInPEM(t *testing.T) {
 	files := newCertificate(t, filepath.Join(t.TempDir(), "tls"), 90*day)
 	first, second := newAuthority(t, "first"), newAuthority(t, "second")
 	mark := func(path string, more ...string) {
-		text := "\ufeff"
+		text := ""
 		for _, name := range append([]string{path}, more...) {
 			data, err := os.ReadFile(name)
 			if err != nil {
 				t.Fatal(err)
 			}
-			text += string(data)
+			text += "\ufeff" + string(data)
 		}
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -85,9 +85,9 @@ var layers = []layer{
 	{pkg: "ipfsproxy", may: []string{"internal/dag", "internal/httpx", "internal/spool", "internal/kuborpc", "internal/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/pinwait"}, why: "programs that import it should get few dependencies"},
-	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit"}, why: whyHandler},
+	{pkg: "internal/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 	{pkg: "internal/dashboard", may: []string{"client", "internal/httpx"}, why: "it reaches the cluster only through the REST API"},
-	{pkg: "internal/httpserver", may: []string{"internal/auth", "internal/httpx", "internal/p2p/iplimit"}, why: whyHandler},
+	{pkg: "internal/httpserver", may: []string{"internal/auth", "internal/httpx", "internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 
 	{pkg: "internal/adopt", may: []string{"config", "node", "internal/denylist", "internal/parse"}, why: whyFeature},
 	{pkg: "internal/alertlog", may: storage, why: whyFeature},
