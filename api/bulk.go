@@ -75,8 +75,8 @@ type bulkJSON struct {
 	Path    string `json:"path"`
 	Cid     string `json:"cid"`
 	PinOptions
-	Type     PinType `json:"type"`
-	MaxDepth *int    `json:"max_depth"`
+	Type     PinType            `json:"type"`
+	MaxDepth syntax.JSONInteger `json:"max_depth"`
 
 	Allocations any `json:"allocations"`
 	Reference   any `json:"reference"`
@@ -96,6 +96,7 @@ type bulkJSON struct {
 	ExpireAt             syntax.JSONTime    `json:"expire_at"`
 	Metadata             syntax.JSONStrings `json:"metadata"`
 	MaxSize              syntax.JSONSize    `json:"max_size"`
+	ShardSize            syntax.JSONSize    `json:"shard_size"`
 
 	// Origins shadows the field of PinOptions because multiaddrs need explicit parsing.
 	Origins []string `json:"origins"`
@@ -115,7 +116,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 	if l.decodeFast(data) {
 		return nil
 	}
-	var in bulkJSON
+	in := bulkJSON{MaxDepth: -1}
 	if err := in.decode(data); err != nil {
 		return err
 	}
@@ -142,12 +143,13 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 		return nil
 	}
 	l.Options = in.PinOptions
+	l.Options.ShardSize = uint64(in.ShardSize)
 	l.Options.ReplicationFactorMin, l.Options.ReplicationFactorMax = int(in.ReplicationFactorMin), int(in.ReplicationFactorMax)
 	l.Options.Protect = in.Protect != nil && *in.Protect
 	l.Options.ExpireAt, l.Options.Metadata, l.Options.MaxSize = time.Time(in.ExpireAt), in.Metadata, Bytes(in.MaxSize)
 	var err error
-	if depth := in.MaxDepth; depth != nil && (*depth != -1 && *depth != 0 || *depth == 0 && l.Options.Mode == "") {
-		if l.Options.Mode, err = l.Options.Mode.withDepth(*depth); err != nil {
+	if depth := int(in.MaxDepth); depth != -1 && (depth != 0 || l.Options.Mode == "") {
+		if l.Options.Mode, err = l.Options.Mode.withDepth(depth); err != nil {
 			return Errorf(CodeInvalid, `"max_depth": %w`, err)
 		}
 	}

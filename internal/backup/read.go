@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // maxProblems is the number of bad lines that are reported individually.
@@ -290,11 +291,11 @@ func (r *reader) decode(e *entry) (api.Pin, error) {
 // applyMaxDepth sets the mode of an ordinary pin from a max_depth that the mode does not express,
 // as in IPFS Cluster exports.
 func (r *reader) applyMaxDepth(pin *api.Pin, given json.RawMessage) {
-	var depth int
+	var depth syntax.JSONInteger
 	if given == nil || json.Unmarshal(given, &depth) != nil || depth == 0 || depth == -1 || pin.Type != api.TypeData {
 		return
 	}
-	mode, err := api.ModeOfDepth(depth)
+	mode, err := api.ModeOfDepth(int(depth))
 	if err != nil {
 		r.warn("pins with a max_depth below -1 or above %d are imported as recursive pins", api.MaxPinDepth)
 		mode = api.ModeRecursive

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
 // JSON keys that mark the first and the last pin of an export, so that a truncated file is detected.
@@ -117,8 +118,8 @@ func (r *Reader) countExported(line int, text []byte) {
 		r.exported++
 	}
 	if stated, ok := marks[KeyExportEnds]; ok && r.exported > 0 {
-		var pins int
-		if json.Unmarshal(stated, &pins) != nil || pins != r.exported {
+		var pins syntax.JSONInteger
+		if json.Unmarshal(stated, &pins) != nil || int(pins) != r.exported {
 			r.incomplete(line, fmt.Sprintf("the export had %s pins when it was written, but has %d now", stated, r.exported))
 		}
 		r.exported = 0

@@ -41,7 +41,7 @@ func Time(text string) (time.Time, error) {
 		zone, zoneOK := firstLayout(match[3], "", "Z", "UTC", "GMT", "-07:00", "-0700", "-07")
 		if _, offset := zone.Zone(); dateOK && clockOK && zoneOK {
 			at := time.Date(date.Year(), date.Month(), date.Day(), clock.Hour(), clock.Minute(), clock.Second()-offset, clock.Nanosecond(), time.UTC)
-			if at.Unix() >= 0 && at.Unix() <= maxUnixSeconds {
+			if at.IsZero() || at.Unix() >= 0 && at.Unix() <= maxUnixSeconds { // listings have the zero time for "never"
 				return at, nil
 			}
 		}
