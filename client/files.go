@@ -24,6 +24,7 @@ import (
 
 // Files describes local files to add. As in 'ipfs add', symbolic links are added as links unless
 // Follow applies. A path such as "link/" or "." names the directory, and a link to a CAR is followed.
+// A pipe in Paths, such as /dev/stdin, is read as a file.
 type Files struct {
 	Paths     []string  // files, directories or URLs; "-" is Stdin, and "." is named after the current directory
 	Recursive bool      // required to add directories
@@ -54,8 +55,8 @@ func (c *Client) AddPaths(ctx context.Context, files Files, params api.AddParams
 	err = c.Add(ctx, r, parts.form.FormDataContentType(), params, emit)
 	r.CloseWithError(errRequestEnded)
 	stop(errRequestEnded)
-	if err != nil && slices.Contains(files.Paths, "-") {
-		// A read from a terminal cannot be interrupted, so do not wait for the writer.
+	if err != nil && slices.ContainsFunc(roots, func(r root) bool { return r.stdin || r.pipe }) {
+		// A read from a terminal or pipe cannot be interrupted, so do not wait for the writer.
 		select {
 		case read := <-done:
 			return cmp.Or(readFailure(read), err)
@@ -139,6 +140,7 @@ func depth(root, at string) int {
 type root struct {
 	path, name string
 	stdin      bool     // if set, path is empty
+	pipe       bool     // path is a pipe, or a link to one
 	web        *url.URL // if set, path is empty
 }
 
@@ -170,6 +172,9 @@ func (f Files) roots() ([]root, error) {
 func (f Files) root(given string) (root, error) {
 	if r, ok := webRoot(given); ok {
 		return r, nil
+	}
+	if info, err := os.Stat(given); err == nil && info.Mode().Type() == fs.ModeNamedPipe {
+		return root{path: given, name: filepath.Base(given), pipe: true}, nil
 	}
 	at, name, err := f.resolve(given)
 	if err != nil {
@@ -259,7 +264,11 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 		if err != nil {
 			return addError(err)
 		}
-		if err := f.entry(ctx, r.path, r.name, info.Mode()); err != nil {
+		mode := info.Mode()
+		if r.pipe {
+			mode = mode.Perm() // that of a regular file
+		}
+		if err := f.entry(ctx, r.path, r.name, mode); err != nil {
 			return err
 		}
 	}

@@ -155,13 +155,19 @@ type addRun struct {
 // measure checks the paths. It sums their sizes only if a progress bar is shown, because that stats every
 // file.
 func (a *addRun) measure() (err error) {
-	unknown := slices.ContainsFunc(a.files.Paths, func(path string) bool { return path == "-" || strings.Contains(path, "://") })
+	unknown := slices.ContainsFunc(a.files.Paths, func(path string) bool { return isStream(path) || strings.Contains(path, "://") })
 	if unknown || a.quiet || a.quieter || !a.Draws() {
 		a.total = -1
 		return a.files.Check()
 	}
 	a.total, err = a.files.Size()
 	return err
+}
+
+// isStream reports whether an argument names standard input or a pipe.
+func isStream(path string) bool {
+	info, err := os.Stat(path)
+	return path == "-" || err == nil && info.Mode().Type() == os.ModeNamedPipe
 }
 
 // run uploads the files and prints the results.
@@ -198,8 +204,8 @@ func (a *addRun) send(ctx context.Context, params api.AddParams, emit func(api.A
 // warnOfLinks names the arguments that were added as symbolic links, without their content.
 func (a *addRun) warnOfLinks() {
 	for _, path := range a.files.Paths {
-		if target, err := os.Readlink(path); err == nil && !a.files.Follow && path != "-" {
-			a.Notef("warning: %s is a symbolic link, and only the link was added; use --dereference-args to add %s", show.Name(path), show.Name(target))
+		if target, err := os.Readlink(path); err == nil && !a.files.Follow && !isStream(path) {
+			a.warn(fmt.Sprintf("%s is a symbolic link, and only the link was added; use --dereference-args to add %s", show.Name(path), show.Name(target)))
 		}
 	}
 }
@@ -218,7 +224,9 @@ func (a *addRun) reportCopies(copies int) {
 
 // output prints or buffers one result.
 func (a *addRun) output(out api.AddedOutput) error {
-	a.warn(out.Warning)
+	if !a.JSON || !out.Cid.Defined() { // otherwise the result shows it
+		a.warn(out.Warning)
+	}
 	if !out.Cid.Defined() { // a progress update, or a CAR without a root
 		return nil
 	}

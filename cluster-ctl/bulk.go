@@ -152,7 +152,7 @@ func (b *bulkRun) show(result client.BulkResult, bar *show.Progress, out *bufio.
 	} else {
 		b.failed++
 	}
-	if warning := result.Warning(); warning != "" {
+	if warning := result.Warning(); warning != "" && !b.JSON { // a JSON result shows it
 		_ = bar.Aside(func() error { // cannot fail
 			b.warn(fmt.Sprintf("line %d: %s", result.Line, warning))
 			return nil

@@ -19,7 +19,7 @@ import (
 
 // noteOthers names the other namespaces that pin a CID, on stderr.
 func noteOthers(to *show.Screen, namespaces []string) {
-	if len(namespaces) > 0 {
+	if len(namespaces) > 0 && !to.JSON { // a JSON result lists them
 		to.Notef("note: other namespaces pin this CID: %s; select one with --namespace", show.Name(strings.Join(namespaces, ", ")))
 	}
 }
@@ -63,7 +63,7 @@ func noteSharedFailures(to *show.Screen, all iter.Seq2[api.GlobalPinInfo, error]
 	failed := func(s api.PinInfoShort) bool { return s.Status == api.StatusPinError }
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		for info, err := range all {
-			if len(info.OtherNamespaces) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(info.PeerMap)), failed) {
+			if !to.JSON && len(info.OtherNamespaces) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(info.PeerMap)), failed) {
 				to.Notef("note: the namespaces %s, %s share %s; its status with --namespace shows for which it fails",
 					show.Name(cmp.Or(info.Namespace, api.DefaultNamespace)), show.Name(strings.Join(info.OtherNamespaces, ", ")), info.Cid)
 			}

@@ -93,9 +93,13 @@ func (p *program) changePin(c *cli.Context, until api.TrackerStatus, do func() (
 	return p.afterChange(c.Context, result.Pin, wait)
 }
 
-// warn prints a peer's warning, if there is one, to stderr.
+// warn prints a warning, if there is one, to stderr. Like an error, it is JSON with --enc json.
 func (p *program) warn(text string) {
-	if text != "" {
+	switch {
+	case text == "":
+	case p.JSON:
+		_ = show.JSON(p.Err, map[string]string{"warning": text}) // there is nowhere to report a write error
+	default:
 		p.Notef("warning: %s", show.Sentence(text))
 	}
 }

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -73,7 +74,8 @@ func TestOrdinaryInput(t *testing.T) {
 	peers := newCluster(t, 3, nil).peers
 	for name, test := range map[string]func(inputCluster){"links": linkArguments, "unrelated blocks": unrelatedBlocks,
 		"split CAR": splitCAR, "split import": splitImport, "repeated blocks": repeatedBlocks, "list": foreignList,
-		"token": tokenWithCRLF, "modes": storedModes, "requestid": unpinByRequestID} {
+		"token": tokenWithCRLF, "modes": storedModes, "requestid": unpinByRequestID, "pipes": pipeArguments,
+		"rewritten export": rewrittenExport, "JSON warnings": jsonWarnings, "keys": keysFromWindows} {
 		t.Run(name, func(t *testing.T) { test(inputCluster{t, peers, t.TempDir()}) })
 	}
 }
@@ -192,5 +194,41 @@ func storedModes(c inputCluster) {
 				c.Errorf("%s %s: %s, %s", flag, name, info.Mode(), info.ModTime())
 			}
 		}
+	}
+}
+
+func pipeArguments(c inputCluster) {
+	want := c.sh("echo piped | ctl0 add -Q -")
+	for _, script := range []string{"echo piped | ctl0 add -Q /dev/stdin", "mkfifo p; echo piped >f; timeout 10 cp f p & ctl0 add -Q p"} {
+		if got := c.sh(script); got != want {
+			c.Errorf("%s: %s, want %s", script, got, want)
+		}
+	}
+	c.says(`cat "$DATA/gateway-subpath.car" | ctl0 add --format car /dev/fd/0`, "complete copies")
+}
+
+// rewrittenExport reads an export that has been through a data frame.
+func rewrittenExport(c inputCluster) {
+	const line = `{"cid":"bafkqaalc","max_depth":2.0,"shard_size":"0","expire_at":"0001-01-01 00:00:00+0000","export_begins":true,"export_ends":1.0}`
+	c.says("echo '"+line+"' | ctl0 --enc json pin add --from -", `"max_depth":2`)
+	c.says(`echo '{"cid":"bafkqaald","max_depth":""}' | ctl0 --enc json pin add --from -`, `"max_depth":-1`)
+}
+
+// With --enc json, scripts parse stderr too.
+func jsonWarnings(c inputCluster) {
+	root := c.sh("echo warned >f; ln -s f link; ctl0 add -Q f")
+	c.sh("ctl0 --token " + c.customer("warned") + " pin add --no-status " + root)
+	for script, want := range map[string]string{"add --expire-in 1h f": "no expiry", "add link 2>&1 >out": "symbolic link", "status " + root: "warned"} {
+		if out := c.says("ctl0 --enc json "+script, want); !json.Valid([]byte(out)) {
+			c.Errorf("%s: %s", script, out)
+		}
+	}
+}
+
+// A secret key is never published, in any encoding in which it can sign.
+func keysFromWindows(c inputCluster) {
+	c.sh("ctl0 dist keygen --no-password k; mkdir r tool; echo x >tool/x; tar czf r/tool_v1.0.0_linux-amd64.tar.gz tool")
+	for _, convert := range []string{"iconv -t UTF-16", `tr '\n' '\r'`, "sed 's/^/  /'"} {
+		c.says(convert+" <k.key >r/k.key; ctl0 dist publish --no-ipns --replace --secret-key r/k.key r || true", "this is a secret key")
 	}
 }
