@@ -40,7 +40,7 @@ func (o Options) loadSettings() (config.Effective, error) {
 // Peer is one peer of a cluster. It is safe for concurrent use.
 type Peer struct {
 	opts     Options
-	config   config.Config
+	settings config.Effective
 	client   *client.Client
 	listener *pipeListener // accepts the in-process connections of client
 	started  atomic.Bool
@@ -64,7 +64,7 @@ func New(opts Options) (*Peer, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	opts.Settings = maps.Clone(opts.Settings) // read again after a join
-	p := &Peer{opts: opts, config: settings.Config, listener: newPipeListener(), ready: make(chan struct{}), ended: make(chan struct{})}
+	p := &Peer{opts: opts, settings: settings, listener: newPipeListener(), ready: make(chan struct{}), ended: make(chan struct{})}
 	p.client, err = p.listener.client()
 	return p, err
 }
@@ -86,7 +86,10 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.inner, err = daemon.NewRunner(daemon.Options{Peer: own, Config: p.config, Logger: p.opts.Logger,
+	if err := datadir.GuardRollback(own.Dir, p.settings); err != nil {
+		return err
+	}
+	p.inner, err = daemon.NewRunner(daemon.Options{Peer: own, Config: p.settings.Config, Logger: p.opts.Logger,
 		Version: api.Version{Version: version.Version, Commit: version.Commit()}})
 	if err != nil {
 		return err
@@ -143,7 +146,7 @@ func (p *Peer) loadOrCreate(ctx context.Context) (datadir.Peer, error) {
 	if err != nil {
 		return datadir.Peer{}, err
 	}
-	if err := join.ByToken(ctx, p.opts.Dir, token, identity, p.config, api.Version{Version: version.Version}); err != nil {
+	if err := join.ByToken(ctx, p.opts.Dir, token, identity, p.settings.Config, api.Version{Version: version.Version}); err != nil {
 		return datadir.Peer{}, err
 	}
 	if err := p.inherit(); err != nil {
@@ -159,10 +162,10 @@ func (p *Peer) inherit() error {
 		return err
 	}
 	cluster, err := datadir.LoadInherited(p.opts.Dir)
-	for _, text := range join.Notes(cluster, p.config, settings.Config) {
+	for _, text := range join.Notes(cluster, p.settings.Config, settings.Config) {
 		p.opts.Logger.Warn(text)
 	}
-	p.config = settings.Config
+	p.settings = settings
 	return err
 }
 

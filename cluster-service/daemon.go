@@ -60,6 +60,9 @@ func daemonCommand(p program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			if err := datadir.GuardRollback(dataDir.Dir, settings); err != nil {
+				return err
+			}
 			// Set IPFS_PATH so that 'ipfs diag sys' reports on the repository's disk.
 			if err := os.Setenv("IPFS_PATH", settings.Repository(dataDir.Dir)); err != nil {
 				return err

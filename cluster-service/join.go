@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -64,8 +62,6 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	if err != nil {
 		return err
 	}
-	_, err = os.Stat(filepath.Join(dir, datadir.ConfigFile))
-	createsSettings := errors.Is(err, os.ErrNotExist)
 	if err := writeSettings(c, migrated.Settings); err != nil {
 		return err
 	}
@@ -86,12 +82,8 @@ func (p program) join(c *cli.Context, token join.Token) error {
 	for _, text := range notes {
 		fmt.Fprintln(p.err, "note:", text)
 	}
-	if createsSettings && settings.IPFSPublic && !joined.IPFSPublic { // after a rollback, only service.json is read
-		private := initialSettings(c, migrated.Settings)
-		private["ipfs.public"] = false
-		if err := datadir.WriteSettings(dir, private); err != nil {
-			return err
-		}
+	if err := datadir.GuardRollback(dir, joined); err != nil {
+		return err
 	}
 	p.warnSmallDisks(c, settings.Config)
 	fmt.Fprintf(p.out, "peer %s admitted to cluster %s\n\nStart it with: cluster-service daemon%s\n", identity.ID, token.ClusterID, dirHint(c))

@@ -62,9 +62,22 @@ func TestReleasePrivacyIsInherited(t *testing.T) {
 			old.Env = append(old.Env, "PATH="+old.Home+"/bin", "CLUSTER_IPFS_PUBLIC="+public)
 			old.Run("cluster-service", "init")
 			old.Start()
+			joiner.Run("cluster-service", "init")
 			joiner.Run("cluster-service", "join", old.Run("cluster-service", "token", "create"))
 			if joiner.Start(); admitsStrangers(t, d, joiner) != (public == "true") {
 				t.Errorf("the new peer differs from a cluster whose ipfs.public is %s", public)
+			}
+			if public == "false" {
+				joiner.Stop()
+				joiner.Env = append(joiner.Env, "PATH="+old.Home+"/bin:/usr/bin:/bin")
+				for line := range strings.Lines(joiner.Run("cluster-service", "config", "show")) {
+					if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "ipfs.public" {
+						public = fields[1] + " after the rollback"
+					}
+				}
+				if public != "false after the rollback" {
+					t.Errorf("ipfs.public is %s", public)
+				}
 			}
 		}
 	})

@@ -30,8 +30,11 @@ const (
 	SocketFile    = "admin.sock"
 )
 
-// formatVersion is the version of the directory layout. Later versions are rejected.
-const formatVersion = 1
+// Versions of the directory layout. Later ones are rejected.
+const (
+	formatVersion   = 1
+	formatInherited = 2 // the same, but the peer must not run without inheritedFile
+)
 
 // unusable adds recovery instructions to an error about an essential file.
 func unusable(path string, err error) error {
@@ -46,26 +49,31 @@ func restoreOrJoin(dir string) string {
 		"on another peer, move %s away and join again with 'cluster-service join TOKEN' (docs/operations/recovery.md)", dir)
 }
 
-// checkFormat rejects a directory of a later version, and writes the format file of a new one.
-func checkFormat(dir string) error {
+// readFormat returns the format version. It rejects a directory of a later version, and writes the
+// format file of a new one.
+func readFormat(dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return writeFile(path, []byte(strconv.Itoa(formatVersion)+"\n"))
+		return formatVersion, writeFormat(dir, formatVersion)
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", path, err)
+		return 0, fmt.Errorf("read %s: %w", path, err)
 	}
 	version, err := strconv.Atoi(strings.TrimSpace(string(data)))
 	if err != nil || version < 1 {
-		return fmt.Errorf("%s is corrupt: %q is not a format version; "+
+		return 0, fmt.Errorf("%s is corrupt: %q is not a format version; "+
 			"if no later version of cluster-service has run in %s, remove the file and it is recreated", path, data, dir)
 	}
-	if version > formatVersion {
-		return fmt.Errorf("the data directory %s has format %d, but this program supports formats up to %d: "+
-			"start the newer version of cluster-service that wrote it", dir, version, formatVersion)
+	if version > formatInherited {
+		return 0, fmt.Errorf("the data directory %s has format %d, but this program supports formats up to %d: "+
+			"start the newer version of cluster-service that wrote it", dir, version, formatInherited)
 	}
-	return nil
+	return version, nil
+}
+
+func writeFormat(dir string, version int) error {
+	return writeFile(filepath.Join(dir, formatFile), []byte(strconv.Itoa(version)+"\n"))
 }
 
 // ReadJSON decodes a file, rejecting unknown fields and trailing data.

@@ -19,7 +19,7 @@ func Lock(dir string) (unlock func() error, err error) {
 	if unlock, err = lock(dir); err != nil {
 		return nil, err
 	}
-	if err := checkFormat(dir); err != nil {
+	if _, err := readFormat(dir); err != nil {
 		return nil, errors.Join(err, unlock())
 	}
 	if err := markRestricted(dir); err != nil {
