@@ -246,17 +246,7 @@ func (t *tx) claimsOn(s *txPin, pin *statepb.Pin) (claims []*statepb.Claim, err 
 	if len(s.owners) == 0 {
 		return nil, fmt.Errorf("the claims on pin %s are missing", s.c)
 	}
-	for _, ref := range s.owners {
-		claim, err := t.storedClaim(s.cidBytes(), ref)
-		if err != nil {
-			return nil, err
-		}
-		if claim == nil {
-			return nil, fmt.Errorf("a claim of namespace %s on pin %s is missing", ref.Namespace, s.c)
-		}
-		claims = append(claims, claim)
-	}
-	return claims, nil
+	return layout.ReadClaims(t.g.db, s.c, s.owners, t.records.written)
 }
 
 // storedClaim returns a new copy of a claim on the binary CID c, or nil if there is none.

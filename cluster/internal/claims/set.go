@@ -100,14 +100,10 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	for _, claim := range remove {
 		cmd.Delete = append(cmd.Delete, refOf(claim))
 	}
-	next := slices.DeleteFunc(slices.Clone(s.Claims), func(claim api.Claim) bool {
-		return slices.Contains(cmd.Delete, refOf(claim)) ||
-			slices.ContainsFunc(put, func(other api.Claim) bool { return refOf(other) == refOf(claim) })
-	})
-	if next = append(next, put...); len(next) == 0 {
+	next := s.after(put, remove)
+	if len(next) == 0 {
 		return cmd
 	}
-	slices.SortStableFunc(next, func(a, b api.Claim) int { return a.Created.Compare(b.Created) })
 	pin := s.derive(next)
 	switch {
 	case pin.IsEverywhere():
@@ -118,6 +114,29 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	}
 	cmd.Pin = &pin
 	return cmd
+}
+
+// after returns the claims that remain after a change, oldest first. Claims are large, so it copies each once.
+func (s Set) after(put, remove []api.Claim) []api.Claim {
+	changed := map[state.ClaimRef]bool{}
+	for _, claim := range slices.Concat(put, remove) {
+		changed[refOf(claim)] = true
+	}
+	order := make([]*api.Claim, 0, len(s.Claims)+len(put))
+	for i := range s.Claims {
+		if !changed[refOf(s.Claims[i])] {
+			order = append(order, &s.Claims[i])
+		}
+	}
+	for i := range put {
+		order = append(order, &put[i])
+	}
+	slices.SortStableFunc(order, func(a, b *api.Claim) int { return a.Created.Compare(b.Created) })
+	next := make([]api.Claim, len(order))
+	for i, claim := range order {
+		next[i] = *claim
+	}
+	return next
 }
 
 func refOf(claim api.Claim) state.ClaimRef {

@@ -3,8 +3,10 @@ package layout
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs/go-cid"
@@ -50,8 +52,10 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 
 // ClaimsFromProto converts claims on c and sorts them, oldest first.
 func ClaimsFromProto(c cid.Cid, in []*statepb.Claim) ([]api.Claim, error) {
-	var out []api.Claim
-	for _, stored := range slices.SortedFunc(slices.Values(in), CompareClaims) {
+	in = slices.Clone(in)
+	slices.SortFunc(in, CompareClaims)
+	out := slices.Grow([]api.Claim(nil), len(in))
+	for _, stored := range in {
 		claim, err := ClaimFromProto(c, stored)
 		if err != nil {
 			return nil, err
@@ -68,7 +72,10 @@ func CompareCreated(a, b *statepb.Pin) int {
 
 // CompareClaims orders the claims on one CID, oldest first.
 func CompareClaims(a, b *statepb.Claim) int {
-	return cmp.Or(CompareCreated(a.Options, b.Options), bytes.Compare(a.Namespace, b.Namespace), bytes.Compare(a.Key, b.Key))
+	if order := CompareCreated(a.Options, b.Options); order != 0 {
+		return order
+	}
+	return cmp.Or(bytes.Compare(a.Namespace, b.Namespace), bytes.Compare(a.Key, b.Key))
 }
 
 // ClaimValue returns the stored form of a claim, which omits what its key says. It is nil for a nil claim.
@@ -111,9 +118,12 @@ func LoadClaim(r pebble.Reader, c cid.Cid, ref ClaimRef) (*statepb.Claim, error)
 // LoadRefs lists the claims of all namespaces on the binary CID c.
 func LoadRefs(r pebble.Reader, c []byte) (refs []ClaimRef, err error) {
 	err = Scan(r, append([]byte{PrefixClaimByCid}, c...), func(key, _ []byte) error {
-		_, ref, err := ParseClaimKey(key)
-		refs = append(refs, ref)
-		return err
+		namespace, rest, ok := strings.Cut(string(key[1+len(c):]), "\x00")
+		if !ok {
+			return fmt.Errorf("the claim index key %x is corrupt", key)
+		}
+		refs = append(refs, ClaimRef{namespace, rest})
+		return nil
 	})
 	return refs, err
 }
@@ -121,11 +131,39 @@ func LoadRefs(r pebble.Reader, c []byte) (refs []ClaimRef, err error) {
 // LoadClaims reads the claims of all namespaces on c. r must be a snapshot.
 func LoadClaims(r pebble.Reader, c cid.Cid) ([]*statepb.Claim, error) {
 	refs, err := LoadRefs(r, c.Bytes())
-	claims := make([]*statepb.Claim, len(refs))
-	for i := 0; err == nil && i < len(refs); i++ {
-		claims[i], err = LoadClaim(r, c, refs[i])
+	if err != nil {
+		return nil, err
 	}
-	return claims, err
+	return ReadClaims(r, c, refs, nil)
+}
+
+// ReadClaims reads claims on c that must exist. written holds, by key, records that are newer than r. It
+// uses one iterator, which seeks fastest if refs are in the order of LoadRefs.
+func ReadClaims(r pebble.Reader, c cid.Cid, refs []ClaimRef, written map[string][]byte) (claims []*statepb.Claim, err error) {
+	it, err := r.NewIter(nil)
+	if err != nil {
+		return nil, fmt.Errorf("read the claims on %s: %w", c, err)
+	}
+	defer func() { err = errors.Join(it.Close(), err) }()
+	claims = make([]*statepb.Claim, len(refs))
+	id := c.Bytes()
+	for i, ref := range refs {
+		key := ClaimKey(id, ref)
+		value, newer := written[string(key)]
+		if !newer && it.SeekPrefixGE(key) && bytes.Equal(it.Key(), key) {
+			value, err = it.ValueAndErr()
+		}
+		if err = cmp.Or(err, it.Error()); err != nil {
+			return nil, fmt.Errorf("read the claims on %s: %w", c, err)
+		}
+		if value == nil {
+			return nil, fmt.Errorf("an index refers to a claim of namespace %s on %s that does not exist", ref.Namespace, c)
+		}
+		if claims[i], err = DecodeClaim(ref, bytes.Clone(value)); err != nil {
+			return nil, err
+		}
+	}
+	return claims, nil
 }
 
 // PlainClaim returns the claim that a stored pin without claim records stands for: one of the

@@ -135,9 +135,11 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		}
 		out.Mode = mode
 	}
-	for name, number := range priorityNumbers {
-		if number == in.Priority {
-			out.Priority = name
+	if in.Priority != 0 { // as for the mode
+		for name, number := range priorityNumbers {
+			if number == in.Priority {
+				out.Priority = name
+			}
 		}
 	}
 	out.MaxDepth = out.Mode.MaxDepth()
