@@ -160,6 +160,8 @@ type PinInfoShort struct {
 	// CompletedFor lists, by Claim.Ref, the pending claims on a shared pin whose limits allowed its size when
 	// the peer had all of it. They may have been reported as pinned, so a lower limit does not apply to them.
 	CompletedFor []string `json:"-" codec:",omitempty"`
+	// Recounting reports that Bytes is from an earlier release and may be too high. The peer is measuring it again.
+	Recounting bool `json:"-" codec:",omitempty"`
 }
 
 // Trusted returns the status as repair sees it: a replica that failed a storage proof counts as

@@ -40,6 +40,7 @@ type reconciler struct {
 	pinBuf     []api.Pin // reusable buffer of chunkSize pins
 	lastNewPin time.Time // when the last new pin was seen
 	losses     uint64    // number of times that a pinned CID was found incomplete
+	completed  int64     // tick at which converge last changed the completed claims of a record
 }
 
 // chunkSize is the maximum number of CIDs reconciled under one hold of mu.
@@ -165,6 +166,9 @@ func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bo
 	}
 	if rec.Status == api.StatusPinned && next.Status == api.StatusPinned && rec.RepeatedBy(pin) {
 		r.onRepeated(key) // verify that it is still complete
+	}
+	if !next.Claims.SameCompleted(rec.Claims) {
+		r.completed = now
 	}
 	old := &rec
 	if !known {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -95,6 +96,37 @@ func TestOversizedContentWithAStalePinset(t *testing.T) {
 		cutOff.Store(false)
 		if time.Sleep(time.Minute); r.node.has(nthCid(0)) != "" {
 			t.Error("kept although the pinset is current")
+		}
+	})
+}
+
+// A status may list a claim as completed before the tracker has processed its arrival, or synced its records.
+func TestReportedCompletionIsKept(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		disk := vfs.NewCrashableMem()
+		r.fs = disk
+		r.startWithLimits()
+		fits, over := pendingClaim(api.ModeRecursive, 1000), pendingClaim(api.ModeRecursive, 10)
+		b := api.Claim{Namespace: "b", Options: fits.Options}
+		r.claim(b)
+		r.source.mu.Lock()
+		pin := r.source.pins[nthCid(0).KeyString()]
+		r.source.log(pin.Cid) // without a notification
+		pin.Revision = r.source.index
+		r.source.pins[pin.Cid.KeyString()], r.source.claims = pin, []api.Claim{b, fits}
+		r.source.mu.Unlock()
+		if short, _, err := r.tracker.Status(nthCid(0)); err != nil || len(short.CompletedFor) != 1 {
+			t.Fatalf("status %+v: %v", short, err)
+		}
+		crashed := disk.CrashClone(vfs.CrashCloneCfg{})
+		r.stop()
+		r.claim(over, b)
+		r.fs = crashed
+		r.startWithLimits()
+		defer r.stop()
+		settle()
+		if r.claim(over); r.node.has(nthCid(0)) == "" {
+			t.Error("dropped after it was reported as pinned")
 		}
 	})
 }

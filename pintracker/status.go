@@ -37,9 +37,31 @@ func (t *Tracker) readStatuses(read func() ([]store.Entry, error)) ([]api.PinInf
 		return nil, err
 	}
 	infos, err := t.reconciler.pinInfos(page)
+	if err != nil {
+		return nil, err
+	}
 	t.fetcher.outage.annotate(infos)
 	t.fetcher.shallow.requestSizes(infos)
-	return infos, err
+	t.recounter.request(infos)
+	return infos, t.reconciler.syncCompleted(infos)
+}
+
+// syncCompleted makes the claims that infos list as completed durable. They are reported as pinned, so
+// their content must be kept after a crash too.
+func (r *reconciler) syncCompleted(infos []api.PinInfo) error {
+	var tick int64
+	for i := range infos {
+		if len(infos[i].CompletedFor) > 0 {
+			tick = max(tick, infos[i].Timestamp.UnixNano())
+		}
+	}
+	if tick == 0 {
+		return nil
+	}
+	r.mu.Lock()
+	tick = max(tick, r.completed)
+	r.mu.Unlock()
+	return r.store.Sync(tick, r.latest)
 }
 
 // StatusAll yields this peer's statuses that match query, ordered by CID bytes. Its cost is
@@ -114,8 +136,8 @@ func (t *Tracker) statusesByCID(query api.StatusQuery, after string) func() ([]a
 	}
 }
 
-// preview returns the record of a CID as reconciling would leave it, without writing. The result is
-// empty if there is no record and the CID is not allocated to this peer.
+// preview returns the record of a CID as reconciling would leave it. It writes only if that completes a
+// claim. The result is empty if there is no record and the CID is not allocated to this peer.
 func (r *reconciler) preview(key string) ([]store.Entry, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -128,10 +150,30 @@ func (r *reconciler) preview(key string) ([]store.Entry, error) {
 		return nil, err
 	}
 	if r.ops[key] == nil && !(known && r.pinsetLags()) {
-		rec, _ = r.policy.Converge(rec, known, pin, wanted, r.clock.tick())
+		now := r.clock.tick()
+		next, _ := r.policy.Converge(rec, known, pin, wanted, now)
+		if !next.Claims.SameCompleted(rec.Claims) {
+			if next, err = r.convergeNow(key, pin, rec, now); err != nil {
+				return nil, err
+			}
+		}
+		rec = next
 	}
 	r.addProgress(key, &rec)
 	return []store.Entry{{Cid: key, Rec: rec}}, nil
+}
+
+// convergeNow reconciles the record of an allocated pin and returns it as stored. r.mu must be held.
+func (r *reconciler) convergeNow(key string, pin api.Pin, rec record.Record, now int64) (record.Record, error) {
+	b := r.store.Batch()
+	if err := r.converge(b, key, pin, true, rec, true, now); err != nil {
+		return rec, err
+	}
+	if err := b.Commit(); err != nil {
+		return rec, err
+	}
+	rec, _, err := r.store.Get(key)
+	return rec, err
 }
 
 // pinsetLags reports whether the pinset is behind the index that the tracker has seen, as after a

@@ -73,6 +73,7 @@ type Tracker struct {
 	unpinner   *unpinner
 	scrubber   *scrub.Scrubber
 	orphans    *orphanScanner
+	recounter  *recounter
 	maxPinSize uint64
 }
 
@@ -117,8 +118,9 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		follower:  &follower{reconciler: r, source: deps.Source, logger: deps.Logger, wake: r.toDiff},
 		fetcher: &fetcher{reconciler: r, node: deps.Node, updater: deps.Updater, holders: deps.Holders, workers: workers,
 			pinner: pinner, shallow: shallow, outage: outage, wake: r.toFetch},
-		unpinner: unpinner,
-		orphans:  &orphanScanner{reconciler: r, node: deps.Strays, current: deps.Current, logger: deps.Logger},
+		unpinner:  unpinner,
+		recounter: &recounter{reconciler: r, node: deps.Node, bytesPerSecond: cfg.ScrubBytes, queue: make(chan api.Cid, maxUnmeasured)},
+		orphans:   &orphanScanner{reconciler: r, node: deps.Strays, current: deps.Current, logger: deps.Logger},
 	}, nil
 }
 
@@ -169,6 +171,7 @@ func (t *Tracker) Run(ctx context.Context) error {
 		g.Go(func() error { return t.follower.runDiffs(gctx) })
 		g.Go(func() error { return t.fetcher.run(gctx) })
 		g.Go(func() error { return t.fetcher.shallow.run(gctx) })
+		g.Go(func() error { return t.recounter.run(gctx) })
 		g.Go(func() error { return t.pinner.run(gctx) })
 		g.Go(func() error { return t.unpinner.run(gctx) })
 		g.Go(func() error { return t.orphans.run(gctx) })

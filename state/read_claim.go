@@ -131,6 +131,16 @@ func (r *reader) PendingClaims(namespace string, after api.ClaimID) iter.Seq2[ap
 	return r.indexedClaims(scope, end)
 }
 
+// ClaimsAfter lists the claim records of all namespaces, ordered by namespace, binary CID and key. If after
+// has an ID, it starts after that claim.
+func (r *reader) ClaimsAfter(after api.Claim) iter.Seq2[api.Claim, error] {
+	from := []byte{layout.PrefixClaim}
+	if after.ID.Defined() {
+		from = append(layout.ClaimKey(after.ID.Cid.Bytes(), layout.ClaimRef{Namespace: after.Namespace, Key: after.ID.Key}), 0)
+	}
+	return r.indexedClaims(from, []byte{layout.PrefixClaim + 1})
+}
+
 // ReplacedClaims lists the claims of all namespaces that have ReplacedBy set.
 func (r *reader) ReplacedClaims() iter.Seq2[api.Claim, error] {
 	return r.indexedClaims([]byte{layout.PrefixClaimReplaced}, []byte{layout.PrefixClaimReplaced + 1})

@@ -2,6 +2,7 @@ package asking
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,18 +17,29 @@ type restriction struct {
 	byQuota bool        // limit comes from a quota, not from max-size
 	mode    api.PinMode // the deepest mode of the claims
 	shallow bool        // the shared pin is deeper than that
+	pending []string    // the recursive claims by Claim.Ref, unless one of them is charged
 }
 
 // restrictionOf combines the limits of claims, sorted oldest first. placed is the mode of the shared pin.
 func restrictionOf(claims []api.Claim, placed api.PinMode) restriction {
 	r := restriction{since: claims[0].Created, mode: api.ModeDirect}
-	for i, claim := range claims {
-		limit, byQuota := sizeLimit(claim)
-		if i == 0 || r.limit != 0 && (limit == 0 || limit > r.limit) {
-			r.limit, r.byQuota = limit, byQuota
-		}
+	for _, claim := range claims {
 		if !r.mode.Covers(claim.Options.Mode) {
 			r.mode = claim.Options.Mode
+		}
+	}
+	first, charged := true, false
+	for _, claim := range claims {
+		if !claim.Options.Mode.Covers(r.mode) {
+			continue // it does not keep the deeper blocks
+		}
+		if limit, byQuota := sizeLimit(claim); first || r.limit != 0 && (limit == 0 || limit > r.limit) {
+			r.limit, r.byQuota, first = limit, byQuota, false
+		}
+		if charged = charged || !claim.Pending; charged {
+			r.pending = nil
+		} else if r.mode.Covers(api.ModeRecursive) {
+			r.pending = append(r.pending, claim.Ref())
 		}
 	}
 	r.shallow = !r.mode.Covers(placed)
@@ -60,7 +72,9 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 	}
 	// The peer's message names the shared pin's size limit, which may come from another claim.
 	overPlaced := short.Reason == api.ReasonTooLarge && strings.Contains(short.Error, "max-size")
+	completed := func(ref string) bool { return slices.Contains(short.CompletedFor, ref) }
 	switch {
+	case short.Status == api.StatusPinned && slices.ContainsFunc(r.pending, completed): // the holder keeps it under any limit
 	case overPlaced && (r.limit == 0 || r.shallow): // the peer has not yet retried with these claims' limit
 		short.Status, short.Error, short.ErrorCode, short.Reason = api.StatusPinQueued, "", "", ""
 	case overPlaced, r.limit > 0 && short.Bytes > r.limit:
@@ -73,6 +87,8 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 			short.Error = fmt.Sprintf("pin exceeds the %s that the namespace's quota has left; "+
 				"it resumes if other pins are removed or the quota is raised", api.Bytes(r.limit))
 		}
+	case short.Status == api.StatusPinned && short.Shared && len(r.pending) > 0:
+		short.Status = api.StatusPinning // the holder may know of a lower limit, and would then drop it
 	}
 	return short
 }

@@ -21,6 +21,10 @@ func TestRestriction(t *testing.T) {
 		short.Shallow = []api.ShallowCopy{{Mode: root, Complete: true, Measured: true, Blocks: 1, Bytes: 50}}
 		return short
 	}
+	shared := pinned
+	shared.Shared = true
+	kept := shared
+	kept.CompletedFor = []string{api.Claim{}.Ref()}
 	for _, c := range []struct {
 		name     string
 		claims   []api.Claim
@@ -33,6 +37,11 @@ func TestRestriction(t *testing.T) {
 		{"exactly at the limit", []api.Claim{claim(all, 900, true, 0, 0)}, pinned, api.StatusPinned, 900, ""},
 		{"over max-size", []api.Claim{claim(all, 100, true, 500, 0)}, pinned, api.StatusPinError, 0, "max-size of 100"},
 		{"over the quota", []api.Claim{claim(all, 0, true, 500, 0)}, pinned, api.StatusPinError, 0, "quota"},
+		{"the holder knows of a lower limit", []api.Claim{claim(all, 0, true, 1000, 0)}, shared, api.StatusPinning, 900, ""},
+		{"the holder knows of a new quota", []api.Claim{claim(all, 0, true, 0, 0)}, shared, api.StatusPinning, 900, ""},
+		{"completed before the limit was lowered", []api.Claim{claim(all, 0, true, 500, 0)}, kept, api.StatusPinned, 900, ""},
+		{"shared and charged", []api.Claim{claim(all, 0, false, 0, 900)}, shared, api.StatusPinned, 900, ""},
+		{"only the root is charged", []api.Claim{claim(root, 0, false, 0, 50), claim(all, 0, true, 500, 0)}, shared, api.StatusPinError, 0, "quota"},
 		{"already charged", []api.Claim{claim(all, 100, false, 0, 900)}, pinned, api.StatusPinned, 900, ""},
 		{"one claim without a limit", []api.Claim{claim(all, 100, true, 0, 0), claim(all, 0, true, 0, 0), claim(all, 5, true, 0, 0)},
 			pinned, api.StatusPinned, 900, ""},

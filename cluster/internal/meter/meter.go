@@ -46,10 +46,12 @@ type Meter struct {
 
 	cursors map[string]api.ClaimID // the last claim polled in each namespace that has more
 	last    string                 // the last namespace polled, if a round could not poll all
+	review  review
 }
 
 // Run calls Round periodically until ctx is cancelled.
 func (m *Meter) Run(ctx context.Context) {
+	m.review = review{due: time.Now().Add(reviewDelay)}
 	for wait := interval; backoff.Sleep(ctx, wait); {
 		charged, err := m.Round(ctx)
 		if err != nil {
@@ -57,6 +59,8 @@ func (m *Meter) Run(ctx context.Context) {
 		}
 		if wait = interval; charged >= budget/8 {
 			wait = catchUpInterval
+		} else if err := m.reviewNext(ctx); err != nil {
+			m.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot check the charged sizes of pins; will retry", "err", err)
 		}
 	}
 }

@@ -28,6 +28,9 @@ func (c *Claims) completedRefs() []string {
 	return strings.Split(c.completedFor, refSeparator)
 }
 
+// SameCompleted reports whether both list the same pending claims as completed.
+func (c *Claims) SameCompleted(other Claims) bool { return c.completedFor == other.completedFor }
+
 // Deepest returns the mode of the deepest complete copy, or "".
 func (c *Claims) Deepest() (mode api.PinMode) {
 	for _, one := range c.Copies {
@@ -131,6 +134,7 @@ func (r *Record) noteCompleted(claims []api.Claim, before Claims) {
 
 // Pinned is the function Pinned, and also notes the claims for which a shared pin is complete.
 func (p *Policy) Pinned(rec Record, pin api.Pin, now int64) Record {
+	rec.Distinct = true
 	if rec = Pinned(rec, pin.Mode, now); !rec.Claims.Shared {
 		return rec
 	}

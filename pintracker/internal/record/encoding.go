@@ -36,6 +36,7 @@ const (
 	fieldShallowCopy // repeated; packed numbers: depth, complete, measured, blocks, bytes
 	fieldKeepsLane
 	fieldCompletedFor
+	fieldDistinct
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -80,6 +81,7 @@ func (r *Record) Encode(to []byte) []byte {
 	}
 	number(fieldKeepsLane, protowire.EncodeBool(r.KeepsLane))
 	text(fieldCompletedFor, r.Claims.completedFor)
+	number(fieldDistinct, protowire.EncodeBool(r.Distinct))
 	return to
 }
 
@@ -194,6 +196,8 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.Claims.Newest = int64(v)
 	case fieldShared:
 		r.Claims.Shared = v != 0
+	case fieldDistinct:
+		r.Distinct = v != 0
 	case fieldKeepsLane:
 		r.KeepsLane = v != 0
 	case fieldPart:

@@ -28,6 +28,7 @@ type Record struct {
 	Reason      api.PinReason // why the pin or unpin has not succeeded; empty if nothing failed
 	Blocks      uint64        // blocks of the pin stored locally so far
 	Bytes       uint64
+	Distinct    bool   // Blocks and Bytes count a repeated raw block once; false in records of earlier releases
 	LastBlock   int64  // when the last block arrived; 0 if none has
 	Loss        string // why a once complete pin is incomplete; otherwise empty
 	RequestedAt int64  // the pin's Timestamp in Unix seconds; 0 in records of earlier releases
@@ -118,6 +119,12 @@ func (r *Record) Rejected() bool {
 	return r.Loss == "" && (r.Reason == api.ReasonTooLarge || r.Reason == api.ReasonDiskFull)
 }
 
+// NeedsRecount reports whether a namespace may be charged a size that counts a block more than once. That
+// takes at least a root and two links.
+func (r *Record) NeedsRecount() bool {
+	return r.Status == api.StatusPinned && !r.Distinct && r.Claims.Revision != 0 && r.Blocks > 2
+}
+
 // Kinds of records that are counted in addition to their status.
 const (
 	KindLost       = iota // lost blocks, which are being fetched again
@@ -141,7 +148,7 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
 		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), Blocks: r.Blocks, Bytes: r.Bytes,
 		PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Shallow: r.Claims.List(), Shared: r.Claims.Shared,
-		CompletedFor: r.Claims.completedRefs(),
+		CompletedFor: r.Claims.completedRefs(), Recounting: r.NeedsRecount(),
 	}}
 	if r.Status.Match(api.StatusError) && r.Class != Idle {
 		next := time.Unix(0, r.Due).UTC()

@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// A charge falls to the size that the holders measure at the claim's depth. It never rises.
+func TestOverchargesAreCorrected(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		const pins = 300 // more than one round
+		short := api.PinInfoShort{Status: api.StatusPinned, Bytes: 500, Recounting: true,
+			Shallow: []api.ShallowCopy{{Mode: api.ModeDirect, Complete: true, Measured: true, Bytes: 7}}}
+		for i := range pins {
+			wantCode(t, "add", w.add("a", i, 500), "")
+		}
+		wantCode(t, "add", w.add("b", 0, 50), "")
+		w.write("b", api.PinRequest{Cid: testCid(1), Options: api.PinOptions{Mode: api.ModeDirect}, Allocations: w.get(testCid(1)).Allocations, Size: 500})
+		recounted := time.Now().Add(time.Minute)
+		w.tracker.statusOf = func(api.Cid) (api.PinInfoShort, bool) {
+			now := short
+			if time.Now().After(recounted) {
+				now.Bytes, now.Recounting = 100, false
+			}
+			return now, true
+		}
+		defer w.lead()()
+		time.Sleep(3 * time.Minute)
+		w.wantUsage("a", api.NamespaceUsage{Pins: pins, Bytes: pins * 100})
+		w.wantUsage("b", api.NamespaceUsage{Pins: 2, Bytes: 50 + 7})
+	})
+}
