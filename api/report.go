@@ -29,6 +29,8 @@ type PeerReport struct {
 	Applied       uint64    // last log index applied to the pinset
 	Looked        *uint64   `json:",omitempty"` // log index up to which the tracker has examined all pins; nil from older versions
 	Wall          time.Time // the peer's wall clock; zero from older versions
+	// ClockAgreed reports that Wall is close to the time on which the peers last agreed.
+	ClockAgreed bool `json:",omitempty" codec:",omitempty"`
 	// Backup is the state of the peer's scheduled backups, or nil if they are disabled.
 	Backup *BackupReport
 	// Conditions lists the peer's other current problems.

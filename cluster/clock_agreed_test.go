@@ -23,7 +23,6 @@ func TestAgreedTime(t *testing.T) {
 			after, own, want time.Duration
 			others           []time.Duration
 		}{
-			{name: "of two clocks, the later", own: -day, others: []time.Duration{0}},
 			{name: "another is wrong", others: []time.Duration{0, day}},
 			{name: "right after a jump", own: day, others: []time.Duration{0, 0}},
 			{name: "a new leader without reports", after: time.Minute, own: day},

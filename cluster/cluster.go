@@ -98,6 +98,9 @@ type Config struct {
 	// be downgraded.
 	HoldVersion bool
 
+	// TrustClock makes this peer use its own clock at start unless the other peers agree on another time.
+	TrustClock bool
+
 	// NoLevels means that the IPFS node cannot pin to a limited depth, only recursively or directly.
 	NoLevels bool
 
@@ -219,6 +222,7 @@ type Cluster struct {
 
 	self      peer.ID
 	agreement *agreement.Agreement
+	peers     *peers.Peers
 	duties    *leading.Duties
 	leader    Leader
 	deps      *Deps
@@ -240,15 +244,17 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Log
 		Membership
 	}{deps.Log, deps.Membership}
-	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger,
-		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 	peerDeps := peers.Deps{Self: cfg.Self, State: deps.State, Raft: raft, Monitor: deps.Peers, Addresses: deps.Addresses,
-		Connected: deps.Connected, Unresponsive: deps.Unresponsive, Timeout: cfg.PeerTimeout, Wall: deps.Wall, Logger: deps.Logger}
+		Connected: deps.Connected, Unresponsive: deps.Unresponsive, Timeout: cfg.PeerTimeout, Wall: deps.Wall,
+		TrustClock: cfg.TrustClock, Logger: deps.Logger}
 	others := peers.New(peerDeps)
 	clock := others.NewClock()
 	deps.Wall = clock.Agreed // only the health reports use this peer's own clock
+	deps.Log = clockedLog{deps.Log, others}
+	agreed := agreement.New(agreement.Deps{Self: cfg.Self, State: deps.State, Log: deps.Log, Remote: deps.Remote, Logger: deps.Logger,
+		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 
-	c := &Cluster{self: cfg.Self, agreement: agreed, deps: &deps}
+	c := &Cluster{self: cfg.Self, agreement: agreed, peers: others, deps: &deps}
 	c.buildLocal(cfg, others)
 	c.Health = health.New(
 		health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost,
@@ -340,6 +346,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 // Lead runs the leader's loops until ctx is cancelled, which must happen when leadership ends.
 func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
+	_ = c.AwaitClock(ctx) // repair must run even if the clocks disagree
 	var duties sync.WaitGroup
 	duties.Go(func() { c.Prover.Examine(ctx) })
 	duties.Go(func() { c.recordEvents(ctx) })

@@ -408,6 +408,7 @@ func TestDecisionWaitsForFirstReports(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 2, nil)
+			time.Sleep(time.Minute) // past the wait for the other peer's clock
 			w.change(1, func(v *api.PeerView) {
 				id := v.Report.Peer
 				*v = view.of()

@@ -21,6 +21,7 @@ type Config struct {
 	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
 	Voters          int
 	HoldVersion     bool // do not raise the cluster's Raft log format version, so that peers can be rolled back
+	TrustClock      bool // use this clock at start unless the other peers agree on another time
 	ConnectAll      bool // stay connected to all members, because some cannot dial this peer
 
 	RESTListen    []string // multiaddrs; empty: disabled

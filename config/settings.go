@@ -24,6 +24,7 @@ var settings = []setting{
 	{"cluster.announce", "Multiaddrs that other peers should dial to reach this peer, such as /dns4/peer0/tcp/9096. Default: the listen addresses.", func(c *Config) any { return &c.ClusterAnnounce }},
 	{"cluster.voters", "Number of peers that vote in Raft: an odd number from 1 to 9. Further peers are learners, which store content but do not vote.", func(c *Config) any { return &c.Voters }},
 	{"cluster.hold_version", "Keep the cluster at its current command version (the format of its Raft log entries), so that upgraded peers can still be rolled back. Setting it on one peer is enough.", func(c *Config) any { return &c.HoldVersion }},
+	{"cluster.trust_clock", "Use this machine's clock at start unless the other peers agree on another time, even if it is before the last write or over a year after it. Set it if a correct clock raises the clock alert, and remove it after the next write.", func(c *Config) any { return &c.TrustClock }},
 	{"cluster.connect_all", "Stay connected to all peers, instead of a few. Set it on a peer that only some of the others can dial, as in a site behind NAT.", func(c *Config) any { return &c.ConnectAll }},
 	{"cluster.peer_addresses", "Multiaddrs of other cluster peers, tried while members are unreachable at their known addresses.", func(c *Config) any { return &c.PeerAddresses }},
 	{"restapi.listen", "Multiaddrs of the REST API. An empty list disables it.", func(c *Config) any { return &c.RESTListen }},

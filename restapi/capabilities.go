@@ -12,7 +12,7 @@ import (
 // advertised automatically.
 func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
 	var out api.Capabilities
-	if s.config.Wall != nil {
+	if s.config.Wall != nil && (s.config.CheckClock == nil || s.config.CheckClock() == nil) {
 		out.Time = s.config.Wall().UTC()
 	}
 	for _, o := range s.operations() {

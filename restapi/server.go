@@ -62,6 +62,8 @@ type Config struct {
 	Refresh func(context.Context) bool
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time
+	// CheckClock returns an error while Wall may be wrong; clients are not told the time then. It may be nil.
+	CheckClock func() error
 }
 
 type server struct {

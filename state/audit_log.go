@@ -133,6 +133,30 @@ func lastAuditBefore(r pebble.Reader, floor uint64, before int64) (uint64, error
 	return floor, errors.Join(it.Error(), it.Close())
 }
 
+// LastWrite returns the time of the last audited write, or the zero time if there has been none.
+func (r *reader) LastWrite() (time.Time, error) {
+	meta := r.databases.current().cached().meta
+	at := meta.AuditLatest // only if all records are trimmed, because it stays ahead after one misdated record
+	if at == 0 {
+		return time.Time{}, nil
+	}
+	err := r.withSnapshot(func(_ *generation, snapshot pebble.Reader) error {
+		it, err := auditAfter(snapshot, meta.AuditFloor)
+		if err != nil {
+			return err
+		}
+		if it.Last() {
+			var entry *statepb.AuditEntry
+			_, entry, err = decodeAudit(it)
+			for _, group := range entry.GetGroups() {
+				at = group.At
+			}
+		}
+		return errors.Join(err, it.Error(), it.Close())
+	})
+	return time.Unix(at, 0), err
+}
+
 // Audit lists the audit records that match query, oldest first. It seeks to After and Since, and scans
 // for the other conditions until ctx is done. Times are in whole seconds.
 func (r *reader) Audit(ctx context.Context, query api.AuditQuery) iter.Seq2[api.AuditRecord, error] {

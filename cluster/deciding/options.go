@@ -187,6 +187,11 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 	if defaults.AsksNew() && defaults.Since() <= c.deps.State.Version() {
 		*options = defaults.Under(*options)
 	}
+	if !options.ExpireAt.IsZero() && !options.ExpireAt.Equal(current.ExpireAt) {
+		if err := c.deps.Peers.CheckClock(); err != nil {
+			return err
+		}
+	}
 	if !options.ExpireAt.IsZero() && !options.ExpireAt.After(now) {
 		return api.Errorf(api.CodeInvalid, "expire-at %s is in the past", options.ExpireAt.Format(time.RFC3339))
 	}

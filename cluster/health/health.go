@@ -109,7 +109,7 @@ func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 		PinQueue: tracker.Queued(), PinsKnown: &known, Looked: &looked, Held: &held,
 		Applied: c.deps.State.Applied(), Wall: c.deps.Wall().Round(0).UTC(), Collecting: c.deps.Collecting(),
 		Backup: c.localBackup(), Conditions: c.conditions.current(c.deps.Wall()),
-		Unpins: c.deps.Unpins(), Doubts: c.deps.Peers.OwnDoubts(),
+		Unpins: c.deps.Unpins(), Doubts: c.deps.Peers.OwnDoubts(), ClockAgreed: c.deps.Clock.OwnAgreed(),
 	}
 	free, err := c.deps.Node.Free(ctx)
 	if err != nil {

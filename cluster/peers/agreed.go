@@ -14,7 +14,8 @@ const agreementTTL = time.Second
 
 // agreedClock gives the time on which most peers agree. Its zero value is ready for use.
 type agreedClock struct {
-	last atomic.Pointer[agreement] // nil until a majority has agreed
+	last  atomic.Pointer[agreement] // nil until a majority has agreed
+	start atomic.Pointer[lastWrite] // nil until this peer knows a leader
 }
 
 // agreement is a time on which a majority of the reporting peers agreed.
@@ -24,33 +25,44 @@ type agreement struct {
 	off  time.Duration // wall minus this peer's clock
 }
 
-// now returns this peer's clock if it is close to the agreed time, and otherwise the agreed time.
+// reading is the agreed time, or an estimate while this peer has had no agreement since its start.
+type reading struct {
+	now time.Time
+	// doubt says why nothing may be counted from now. Its code is no_leader while reports are still expected.
+	doubt error
+}
+
+func (c *agreedClock) now(d *Deps) time.Time { return c.read(d).now }
+
+// read returns this peer's clock if it is close to the agreed time, and otherwise the agreed time.
 // Without a majority, as during an election, the last agreement continues on the monotonic clock.
-func (c *agreedClock) now(d *Deps) time.Time {
+func (c *agreedClock) read(d *Deps) reading {
 	own, at, last := d.Wall().Round(0), time.Now(), c.last.Load()
 	var expected time.Duration // offset from own, according to last
 	if last != nil {
 		age := at.Sub(last.at)
 		expected = last.wall.Add(age).Sub(own)
 		if age < agreementTTL && (expected-last.off).Abs() < agreementTTL { // otherwise own has jumped
-			return own.Add(last.off)
+			return reading{now: own.Add(last.off)}
 		}
 	}
 	offsets := d.offsets(own)
 	off, agreed := majorityOffset(offsets)
+	var doubt error
 	switch {
-	case agreed && (len(offsets) > 1 || len(d.Raft.Members()) == 1):
-		c.last.Store(&agreement{wall: own.Add(off), at: at, off: off})
-		return own.Add(off)
+	case agreed && (len(offsets) > 1 || last != nil && len(d.Raft.Members()) == 1):
 	case last != nil:
-		off = expected
+		off, agreed = expected, false
 	default:
-		off = offsets[len(offsets)/2] // of two clocks the later, with which nothing expires early
+		off, agreed, doubt = c.firstOffset(d, own, offsets)
 	}
 	if off.Abs() <= clockTolerance {
-		return own
+		off = 0
 	}
-	return own.Add(off)
+	if agreed {
+		c.last.Store(&agreement{wall: own.Add(off), at: at, off: off})
+	}
+	return reading{now: own.Add(off), doubt: doubt}
 }
 
 // offsets returns, sorted, how far the clock of each reporting peer, including this one, is ahead of own.

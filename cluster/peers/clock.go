@@ -71,7 +71,7 @@ func (c *Clock) TimeToExpire() (now time.Time, wait string) {
 		if jump := c.jump(); jump > clockTolerance {
 			now = now.Add(-jump)
 		}
-		return now, ""
+		return c.timeToExpireAlone(now)
 	}
 	agree := 1
 	for _, skew := range others {
@@ -85,6 +85,24 @@ func (c *Clock) TimeToExpire() (now time.Time, wait string) {
 	return now, fmt.Sprintf("pin expiry is paused: this peer is the leader, and its clock (%s) agrees with only %d of %d peers; "+
 		"the others' median is ahead by %s. Synchronize the clocks with NTP",
 		now.UTC().Format(time.RFC3339), agree, 1+len(others), median(others).Round(time.Second))
+}
+
+// timeToExpireAlone limits own, the time of a leader to which no other peer reports a clock.
+func (c *Clock) timeToExpireAlone(own time.Time) (now time.Time, wait string) {
+	agreed := c.agreed.read(&c.deps)
+	if agreed.doubt != nil || c.agreed.last.Load() == nil && c.deps.otherClocks().live == 0 {
+		return own, "pin expiry is paused: nothing has confirmed this peer's clock since it started. " + clockRemedy
+	}
+	limits := []time.Time{own, agreed.now}
+	if last := c.agreed.start.Load(); last != nil && !last.wall.IsZero() && time.Since(c.start) < syncTime && own.Sub(last.earliest()) > longDowntime {
+		limits = append(limits, last.earliest())
+	}
+	return slices.MinFunc(limits, time.Time.Compare), ""
+}
+
+// OwnAgreed reports whether this peer has an agreed time, and its own clock is close to that.
+func (c *Clock) OwnAgreed() bool {
+	return c.Agreed().Sub(c.deps.Wall()).Abs() <= clockTolerance && c.agreed.last.Load() != nil
 }
 
 // NoteExpiry records why the removal of expired pins is paused, or "" if it is not.
@@ -112,13 +130,15 @@ func (c *Clock) Alone() bool {
 
 // Conditions returns the alerts about clock skew and paused expiry.
 func (c *Clock) Conditions() []api.Condition {
-	c.Agreed() // this runs for every report, so an idle peer too has an agreement to continue from
+	doubt := c.agreed.read(&c.deps).doubt // this runs for every report, so an idle peer too has an agreement to continue from
 	var found []api.Condition
 	if wait := c.expiryPaused.Load(); wait != nil {
 		found = append(found, api.Condition{Name: api.AlertExpiryWaits, Message: *wait})
 	}
 	own, others := c.deps.skews()
 	switch off, jump := own-median(append(others, own)), c.jump(); {
+	case api.CodeOf(doubt) == api.CodeConflict:
+		found = append(found, api.Condition{Name: api.AlertClock, Message: doubt.Error()})
 	case off.Abs() > clockTolerance:
 		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
 			"this peer's clock is %s the median of the %d peers' clocks; synchronize it with NTP", describeOffset(off), 1+len(others))})

@@ -43,6 +43,7 @@ type Deps struct {
 	Unresponsive func(peer.ID) bool           // reports whether a peer has stopped answering pings; optional
 	Timeout      time.Duration                // limits a call to another peer
 	Wall         func() time.Time             // the wall clock
+	TrustClock   bool                         // use Wall at start unless the other peers agree on another time
 	Logger       *slog.Logger
 }
 

@@ -186,7 +186,8 @@ func startSolo(ctx context.Context, of datadir.Peer, pinset *state.Pinset, spare
 		err = s.bootstrap(self)
 	}
 	if err == nil {
-		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion},
+		s.cluster, err = cluster.New(cluster.Config{Self: self, DefaultMin: defaults.Min, DefaultMax: defaults.Max, HoldVersion: defaults.HoldVersion,
+			TrustClock: true},
 			cluster.Deps{State: pinset, Log: s.log, Membership: s.log, Peers: soloPeers{self}, Remote: soloRemote{}})
 	}
 	if err != nil {

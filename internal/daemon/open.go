@@ -237,6 +237,7 @@ func (d *Daemon) clusterConfig() cluster.Config {
 		PinMost:        uint64(c.PinMost),
 		Voters:         c.Voters,
 		HoldVersion:    c.HoldVersion,
+		TrustClock:     c.TrustClock,
 		DefaultMin:     c.ReplicationMin,
 		DefaultMax:     c.ReplicationMax,
 		SpreadBy:       c.SpreadBy,
@@ -391,6 +392,8 @@ func (d *Daemon) openAdder() (err error) {
 		Parse:   func(query string) (api.AddParams, error) { return restapi.ParseAddQueryAt(query, d.now()) },
 		Wall:    d.now,
 		Logger:  d.loggerFor("upload"),
+
+		CheckClock: d.cluster.CheckClock,
 	})
 	return err
 }

@@ -45,6 +45,7 @@ func (d *Daemon) openTracing(g *group) error {
 
 // setTraced sets the handler of the API named listener, with tracing and a count of its traffic.
 func (d *Daemon) setTraced(server *httpserver.Server, listener string, handler http.Handler) {
+	handler = d.afterClockCheck(server, handler)
 	if d.tracer != nil {
 		handler = d.tracer.Handler(listener, handler)
 	}

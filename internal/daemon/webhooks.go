@@ -23,10 +23,11 @@ func (d *Daemon) openWebhooks(g *group) error {
 
 // lead runs the leader's loops, delivers webhooks and follows names until ctx is cancelled.
 func (d *Daemon) lead(ctx context.Context) {
-	var deliveries sync.WaitGroup
-	deliveries.Go(func() { d.webhooks.Lead(ctx) })
-	deliveries.Go(func() { d.leadFollows(ctx) })
-	deliveries.Go(func() { d.leadPublications(ctx) })
-	d.cluster.Lead(ctx)
-	deliveries.Wait()
+	var loops sync.WaitGroup
+	loops.Go(func() { d.cluster.Lead(ctx) })
+	_ = d.cluster.AwaitClock(ctx) // they run even if the clocks disagree
+	loops.Go(func() { d.webhooks.Lead(ctx) })
+	loops.Go(func() { d.leadFollows(ctx) })
+	loops.Go(func() { d.leadPublications(ctx) })
+	loops.Wait()
 }

@@ -63,6 +63,8 @@ type Deps struct {
 	Logger    *slog.Logger // may be nil
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time
+	// CheckClock returns an error while Wall may be wrong; no upload is removed then. It may be nil.
+	CheckClock func() error
 }
 
 // Service serves upload URLs and resumable uploads. It is safe for concurrent use.
@@ -105,7 +107,9 @@ func (s *Service) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ticker.C:
-			s.store.sweep()
+			if s.deps.CheckClock == nil || s.deps.CheckClock() == nil {
+				s.store.sweep()
+			}
 		case <-ctx.Done():
 			close(s.stopping)
 			s.adding.Lock()
