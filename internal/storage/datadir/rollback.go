@@ -3,13 +3,13 @@ package datadir
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // GuardRollback keeps earlier releases, which do not read inheritedFile, from running the peer without the
@@ -88,10 +88,10 @@ func readEditable(path string) (string, error) {
 	case !info.Mode().IsRegular() || info.Mode()&0o200 == 0:
 		return "", os.ErrPermission
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY, 0) // it may belong to another user
+	file, err := os.OpenFile(path, os.O_RDWR, 0) // it may belong to another user
 	if err != nil {
 		return "", err
 	}
-	text, err := textfile.ReadFile(path)
-	return text, errors.Join(err, file.Close())
+	data, err := io.ReadAll(file)
+	return strings.TrimPrefix(string(data), "\ufeff"), errors.Join(err, file.Close())
 }
