@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,6 +21,12 @@ import (
 
 // startSkewed starts a peer whose clock is skew ahead. It joins the cluster of founder, unless that is nil.
 func startSkewed(t *testing.T, name string, founder *Daemon, skew *atomic.Int64) *Daemon {
+	d, _ := runSkewed(t, newSkewed(t, name, founder, skew))
+	return d
+}
+
+// newSkewed is startSkewed without the start.
+func newSkewed(t *testing.T, name string, founder *Daemon, skew *atomic.Int64) Options {
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -45,17 +52,31 @@ func startSkewed(t *testing.T, name string, founder *Daemon, skew *atomic.Int64)
 	}
 	own, err := datadir.Load(dir)
 	check(err)
-	d, err := New(Options{Peer: own, Config: settings.Config, Seams: Seams{Wall: func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }}})
-	check(err)
+	return Options{Peer: own, Config: settings.Config, Seams: Seams{Wall: func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }}}
+}
+
+func runSkewed(t *testing.T, options Options) (_ *Daemon, stop func()) {
+	d, err := New(options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
 	done := make(chan error, 1)
-	go func() { done <- d.Run(t.Context()) }()
+	go func() { done <- d.Run(ctx) }()
 	select {
 	case <-d.Ready():
 	case err := <-done:
 		t.Fatalf("the peer ended: %v", err)
 	}
-	t.Cleanup(func() { check(<-done) })
-	return d
+	stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(stop)
+	return d, stop
 }
 
 // timesIn has the times in the responses about capabilities, tokens and upload URLs.
@@ -134,5 +155,37 @@ func TestWrongClock(t *testing.T) {
 		if right != 4 {
 			t.Errorf("peer %d: %d of 4 pins have the agreed times", wrong, right)
 		}
+	}
+}
+
+// A peer that starts with a wrong clock sets no expiry while it is alone, and otherwise takes the other's time.
+func TestStartWithAWrongClock(t *testing.T) {
+	slow.Test(t)
+	const newToken = "/tokens?namespace=default&scope=read&expire-in=1h"
+	var first, second atomic.Int64
+	options := newSkewed(t, "a", nil, &first)
+	founder, stop := runSkewed(t, options)
+	requestTimes(t, "POST", urlOf(t, founder.rest)+newToken, "")
+	stop()
+	first.Store(int64(-72 * time.Hour))
+	founder, _ = runSkewed(t, options)
+	request, _ := http.NewRequestWithContext(t.Context(), "POST", urlOf(t, founder.rest)+newToken, nil)
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _ = response.Body.Close(); response.StatusCode != http.StatusConflict {
+		t.Errorf("a token from a lone peer that is behind: %s", response.Status)
+	}
+
+	first.Store(0)
+	if err := founder.monitor.Report(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	second.Store(int64(72 * time.Hour))
+	token := requestTimes(t, "POST", urlOf(t, startSkewed(t, "b", founder, &second).rest)+newToken, "")
+	if left := time.Until(token.ExpiresAt); (left - time.Hour).Abs() > 5*time.Minute {
+		t.Errorf("a token from one of two peers that is ahead expires in %s", left)
 	}
 }
