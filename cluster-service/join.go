@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -34,7 +35,7 @@ func joinCommand(p program) *cli.Command {
 			}
 			text := c.Args().First()
 			if text == "-" {
-				data, err := io.ReadAll(io.LimitReader(p.in, 1<<20))
+				data, err := io.ReadAll(io.LimitReader(textfile.NewReader(p.in), 1<<20))
 				if err != nil {
 					return fmt.Errorf("read the join token from standard input: %w", err)
 				}
