@@ -175,7 +175,7 @@ func TestStartWithAWrongClock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _ = response.Body.Close(); response.StatusCode != http.StatusConflict {
+	if _ = response.Body.Close(); response.StatusCode != api.CodeConflict.HTTPStatus() {
 		t.Errorf("a token from a lone peer that is behind: %s", response.Status)
 	}
 

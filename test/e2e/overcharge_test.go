@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -14,12 +16,14 @@ import (
 // The previous release charges a repeated raw block for every link, and a direct pin for the entire DAG.
 func TestReleaseOverchargesAreCorrected(t *testing.T) {
 	t.Parallel()
-	const size, chunk = 3 << 20, 256 << 10
+	const distinct = 100 << 10
+	part := make([]byte, distinct)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(part) // never fails
 	p := newPeerOf(t, claimsRelease, workDir(t), "peer")
 	p.startReady()
 	params := api.NewAddParams()
-	params.CidVersion, params.RawLeaves = 1, true
-	root, err := p.addBytes(t.Context(), make([]byte, size), params)
+	params.CidVersion, params.RawLeaves, params.Chunker = 1, true, "size-1024"
+	root, err := p.addBytes(t.Context(), bytes.Repeat(part, 20), params)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,13 +41,13 @@ func TestReleaseOverchargesAreCorrected(t *testing.T) {
 		if _, err := p.rest.In(namespace).Pin(t.Context(), root, api.PinOptions{Mode: mode}); err != nil {
 			t.Fatal(err)
 		}
-		awaitCharge(namespace, size/2, 2*size)
+		awaitCharge(namespace, 10*distinct, 30*distinct)
 	}
 	if _, err := p.stop(startTime); err != nil { // after a kill, the peer may fetch and so measure the pin again
 		t.Fatal(err)
 	}
 	p.program = ""
 	p.startReady()
-	awaitCharge("b", chunk, chunk+1000)
+	awaitCharge("b", distinct, 2*distinct)
 	awaitRootOnly(t, p, "a", root)
 }
