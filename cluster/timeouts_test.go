@@ -57,6 +57,16 @@ func (s *stopped) StatusAll(ctx context.Context, to peer.ID, q api.StatusQuery) 
 	}
 }
 
+func (s *stopped) RecoverAll(ctx context.Context, to peer.ID) iter.Seq2[api.PinInfo, error] {
+	return func(yield func(api.PinInfo, error) bool) {
+		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		defer cancel()
+		if err := s.hang(ctx, to); err != nil {
+			yield(api.PinInfo{}, err)
+		}
+	}
+}
+
 // A hung peer costs one timeout, for any query and number of pins. Its status is an error, and the
 // other peers' statuses are returned.
 func TestStoppedPeerIsWaitedForOnce(t *testing.T) {
@@ -105,6 +115,10 @@ func TestStoppedPeerIsWaitedForOnce(t *testing.T) {
 			"selected": func() { statuses(selected) },
 			"peers": func() {
 				for range w.cluster.Peers(t.Context()) {
+				}
+			},
+			"recover": func() {
+				for range w.cluster.RecoverAll(t.Context(), false) {
 				}
 			},
 			"repo stat":  func() { _, _ = w.cluster.RepoStat(t.Context()) },

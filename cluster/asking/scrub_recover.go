@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -68,7 +69,7 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 					c.logger.Warn("skipped an unreachable peer while retrying failed pins", "peer", member, "err", err)
 					continue
 				}
-				items = c.remote.RecoverAll(ctx, member)
+				items = c.recoverAt(ctx, member)
 			}
 			for info, err := range items {
 				if err != nil {
@@ -91,4 +92,15 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 			yield(api.GlobalPinInfo{}, err)
 		}
 	}
+}
+
+// recoverAt makes another peer retry its failed pins. That stream may rightly be silent for long, so a
+// query for the status of the empty block first shows whether the peer answers at all.
+func (c *Statuses) recoverAt(ctx context.Context, member peer.ID) iter.Seq2[api.PinInfo, error] {
+	short, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	defer cancel()
+	if _, err := c.remote.Status(short, member, api.NewCid(cid.MustParse("bafkqaaa"))); err != nil && short.Err() != nil {
+		return func(yield func(api.PinInfo, error) bool) { yield(api.PinInfo{}, err) }
+	}
+	return c.remote.RecoverAll(ctx, member)
 }
