@@ -93,14 +93,15 @@ func TestCutLinkBetweenFollowers(t *testing.T) {
 // Pins with one replica succeed before and after the cut is known, also those that the far peer already has.
 func TestCutLinkIsReported(t *testing.T) {
 	t.Parallel()
-	leader, followers := leaderAndFollowers(t, deploy(t, "CLUSTER_REPLICATION_MAX=1"))
+	d := deploy(t, "CLUSTER_REPLICATION_MAX=1")
+	leader, followers := leaderAndFollowers(t, d)
 	near, far := followers[0], followers[1]
 	held := near.Shell("echo held >held; cluster-ctl add -Q --allocations " + far.ID.String() + " held")
-	pin := func(prefix string) {
-		near.Shell("for i in $(seq 20); do echo " + prefix + "$i >f$i; done; timeout 25 " + localIPFS + " pin add $(" + localIPFS + " block put f*) " + held)
+	pin := func(prefix, ipfs string) {
+		near.Shell("for i in $(seq 20); do echo " + prefix + "$i >f$i; done; timeout 25 " + ipfs + " pin add $(" + localIPFS + " block put f*) " + held)
 	}
 	near.CutFrom(far.Machine)
-	pin("before")
+	pin("before", "ipfs --api /ip4/127.0.0.1/tcp/9095 --api-auth bearer:"+d.Alice.Token)
 	awaitHealthText(t, leader, "cannot reach "+far.Name)
-	pin("after")
+	pin("after", localIPFS)
 }
