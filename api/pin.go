@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -57,25 +58,27 @@ type Pin struct {
 
 // UnmarshalJSON overrides the method promoted from PinOptions, which would ignore the other fields.
 func (p *Pin) UnmarshalJSON(data []byte) error {
+	const noDepth = math.MinInt // the key is missing, null or ""
 	var options PinOptions
 	read := struct {
 		*plainOptions
-		Origins     []string        `json:"origins"`
-		Cid         Cid             `json:"cid"`
-		Type        PinType         `json:"type"`
-		Allocations []string        `json:"allocations"` // faster than peer.ID, which runs a JSON decoder per ID
-		MaxDepth    *int            `json:"max_depth"`
-		Reference   *Cid            `json:"reference"`
-		Timestamp   syntax.JSONTime `json:"timestamp"`
-		Revision    uint64          `json:"revision"`
-		Namespace   string          `json:"namespace"`
+		Origins     []string           `json:"origins"`
+		Cid         Cid                `json:"cid"`
+		Type        PinType            `json:"type"`
+		Allocations []string           `json:"allocations"` // faster than peer.ID, which runs a JSON decoder per ID
+		MaxDepth    syntax.JSONInteger `json:"max_depth"`
+		Reference   *Cid               `json:"reference"`
+		Timestamp   syntax.JSONTime    `json:"timestamp"`
+		Revision    uint64             `json:"revision"`
+		Namespace   string             `json:"namespace"`
 		// These shadow the fields of PinOptions to accept more formats.
 		ReplicationFactorMin syntax.JSONInteger `json:"replication_factor_min"`
 		ReplicationFactorMax syntax.JSONInteger `json:"replication_factor_max"`
 		ExpireAt             syntax.JSONTime    `json:"expire_at"`
 		Metadata             syntax.JSONStrings `json:"metadata"`
 		MaxSize              syntax.JSONSize    `json:"max_size"`
-	}{plainOptions: (*plainOptions)(&options)}
+		ShardSize            syntax.JSONSize    `json:"shard_size"`
+	}{plainOptions: (*plainOptions)(&options), MaxDepth: noDepth}
 	if err := json.Unmarshal(data, &read); err != nil {
 		return fmt.Errorf("decode pin: %w", err)
 	}
@@ -85,6 +88,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 	}
 	options.ExpireAt, options.Metadata, options.MaxSize = time.Time(read.ExpireAt), read.Metadata, Bytes(read.MaxSize)
 	options.ReplicationFactorMin, options.ReplicationFactorMax = int(read.ReplicationFactorMin), int(read.ReplicationFactorMax)
+	options.ShardSize = uint64(read.ShardSize)
 	var holders []peer.ID
 	if read.Allocations != nil {
 		holders = make([]peer.ID, len(read.Allocations))
@@ -96,10 +100,10 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 	}
 	*p = Pin{PinOptions: options, Cid: read.Cid, Type: read.Type, Allocations: holders,
 		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision, Namespace: read.Namespace}
-	if read.MaxDepth != nil {
-		p.MaxDepth = *read.MaxDepth
+	if read.MaxDepth != noDepth {
+		p.MaxDepth = int(read.MaxDepth)
 	}
-	p.fillDefaults(read.MaxDepth != nil)
+	p.fillDefaults(read.MaxDepth != noDepth)
 	return nil
 }
 
