@@ -284,7 +284,8 @@ func (f *fakeCluster) PreviewUnpins(ctx context.Context, lines iter.Seq[api.Bulk
 				last := pin.Name != "inner"
 				out.Pin, out.Protected, out.LastCopy, out.Err = pin, pin.Protect, &last, api.AsError(err)
 				if !last {
-					out.KeptBy = &pin.Cid
+					outer, _ := api.DecodeCid("QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG")
+					out.KeptBy = &outer
 				}
 			}
 			if !yield(out) {
