@@ -13,6 +13,9 @@ import (
 // Every time that is stored, or compared with a stored one, must come from it (INV-EXPIRY).
 func (c *Cluster) Now() time.Time { return c.deps.Wall() }
 
+// CredentialTime is Now for checking credentials. It is not before this peer's clock while CheckClock fails.
+func (c *Cluster) CredentialTime() time.Time { return c.peers.CredentialTime() }
+
 // CheckClock returns an error if no expiry may be counted from Now. Errors: no_leader, until this peer has
 // compared its clock with the others after its start; conflict, if it cannot tell which is right.
 func (c *Cluster) CheckClock() error { return c.peers.CheckClock() }

@@ -110,6 +110,9 @@ func TestLonePeerStartsWithAWrongClock(t *testing.T) {
 				ahead = w.bootWithClock(wrong)
 				wantCode(t, "add", w.add("a", 2, 1), "")
 				wantCode(t, "a pin with an expiry", w.tryExpiringPin(3), api.CodeConflict)
+				if off := time.Until(w.cluster.CredentialTime()); off < max(wrong, -time.Hour) {
+					t.Errorf("credentials are checked %s ahead", off)
+				}
 				stop := w.lead()
 				time.Sleep(2 * time.Minute)
 				if stop(); !w.hasClockAlert() {

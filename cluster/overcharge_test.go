@@ -32,3 +32,23 @@ func TestOverchargesAreCorrected(t *testing.T) {
 		w.wantUsage("b", api.NamespaceUsage{Pins: 2, Bytes: 50 + 7})
 	})
 }
+
+// The review of charges resumes for a new claim on content of an earlier release.
+func TestReviewOfChargesResumes(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		wantCode(t, "add", w.add("b", 1, 100), "")
+		w.maxBytes("a", 1000)
+		began := time.Now()
+		w.tracker.statusOf = func(api.Cid) (api.PinInfoShort, bool) {
+			if time.Since(began)/time.Minute == 1 {
+				return api.PinInfoShort{Status: api.StatusPinned, Bytes: 500, Recounting: true}, true
+			}
+			return api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}, true
+		}
+		defer w.lead()()
+		time.Sleep(time.Minute)
+		w.pin("a", 1, api.PinOptions{})
+		time.Sleep(3 * time.Minute)
+		w.wantUsage("a", api.NamespaceUsage{Pins: 1, Bytes: 100})
+	})
+}

@@ -2,6 +2,7 @@ package deciding
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -104,7 +105,7 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 	case added > 0:
 		return claims.Completed(claim, added)
 	}
-	if size := storedSize(ctx, by, set, namespace.Name, mode, namespace.Quota.MaxBytes > 0); size > 0 && mode == api.ModeRecursive {
+	if size := storedSize(ctx, withFinalSizes(by), set, namespace.Name, mode, namespace.Quota.MaxBytes > 0); size > 0 && mode == api.ModeRecursive {
 		return claims.Completed(claim, size)
 	}
 	claim.Pending, claim.Bytes, claim.Limit = true, old.Bytes, claims.Limit(namespace, old.Bytes)
@@ -112,6 +113,18 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 		claim.Bytes = min(claim.Bytes, claims.MaxBlockBytes)
 	}
 	return claim
+}
+
+// withFinalSizes omits the holders that are measuring a pin again, which leaves its charge to the meter.
+func withFinalSizes(by placer) placer {
+	all := by.holders
+	by.holders = func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
+		info := all(ctx, pin)
+		info.PeerMap = maps.Clone(info.PeerMap)
+		maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return short.Recounting })
+		return info
+	}
+	return by
 }
 
 // storedSize returns the size in bytes of content that is already complete in the given mode, or 0.

@@ -54,7 +54,7 @@ func (c *Seats) checkCompatible(req api.JoinRequest) error {
 }
 
 func (c *Seats) admit(ctx context.Context, req api.JoinRequest) (api.JoinReply, error) {
-	command := state.JoinCommand{Hash: sha256.Sum256([]byte(req.Credential)), At: c.deps.Clock.Agreed(), Member: req.Member}
+	command := state.JoinCommand{Hash: sha256.Sum256([]byte(req.Credential)), At: c.deps.Peers.CredentialTime(), Member: req.Member}
 	if err := c.precheckJoin(ctx, command); err != nil {
 		return api.JoinReply{}, err
 	}

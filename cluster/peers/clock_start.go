@@ -117,3 +117,13 @@ func (c *Peers) CheckClock() error {
 	}
 	return c.agreed.read(&c.deps).doubt
 }
+
+// CredentialTime returns the time against which credentials expire. While Now is in doubt, it is the
+// later of that and this peer's clock, so that no expired credential becomes valid again.
+func (c *Peers) CredentialTime() time.Time {
+	agreed := c.agreed.read(&c.deps)
+	if agreed.doubt != nil && c.deps.Wall().After(agreed.now) {
+		return c.deps.Wall()
+	}
+	return agreed.now
+}

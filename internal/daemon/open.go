@@ -393,7 +393,8 @@ func (d *Daemon) openAdder() (err error) {
 		Wall:    d.now,
 		Logger:  d.loggerFor("upload"),
 
-		CheckClock: d.cluster.CheckClock,
+		CheckClock:     d.cluster.CheckClock,
+		CredentialTime: d.cluster.CredentialTime,
 	})
 	return err
 }

@@ -65,6 +65,8 @@ type Deps struct {
 	Wall func() time.Time
 	// CheckClock returns an error while Wall may be wrong; no upload is removed then. It may be nil.
 	CheckClock func() error
+	// CredentialTime returns the time against which upload URLs expire. If it is nil, Wall is used.
+	CredentialTime func() time.Time
 }
 
 // Service serves upload URLs and resumable uploads. It is safe for concurrent use.
@@ -85,6 +87,9 @@ func Open(deps Deps) (*Service, error) {
 	}
 	if deps.Wall == nil {
 		deps.Wall = time.Now
+	}
+	if deps.CredentialTime == nil {
+		deps.CredentialTime = deps.Wall
 	}
 	if deps.DiskSpace == nil {
 		deps.DiskSpace = func() (uint64, uint64, error) { return reserve.DiskSpace(deps.Dir) }

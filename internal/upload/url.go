@@ -118,7 +118,7 @@ func (s *Service) findURL(ctx context.Context, secret string) (api.StoredToken, 
 // liveToken returns a token, or errNoURL if it is absent or has expired.
 func (s *Service) liveToken(id string) (api.StoredToken, error) {
 	token, found, err := s.deps.Pinset.APIToken(id)
-	if err == nil && (!found || !token.ExpiresAt.IsZero() && !s.deps.Wall().Before(token.ExpiresAt)) {
+	if err == nil && (!found || !token.ExpiresAt.IsZero() && !s.deps.CredentialTime().Before(token.ExpiresAt)) {
 		err = errNoURL
 	}
 	return token, err

@@ -76,6 +76,7 @@ func (m *Meter) Round(ctx context.Context) (charged int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	m.review.repeatFor(polled)
 	return m.settle(ctx, polled)
 }
 

@@ -20,7 +20,7 @@ const (
 // review is the progress of a pass over all charged claims, which lowers each charge to what the holders
 // measure. Earlier releases charged a direct claim for the entire DAG, and a raw block for every link to it.
 type review struct {
-	due       time.Time
+	due       time.Time     // zero after a pass that found every charge right
 	pause     time.Duration // before this pass
 	after     api.Claim     // the last claim of the previous round
 	unsettled bool          // this pass has seen a claim whose size is unknown, or whose correction may conflict
@@ -28,16 +28,28 @@ type review struct {
 
 // next returns the pass that follows r.
 func (r review) next() review {
-	pause := reviewInterval
-	if r.unsettled {
-		pause = min(max(2*r.pause, reviewDelay), reviewInterval)
+	if !r.unsettled {
+		return review{}
 	}
+	pause := min(max(2*r.pause, reviewDelay), reviewInterval)
 	return review{due: time.Now().Add(pause), pause: pause}
+}
+
+// repeatFor asks for another pass if a new claim may be charged a size that its holder is measuring again.
+func (r *review) repeatFor(polled []*observation) {
+	for _, o := range polled {
+		for _, short := range o.info.PeerMap {
+			r.unsettled = r.unsettled || short.Recounting
+		}
+	}
+	if r.due.IsZero() {
+		*r = r.next()
+	}
 }
 
 // reviewNext reviews the next claims if a pass is due. It waits for a version in which no peer overcharges.
 func (m *Meter) reviewNext(ctx context.Context) error {
-	if time.Now().Before(m.review.due) || m.State.Version() < api.IsolationSince {
+	if m.review.due.IsZero() || time.Now().Before(m.review.due) || m.State.Version() < api.IsolationSince {
 		return nil
 	}
 	var charged []api.Claim
