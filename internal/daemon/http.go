@@ -181,7 +181,7 @@ func (d *Daemon) openHandlers() {
 	d.events = eventfeed.New(d.state)
 	d.metrics.SetSource(d.snapshot)
 	if d.auth != nil {
-		d.auth.SetClock(d.now)
+		d.auth.SetClock(d.cluster.CredentialTime)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.now})
@@ -215,6 +215,7 @@ func (d *Daemon) openHandlers() {
 			Wall:      d.seams.Wall,
 		}),
 		AlertHistory: d.alerts.Records,
+		CheckClock:   d.cluster.CheckClock,
 	}))
 	d.setTraced(d.proxy, "ipfsproxy", ipfsproxy.New(ipfsproxy.Deps{
 		Service:      service,
