@@ -1,6 +1,7 @@
 package pinsvc
 
 import (
+	"cmp"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -8,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 
 	"github.com/multiformats/go-multiaddr"
+	manet "github.com/multiformats/go-multiaddr/net"
 )
 
 const (
@@ -94,32 +96,53 @@ func (s *pinStatus) prependDetails(text string) {
 }
 
 // delegates returns addresses of the holders' IPFS nodes, to which a client connects to provide the
-// blocks. The nodes' addresses are interleaved, so that truncation keeps some of each.
+// blocks. Those with the widest scope come first. Within a scope the nodes' addresses are interleaved,
+// so that truncation keeps some of each.
 func delegates(info api.GlobalPinInfo) []string {
-	var perPeer [][]string
-	longest := 0
+	type delegate struct {
+		scope, position int
+		addr            string
+	}
+	var all []delegate
 	for _, p := range info.PeerMap {
 		if p.Status == api.StatusRemote {
 			continue
 		}
-		var addrs []string
+		var counts [scopeMachine + 1]int
 		for _, addr := range p.IPFSAddresses {
 			if _, err := addr.ValueForProtocol(multiaddr.P_P2P); err != nil && p.IPFS != "" {
 				addr = multiaddr.Join(addr, multiaddr.StringCast("/p2p/"+p.IPFS.String()))
 			}
-			addrs = append(addrs, addr.String())
+			scope := scopeOf(addr)
+			all = append(all, delegate{scope, counts[scope], addr.String()})
+			counts[scope]++
 		}
-		perPeer = append(perPeer, addrs)
-		longest = max(longest, len(addrs))
 	}
-	slices.SortFunc(perPeer, slices.Compare)
+	slices.SortFunc(all, func(a, b delegate) int {
+		return cmp.Or(a.scope-b.scope, a.position-b.position, cmp.Compare(a.addr, b.addr))
+	})
 	out := []string{}
-	for i := range longest {
-		for _, addrs := range perPeer {
-			if i < len(addrs) && len(out) < maxDelegates && !slices.Contains(out, addrs[i]) {
-				out = append(out, addrs[i])
-			}
+	for _, d := range all {
+		if len(out) < maxDelegates && !slices.Contains(out, d.addr) {
+			out = append(out, d.addr)
 		}
 	}
 	return out
+}
+
+// From where an address can be reached, widest first.
+const (
+	scopeInternet = iota
+	scopeNetwork
+	scopeMachine
+)
+
+func scopeOf(addr multiaddr.Multiaddr) int {
+	switch {
+	case manet.IsIPLoopback(addr):
+		return scopeMachine
+	case manet.IsPrivateAddr(addr):
+		return scopeNetwork
+	}
+	return scopeInternet
 }

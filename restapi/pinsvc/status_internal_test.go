@@ -1,0 +1,27 @@
+package pinsvc
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+func TestDelegatesBeginWithReachableAddresses(t *testing.T) {
+	holder := func(addrs ...string) (p api.PinInfoShort) {
+		for _, addr := range addrs {
+			p.IPFSAddresses = append(p.IPFSAddresses, multiaddr.StringCast(addr))
+		}
+		return p
+	}
+	want := []string{"/dns4/a.example.org/tcp/1", "/ip4/198.51.100.2/tcp/1", "/ip4/198.51.100.1/tcp/1",
+		"/ip4/10.0.0.1/tcp/1", "/ip4/10.0.0.3/tcp/1", "/ip4/127.0.0.1/tcp/1", "/ip6/::1/tcp/1"}
+	got := delegates(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+		"a": holder(want[6], want[4], want[0], want[2]), "b": holder(want[5], want[1]), "c": holder(want[3]),
+	}})
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
