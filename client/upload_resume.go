@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -88,6 +89,21 @@ func (c *Client) CancelUpload(ctx context.Context, upload UploadRef) error {
 // Uploads yields the namespace's unfinished resumable uploads on all peers that respond.
 func (c *Client) Uploads(ctx context.Context) iter.Seq2[api.Upload, error] {
 	return listing[api.Upload](ctx, c.sender, call{method: http.MethodGet, path: "/uploads", recent: true})
+}
+
+// ListUploads is like Uploads, and also returns a warning if the list may be incomplete.
+func (c *Client) ListUploads(ctx context.Context) (uploads []api.Upload, warning string, err error) {
+	k := call{method: http.MethodGet, path: "/uploads", recent: true}
+	resp, err := c.do(ctx, k)
+	if err != nil {
+		return nil, "", err
+	}
+	defer resp.Body.Close()
+	err = decodeStream(ctx, k, resp, func(upload api.Upload) bool {
+		uploads = append(uploads, upload)
+		return true
+	})
+	return uploads, strings.Join(resp.Header.Values("X-Cluster-Warning"), "; "), err
 }
 
 // peerOf returns the index in s.targets of the address through which the upload was created, or else of

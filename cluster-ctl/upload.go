@@ -46,13 +46,18 @@ func uploadLsCommand(p *program) *cli.Command {
 		Name:  "ls",
 		Usage: "List unfinished resumable uploads",
 		Description: "Each reserves its size from the namespace's quota until it finishes, expires or is cancelled. Uploads on a peer " +
-			"that does not respond are omitted, and reserve nothing.\n\nExample:\n  cluster-ctl upload ls --namespace acme",
+			"that does not respond are omitted with a warning, and reserve nothing.\n\nExample:\n  cluster-ctl upload ls --namespace acme",
 		Flags: []cli.Flag{allNamespacesFlag("list the uploads of every namespace")},
 		Action: func(c *cli.Context) error {
 			if _, err := p.applyAllNamespaces(c); err != nil {
 				return err
 			}
-			return show.List(&p.Screen, p.cluster.Uploads(c.Context), show.UploadListing())
+			uploads, warning, err := p.cluster.ListUploads(c.Context)
+			if err != nil {
+				return err
+			}
+			p.warn(warning)
+			return show.List(&p.Screen, show.Values(uploads...), show.UploadListing())
 		},
 	})
 }

@@ -2,7 +2,11 @@ package restapi
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
@@ -15,6 +19,28 @@ type UploadLister interface {
 	ListUploads(ctx context.Context, namespace string) ([]api.Upload, error)
 }
 
+// uploadSurveyor is an UploadLister that knows which peers did not respond.
+type uploadSurveyor interface {
+	SurveyUploads(ctx context.Context, namespace string) (uploads []api.Upload, silent []peer.ID, err error)
+}
+
+// listUploads returns the caller's uploads, and adds a warning to h if some may be missing.
+func listUploads(ctx context.Context, lister UploadLister, h http.Header) ([]api.Upload, error) {
+	surveyor, ok := lister.(uploadSurveyor)
+	if !ok {
+		return lister.ListUploads(ctx, api.CallerOf(ctx).In())
+	}
+	uploads, silent, err := surveyor.SurveyUploads(ctx, api.CallerOf(ctx).In())
+	if len(silent) > 0 {
+		who := "peer " + slices.Min(silent).String()
+		if len(silent) > 1 {
+			who += fmt.Sprintf(" and %d more", len(silent)-1)
+		}
+		route.Warn(h, "the list may be incomplete: "+who+" did not respond; uploads there reserve no quota meanwhile; try again later")
+	}
+	return uploads, err
+}
+
 func (s *server) uploadListOperations() []operation {
 	lister, ok := s.config.Uploads.(UploadLister)
 	if !ok {
@@ -25,7 +51,7 @@ func (s *server) uploadListOperations() []operation {
 			s.fail(w, r, q.err)
 			return
 		}
-		uploads, err := lister.ListUploads(r.Context(), api.CallerOf(r.Context()).In())
+		uploads, err := listUploads(r.Context(), lister, w.Header())
 		if err != nil {
 			s.fail(w, r, err)
 			return
@@ -40,8 +66,8 @@ func (s *server) uploadListOperations() []operation {
 	}
 	return []operation{op("GET", "/uploads", list, route.Route{
 		Scope: api.ScopeRead, Reach: route.AnyNamespace,
-		Summary: "Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted, " +
-			"and reserve no quota.",
+		Summary: "Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted " +
+			"with a warning, and reserve no quota.",
 		Responses: []any{api.Upload{}}, Stream: true})}
 }
 

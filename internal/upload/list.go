@@ -19,11 +19,17 @@ const listTimeout = 2 * time.Second
 // ListUploads returns the unfinished uploads of a namespace, or of api.AllNamespaces, in order of
 // expiry. It omits those on peers that do not respond, which therefore reserve no quota.
 func (s *Service) ListUploads(ctx context.Context, namespace string) ([]api.Upload, error) {
+	uploads, _, err := s.SurveyUploads(ctx, namespace)
+	return uploads, err
+}
+
+// SurveyUploads is like ListUploads, and also returns the peers whose uploads it omits.
+func (s *Service) SurveyUploads(ctx context.Context, namespace string) (uploads []api.Upload, silent []peer.ID, err error) {
 	q := api.UploadQuery{Namespace: namespace}
-	uploads, _ := s.askOthers(ctx, q)
+	uploads, silent = s.askOthers(ctx, q)
 	uploads = append(uploads, s.Local(q)...)
 	slices.SortFunc(uploads, func(a, b api.Upload) int { return cmp.Or(a.ExpiresAt.Compare(b.ExpiresAt), cmp.Compare(a.ID, b.ID)) })
-	return uploads, ctx.Err()
+	return uploads, silent, ctx.Err()
 }
 
 // Local returns the uploads on this peer that q selects.

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -153,6 +154,13 @@ func TestUploadsAreListedAndCancelledAnywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.do("DELETE", b.create(100), nil, "Tus-Resumable", "").want(t, 204, "")
+		if uploads, warning, err := rest.In("other").ListUploads(t.Context()); len(uploads) != 1 || warning != "" || err != nil {
+			t.Errorf("with all peers up: %v, %q, %v", uploads, warning, err)
+		}
+		c.downSince = time.Now()
+		if uploads, warning, err := rest.In("other").ListUploads(t.Context()); len(uploads) != 0 || !strings.Contains(warning, c.id.String()) {
+			t.Errorf("with a peer down: %v, %q, %v", uploads, warning, err)
+		}
 	})
 }
 
