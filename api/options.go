@@ -200,6 +200,8 @@ var Options = []*Option{
 	newOption(Option{Key: "origins", Update: Asked,
 		Params: []Param{{Name: "origins", Kind: Multiaddrs, Means: "nodes known to have the content; each address ends in `/p2p/ID`",
 			Example: "/ip4/192.0.2.1/tcp/4001/p2p/12D3KooWP9gHrt3fAnsRSUiFw2cvJMMR1AJfDoPCWvBNpPtc2mp8",
+			Flag:    "origins", Short: []string{"origin"},
+			Help: "connect to the IPFS node at `MULTIADDR`, which has the content; the address ends in /p2p/ID; may be repeated",
 			Read: func(o *PinOptions, in Given) (err error) {
 				o.Origins, err = ParseOrigins(strings.Split(in.Text, ","))
 				return err

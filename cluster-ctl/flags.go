@@ -186,7 +186,7 @@ func optionFlags(which func(*api.Option) bool, taken ...string) []cli.Flag {
 			}
 			short := slices.DeleteFunc(slices.Clone(p.Short), func(name string) bool { return slices.Contains(taken, name) })
 			switch {
-			case p.Keyed():
+			case p.Keyed() || p.Kind == api.Multiaddrs:
 				out = append(out, &cli.StringSliceFlag{Name: p.Flag, Aliases: short, Usage: p.Help})
 			case p.Kind == api.Number:
 				out = append(out, &cli.IntFlag{Name: p.Flag, Aliases: short, Usage: p.Help, DefaultText: p.Default})
@@ -238,6 +238,8 @@ func (p *program) setParam(c *cli.Context, q url.Values, param *api.Param) error
 			q.Set(strings.TrimSuffix(param.Name, "KEY")+key, value)
 		}
 		return err
+	case param.Kind == api.Multiaddrs:
+		q.Set(param.Name, strings.Join(c.StringSlice(param.Flag), ","))
 	case param.Kind == api.PeerIDs:
 		ids, err := p.resolvePeerList(c.Context, c.String(param.Flag))
 		if err != nil {

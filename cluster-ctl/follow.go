@@ -46,7 +46,6 @@ func followAddCommand(p *program) *cli.Command {
 			&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the last `N` complete versions pinned"},
 			&cli.StringFlag{Name: "max-size", Usage: "refuse a version that is larger than `BYTES`, such as 10GiB"},
 			&cli.DurationFlag{Name: "interval", Value: api.DefaultFollowInterval, Usage: "check the name every `DURATION`"},
-			&cli.StringSliceFlag{Name: "origin", Usage: "connect to the publisher's node at `MULTIADDR`, which ends in /p2p/ID; may be repeated"},
 			&cli.BoolFlag{Name: "pinset", Usage: "the name points to a published pinset: pin its entries, up to --max-size in all"},
 			&cli.StringFlag{Name: "budget", Usage: "short for --pinset --max-size `BYTES`"},
 		}, optionFlags(applies), followWaitFlags()),
@@ -88,10 +87,7 @@ func (p *program) parseFollowSpec(c *cli.Context) (spec api.FollowSpec, err erro
 	if spec.Options, err = p.pinOptions(c); err != nil {
 		return spec, err
 	}
-	if spec.Options.Origins, err = api.ParseOrigins(c.StringSlice("origin")); err == nil {
-		spec, err = spec.Normalized()
-	}
-	if err != nil {
+	if spec, err = spec.Normalized(); err != nil {
 		return spec, usagef("%v", err)
 	}
 	return spec, nil

@@ -18,7 +18,7 @@ func orbitDBCommand(p *program) *cli.Command {
 }
 
 func orbitDBPinCommand(p *program) *cli.Command {
-	options := []string{"replication_factor_min", "replication_factor_max", "priority", "protect", "require", "avoid", "spread_by"}
+	options := []string{"replication_factor_min", "replication_factor_max", "origins", "priority", "protect", "require", "avoid", "spread_by"}
 	return &cli.Command{
 		Name:      "pin",
 		Usage:     "Verify and pin the log of a database, or add new heads to it",
@@ -31,7 +31,6 @@ func orbitDBPinCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringSliceFlag{Name: "head", Usage: "keep the entry `CID` and its ancestors; repeat for each head of the log"},
 			&cli.StringSliceFlag{Name: "access-head", Usage: "a head `CID` of the access controller's database, if its type is orbitdb"},
-			&cli.StringSliceFlag{Name: "origins", Aliases: []string{"origin"}, Usage: "connect to the writer's IPFS node at `MULTIADDR`, which ends in /p2p/ID"},
 		}, optionFlags(func(o *api.Option) bool { return slices.Contains(options, o.Key) })),
 		Action: func(c *cli.Context) error {
 			request, err := p.parseOrbitDBRequest(c)
@@ -56,9 +55,6 @@ func (p *program) parseOrbitDBRequest(c *cli.Context) (request api.OrbitDBReques
 	}
 	if request.Options, err = p.pinOptions(c); err != nil {
 		return request, err
-	}
-	if request.Options.Origins, err = api.ParseOrigins(c.StringSlice("origins")); err != nil {
-		return request, usagef("--origins: %v", err)
 	}
 	if err := request.Validate(); err != nil {
 		return request, usagef("%v", err)
