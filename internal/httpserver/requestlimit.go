@@ -18,7 +18,7 @@ type clientLimiter struct {
 	limit int
 
 	mu      sync.Mutex
-	running map[netip.Prefix]int
+	running map[clientKey]int
 }
 
 // limitRequests is middleware that caps concurrent requests per client (status 429) and in total (by eviction).
@@ -34,7 +34,7 @@ func (a *API) limitRequests(next http.Handler) http.Handler {
 
 // limitPerClient is middleware that refuses a request if its client has limit others running.
 func (a *API) limitPerClient(limit int, next http.Handler) http.Handler {
-	s := &clientLimiter{limit: limit, running: map[netip.Prefix]int{}}
+	s := &clientLimiter{limit: limit, running: map[clientKey]int{}}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		client := clientAddress(r)
 		if !s.acquire(client) {
@@ -58,7 +58,8 @@ func evictExcess(limit int, next http.Handler) http.Handler {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		own := newActiveRequest(w, r, cancel)
-		if other, crowded := running.Add(own, clientAddress(r)); crowded {
+		client := clientAddress(r)
+		if other, crowded := running.AddFor(own, client.sender, client.named); crowded {
 			other.abort()
 		}
 		defer running.Remove(own)
@@ -96,10 +97,10 @@ func (a *activeRequest) abort() {
 	_ = a.control.SetWriteDeadline(time.Now())
 }
 
-func (s *clientLimiter) acquire(client netip.Prefix) bool {
+func (s *clientLimiter) acquire(client clientKey) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !client.IsValid() {
+	if !client.named.IsValid() {
 		return true
 	}
 	if s.running[client] >= s.limit {
@@ -109,7 +110,7 @@ func (s *clientLimiter) acquire(client netip.Prefix) bool {
 	return true
 }
 
-func (s *clientLimiter) release(client netip.Prefix) {
+func (s *clientLimiter) release(client clientKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running[client]--; s.running[client] <= 0 {
@@ -117,22 +118,32 @@ func (s *clientLimiter) release(client netip.Prefix) {
 	}
 }
 
-// clientAddress returns the address by which a client is limited. For a request from a loopback,
-// private or Unix socket address, it uses the last entry of X-Forwarded-For, which is the one the
-// proxy saw. The header is not trusted from public addresses. For direct local clients the result
-// is invalid, meaning no limit. If proxies are configured, behindProxies has removed the header of
-// every other sender.
-func clientAddress(r *http.Request) netip.Prefix {
+// clientKey identifies a client for limits. It is zero for direct local clients, which have no limit.
+type clientKey struct {
+	sender netip.Prefix
+	named  netip.Prefix // the client that sender claims to act for, or else sender
+}
+
+// clientAddress returns the key by which a client is limited. A loopback, private or Unix socket address
+// may be a proxy's, and the last entry of X-Forwarded-For is the client that it saw. Another machine can
+// thereby divide only its own requests, not use up the limit of the address that it names. If proxies
+// are configured, behindProxies has removed the header of every other sender.
+func clientAddress(r *http.Request) clientKey {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	own := err != nil || from.Addr().Unmap().IsLoopback()
+	var key clientKey
+	if !own {
+		key.sender = iplimit.ClientPrefix(from.Addr())
+		key.named = key.sender
+	}
 	if forwarded := r.Header.Values("X-Forwarded-For"); len(forwarded) > 0 && (own || from.Addr().Unmap().IsPrivate()) {
 		last := forwarded[len(forwarded)-1]
 		if client, err := netip.ParseAddr(strings.TrimSpace(last[strings.LastIndex(last, ",")+1:])); err == nil {
-			return iplimit.ClientPrefix(client)
+			key.named = iplimit.ClientPrefix(client)
 		}
 	}
 	if own {
-		return netip.Prefix{}
+		key.sender = key.named
 	}
-	return iplimit.ClientPrefix(from.Addr())
+	return key
 }

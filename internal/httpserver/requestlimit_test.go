@@ -1,10 +1,13 @@
 package httpserver
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 )
 
 // A client at its request limit is rejected until one finishes. Other clients are not.
@@ -30,6 +33,8 @@ func TestPerClientLimit(t *testing.T) {
 	for range 2 {
 		go func() { ended <- ask("/long", "198.51.100.1:1000", "") }()
 		<-started
+		go func() { ended <- ask("/long", "10.0.0.8:1000", "198.51.100.3") }()
+		<-started
 	}
 	for _, test := range []struct {
 		name, from, forwarded string
@@ -40,6 +45,9 @@ func TestPerClientLimit(t *testing.T) {
 		{"another", "198.51.100.2:1000", "", http.StatusOK},
 		{"the same through a proxy", "127.0.0.1:1000", "203.0.113.9, 198.51.100.1", http.StatusTooManyRequests},
 		{"another through a proxy", "10.0.0.7:1000", "198.51.100.1, 203.0.113.9", http.StatusOK},
+		{"one whom a neighbour has named", "198.51.100.3:1000", "", http.StatusOK},
+		{"that one through a proxy", "10.0.0.7:1000", "198.51.100.3", http.StatusOK},
+		{"the neighbour again", "10.0.0.8:1000", "198.51.100.3", http.StatusTooManyRequests},
 		{"this machine", "127.0.0.1:1000", "", http.StatusOK},
 		{"this machine by IPv6", "[::1]:1000", "", http.StatusOK},
 		{"a unix socket", "@", "", http.StatusOK},
@@ -49,7 +57,7 @@ func TestPerClientLimit(t *testing.T) {
 		}
 	}
 	close(finish)
-	for range 2 {
+	for range 4 {
 		if code := <-ended; code != http.StatusOK {
 			t.Error(code)
 		}
@@ -108,4 +116,28 @@ func TestOldestRequestIsEvicted(t *testing.T) {
 		}
 		response.Body.Close()
 	}
+}
+
+func TestInventedAddressesEvictOnlyTheirSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		started := make(chan context.Context)
+		handler := evictExcess(5, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			started <- r.Context()
+			<-t.Context().Done()
+		}))
+		begin := func(from string, headers ...string) context.Context {
+			go func() {
+				defer func() { _ = recover() }() // an evicted request aborts
+				askFrom(handler, from, "/", headers...)
+			}()
+			return <-started
+		}
+		first, second := begin("10.0.0.1"), begin("10.0.0.1")
+		for i := range 10 {
+			begin("10.0.0.2", fmt.Sprint("X-Forwarded-For: 192.0.2.", i))
+		}
+		if first.Err() != nil || second.Err() != nil {
+			t.Error("another client's request was evicted")
+		}
+	})
 }

@@ -21,8 +21,8 @@ type Set[T comparable] struct {
 }
 
 type entry[T comparable] struct {
-	item T
-	at   netip.Prefix
+	item       T
+	at, client netip.Prefix
 }
 
 // New returns a Set with a total and a per-address limit. A busy item is evicted only if its
@@ -35,7 +35,11 @@ func New[T comparable](all, perAddress int, busy func(T) bool) *Set[T] {
 }
 
 // Add adds an item. If that evicts another, the caller must close the evicted one.
-func (c *Set[T]) Add(item T, at netip.Prefix) (out T, evicted bool) {
+func (c *Set[T]) Add(item T, at netip.Prefix) (out T, evicted bool) { return c.AddFor(item, at, at) }
+
+// AddFor is like Add for an address that claims to act for a client. The claim decides only which of
+// that address's items is evicted.
+func (c *Set[T]) AddFor(item T, at, client netip.Prefix) (out T, evicted bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if from, full := c.full(at); full {
@@ -43,7 +47,7 @@ func (c *Set[T]) Add(item T, at netip.Prefix) (out T, evicted bool) {
 		out, evicted = c.items[i].item, true
 		c.items = slices.Delete(c.items, i, i+1)
 	}
-	c.items = append(c.items, entry[T]{item, at})
+	c.items = append(c.items, entry[T]{item, at, client})
 	return out, evicted
 }
 
@@ -67,13 +71,22 @@ func (c *Set[T]) full(at netip.Prefix) (from netip.Prefix, full bool) {
 	return from, true
 }
 
-// victim returns the index of the item to evict from an address.
+// victim returns the index of the item to evict from an address: one of the client that holds the most.
 func (c *Set[T]) victim(from netip.Prefix) int {
-	idle := slices.IndexFunc(c.items, func(h entry[T]) bool { return h.at == from && !c.busy(h.item) })
-	if idle >= 0 {
+	counts, client := map[netip.Prefix]int{}, from
+	for _, h := range c.items {
+		if h.at != from {
+			continue
+		}
+		if counts[h.client]++; counts[h.client] > counts[client] {
+			client = h.client
+		}
+	}
+	held := func(h entry[T]) bool { return h.at == from && h.client == client }
+	if idle := slices.IndexFunc(c.items, func(h entry[T]) bool { return held(h) && !c.busy(h.item) }); idle >= 0 {
 		return idle
 	}
-	return slices.IndexFunc(c.items, func(h entry[T]) bool { return h.at == from })
+	return slices.IndexFunc(c.items, held)
 }
 
 // Remove removes an item.
