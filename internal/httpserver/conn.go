@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
 )
 
 const (
@@ -29,6 +31,7 @@ type conn struct {
 	net.Conn
 	listener *limitListener
 	from     netip.Prefix
+	order    forwarded.HeaderOrder
 	memory   idleCharge
 
 	// Used only by the reading goroutine.
@@ -194,6 +197,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	first := c.awaitFirstRequest()
 	n, err := c.read(p)
 	c.memory.received(p[:n])
+	c.order.Observe(p[:n])
 	if first && err == nil {
 		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of the header
 	}

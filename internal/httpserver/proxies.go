@@ -12,6 +12,9 @@ import (
 func (s *Server) behindProxies(next http.Handler) http.Handler {
 	limited := s.api.limitPerClient(s.shared.Limits.orDefaults().PerAddress, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c := connOf(r); c != nil {
+			r = c.order.Mark(r)
+		}
 		handler := next
 		if proxies := s.proxies(); len(proxies) > 0 {
 			resolved, err := proxies.Resolve(r)
@@ -23,6 +26,8 @@ func (s *Server) behindProxies(next http.Handler) http.Handler {
 				handler = limited
 			}
 			r = resolved
+		} else {
+			forwarded.Vary(w.Header(), r)
 		}
 		if forwarded.Announced(r) {
 			w = forwarded.RewriteRedirects(w, r)

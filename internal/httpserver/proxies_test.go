@@ -110,3 +110,51 @@ func TestEventSourceIsToldToReconnect(t *testing.T) {
 		}
 	}
 }
+
+// Without trusted proxies, a client's headers change only its own response, which a cache must not give to others.
+func TestForwardedHeadersWithoutTrustedProxies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := open(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, api.CallerOf(r.Context()).From) },
+			func(a *API, s *Shared) {
+				a.Listen = nil
+				s.Auth.Set(auth.Config{Users: map[string]string{"ann": "right"}})
+			}).server.Handler
+		guess := func() int {
+			return askFrom(h, "10.0.0.1", "/", "X-Forwarded-For: 10.0.0.2", "Authorization: Bearer ann:wrong").Code
+		}
+		for range 12 {
+			guess()
+		}
+		delayed := make(chan int)
+		go func() { delayed <- guess() }()
+		synctest.Wait()
+		headers := []string{"Authorization: Bearer ann:right", "X-Forwarded-For: 10.0.0.3", "X-Forwarded-Host: a.example", "X-Forwarded-Proto: https"}
+		if got := askFrom(h, "10.0.0.1", "/", headers...); got.Code != 429 {
+			t.Errorf("the client that guessed gets %d", got.Code)
+		}
+		got := askFrom(h, "10.0.0.2", "/", headers...)
+		if vary := strings.Join(got.Header().Values("Vary"), ","); got.Body.String() != "10.0.0.2" || vary != "X-Forwarded-Host,X-Forwarded-Proto" {
+			t.Errorf("the client that it named gets %q, Vary %q", got.Body, vary)
+		}
+		<-delayed
+	})
+}
+
+func TestNginxIsRecognizedWithoutItsHeaders(t *testing.T) {
+	c := dial(t, open(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		w.Header().Set("Nginx", fmt.Sprint(forwarded.Nginx(r)))
+	}, func(*API, *Shared) {}), "")
+	for _, test := range []struct{ rest, want string }{
+		{"Host: localhost|Transfer-Encoding: chunked|User-Agent: kubo||0||", "true"},
+		{"Host: localhost|User-Agent: kubo|Transfer-Encoding: chunked||0||", "false"},
+		{"Host: localhost|Content-Length: 1|accept: */*|user-agent: curl||x", "true"},
+		{"Content-Length: 1|Host: localhost|User-Agent: Java||x", "false"},
+		{"Host: localhost|Content-Length: 13||User-Agent: x", "false"},
+	} {
+		send(t, c, strings.ReplaceAll("POST / HTTP/1.1|"+test.rest, "|", "\r\n"))
+		if got := receive(t, c).Header.Get("Nginx"); got != test.want {
+			t.Errorf("%s: %s", test.rest, got)
+		}
+	}
+}

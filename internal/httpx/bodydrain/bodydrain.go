@@ -83,7 +83,7 @@ func (b *body) drain(r *http.Request, control *http.ResponseController, flush bo
 		return // the client will see the response and not send the body
 	}
 	idle := maxIdle
-	if flush && forwarded.Announced(r) {
+	if flush && (forwarded.Announced(r) || forwarded.Nginx(r)) {
 		idle = maxProxyIdle
 	}
 	last := time.Now().Add(maxTime)

@@ -17,6 +17,16 @@ func BaseURL(r *http.Request) string {
 	return scheme + "://" + cmp.Or(first(r, headerHost), r.Host) + Prefix(r)
 }
 
+// Vary names in a response those headers of r that choose the site and its links. A client may have set
+// them, so a cache must not give the response to others.
+func Vary(response http.Header, r *http.Request) {
+	for _, name := range []string{headerHost, headerProto} {
+		if len(r.Header[name]) > 0 {
+			response.Add("Vary", name)
+		}
+	}
+}
+
 // Root returns what must replace the leading slash of a path, for a link in the response to r. Behind a
 // proxy it is relative, so it is right for any path prefix.
 func Root(r *http.Request) string {
