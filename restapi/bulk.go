@@ -42,8 +42,8 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	control := http.NewResponseController(w)
 	// Cancellation unblocks a pending read of the body.
 	ctx, cancel := context.WithCancel(r.Context())
-	defer context.AfterFunc(ctx, func() { _ = control.SetReadDeadline(time.Unix(1, 0)) })()
 	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = control.SetReadDeadline(time.Unix(1, 0)) })()
 
 	gate := newBodyGate(w, r)
 	in := newBulkReader(gate, id, first)
@@ -51,7 +51,7 @@ func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
 	var index uint64
 	out := s.newStreamWriter(gate, r)
 	defer out.close()
-	defer gate.open()
+	defer gate.close()
 	if out.spill = forwarded.Likely(r); !out.spill {
 		gate.open()
 	}
@@ -197,7 +197,9 @@ func (b *bulkReader) lines() iter.Seq[api.BulkLine] {
 				return
 			}
 			if err != nil {
-				if !errors.Is(err, io.EOF) {
+				if errors.Is(err, errBodyPaused) {
+					b.err = err
+				} else if !errors.Is(err, io.EOF) {
 					b.err = api.Errorf(api.CodeInvalid, "read line %d of the body: %w", line.Line, err)
 				}
 				return

@@ -1,0 +1,48 @@
+package restapi_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/restapi"
+	"github.com/holdfast-ipfs/holdfast/restapi/fake"
+)
+
+// Behind nginx, a pause ends the request of a client that resumes, and of no other. Half a line has no effect.
+func TestBulkPausesBehindAProxy(t *testing.T) {
+	for target, want := range map[string][]string{
+		"/pins?line=1": {cidA.String(), `"reason":"unavailable"`},
+		"/pins":        {cidA.String(), cidB.String(), `{"end":true}`},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			reader, writer := io.Pipe()
+			defer writer.Close()
+			go fmt.Fprintf(writer, "{\"cid\":%q}\n{\"cid\":", cidA)
+			defer time.AfterFunc(time.Minute, func() { fmt.Fprintf(writer, "%q}\n", cidB); writer.Close() }).Stop()
+			r, err := http.NewRequestWithContext(t.Context(), "POST", "http://peer"+target, reader)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.Close = true
+			r.Header = http.Header{"Content-Type": {"application/x-ndjson"}, "X-Stream-End": {"true"}, "Idempotency-Key": {"k"}, "Via": {"proxy"}}
+			service := &fake.Service{OnBulk: echo(nil)}
+			resp, err := pipeClient(t, &http.Server{Handler: restapi.New(service, service, restapi.Config{})}).Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			body, err := io.ReadAll(resp.Body)
+			lines := strings.Split(strings.TrimSpace(string(body)), "\n")
+			for i := range want {
+				if err != nil || len(lines) != len(want) || !strings.Contains(lines[i], want[i]) {
+					t.Fatalf("%s: %s%v", target, body, err)
+				}
+			}
+		})
+	}
+}
