@@ -16,12 +16,15 @@ import (
 )
 
 // ordinaryLocations add /plain and /plainkubo, which have nginx's defaults except for HTTP/1.1: no
-// forwarded header, not even Host, and buffering both ways.
+// forwarded header, not even Host, and buffering both ways. /bare and /barekubo stream, and send the
+// peer's own address as Host.
 const ordinaryLocations = `
-	location /plain/ {` + nginxDefaults + `client_max_body_size 1m; proxy_pass http://holdfast_rest/; }
-	location /plainkubo/ {` + nginxDefaults + `proxy_pass http://holdfast_proxy/; }`
+	location /plain/ {` + nginxDefaults + `client_max_body_size 1m; proxy_pass http://holdfast_ready/; }
+	location /plainkubo/ {` + nginxDefaults + `proxy_pass http://holdfast_proxy_1/; }
+	location /bare/ { auth_request off; proxy_set_header Connection ""; proxy_pass http://10.0.0.1:9094/; }
+	location /barekubo/ { auth_request off; proxy_set_header Connection close; proxy_pass http://10.0.0.1:9095/; }`
 
-const nginxDefaults = `proxy_set_header Connection close; proxy_request_buffering on; proxy_buffering on; proxy_next_upstream error;`
+const nginxDefaults = `auth_request off; proxy_set_header Connection close; proxy_request_buffering on; proxy_buffering on; proxy_next_upstream error;`
 
 // balancedPrelude begins each script. status prints the status of a request, and create the URL of a new upload.
 const balancedPrelude = `set -eux -o pipefail
@@ -59,9 +62,11 @@ var balancedScripts = []struct{ name, script string }{
 	{"add with progress", `noise 25000000 >f
 		root=$(ipfs add -Q --progress f 2>/dev/null)
 		curl -fsS -F file=@f "$site/plainkubo/api/v0/add?progress=true" | grep "$root"
+		curl -fsS --http1.1 -H 'Transfer-Encoding: chunked' -F file=@f "$site/barekubo/api/v0/add?progress=true" | grep "$root"
 		echo "$root" | ipfs cat | cmp - f`},
 	{"bulk", `seq 15000 | awk '{printf "{\"cid\":\"bad\",\"name\":\"%0300d\"}\n", $1}' >lines
-		test "$(curl -fsS -H 'Content-Type: application/x-ndjson' --data-binary @lines "$CLUSTER_URL/pins" | wc -l)" = 15000`},
+		test "$(curl -fsS -H 'Content-Type: application/x-ndjson' --data-binary @lines "$CLUSTER_URL/pins" | wc -l)" = 15000
+		test "$(cat lines lines lines | curl -fsS -H 'Content-Type: application/x-ndjson' -X POST -T - "$site/bare/pins" | wc -l)" = 45000`},
 	{"upload URL", `url=$(curl -fsS -X POST "$CLUSTER_URL/upload-urls" | grep -o 'https://[^"]*')
 		curl -q -fsS -d text "$url"
 		curl -q -fsS -d text "$(cluster-ctl --host "$site/plain" upload-url create)"`},
@@ -71,7 +76,10 @@ var balancedScripts = []struct{ name, script string }{
 		grep -F "href=\"../../../ipfs/$root/sub/f\"" page; grep '</html>' page`},
 	{"put then get", `block=$(echo unpinned | ipfs block put)
 		for _ in 1 2 3; do ipfs block get "$block" | grep unpinned; done
-		ipfs pin add "$block"`},
+		ipfs pin add "$block"
+		leaf=$(echo '{"a":7}' | ipfs dag put); node=$(echo '{"l":{"/":"'$leaf'"}}' | ipfs dag put)
+		for _ in 1 2 3; do test "$(ipfs dag get "$node/l/a")" = 7; done
+		cluster-ctl pin add --wait "$(echo later | ipfs add -Q --pin=false)"`},
 	{"logout", `curl -q -fsS -c jar -d "token=$CLUSTER_TOKEN" "$CLUSTER_URL/ui/login"
 		cookie=$(awk '/holdfast_session/ {print $6 "=" $7}' jar)
 		for _ in 1 2 3; do test "$(status -q -b "$cookie" "$CLUSTER_URL/ui/pins")" = 200; done
@@ -88,6 +96,16 @@ func TestAnyPeerServesAnyRequest(t *testing.T) {
 	for _, test := range balancedScripts {
 		t.Run(test.name, func(t *testing.T) { runBalanced(t, carol.Machine, test.script) })
 	}
+	for _, release := range []string{firstRelease, lastRelease} {
+		t.Run("bulk of "+release, func(t *testing.T) { // it waits for results after 8,192 lines
+			runBalanced(t, d.Bob.Machine, `cid=$(echo absent | ipfs add -Q --only-hash); (echo "$cid"; seq 8999) >list
+				(! '`+releaseProgram(t, release, "cluster-ctl")+`' pin rm --from list 2>&1) | grep '9000 of 9000 lines'`)
+		})
+	}
+	t.Run("origins", func(t *testing.T) {
+		root := d.Outside.Shell(`echo outside | ipfs add -Q`)
+		runBalanced(t, d.Bob.Machine, `cluster-ctl pin add --wait --origin `+d.Bootstrap.Addr+` --origin `+d.Outside.Addr+` `+root)
+	})
 	t.Run("tuspy", func(t *testing.T) { tuspyThroughBalancer(t, d) })
 	t.Run("client address", func(t *testing.T) {
 		runBalanced(t, d.Alice.Machine, `echo a >a; cluster-ctl add a; curl -fsS "$CLUSTER_URL/audit" | grep -F '"`+d.Alice.IP+`"'`)
@@ -122,7 +140,7 @@ func restartBehindBalancer(t *testing.T, d *fixture.Deployment) {
 	`
 	runBalanced(t, d.Bob.Machine, patch+`basename "$(CLUSTER_URL=`+direct+` create 5)" >id; test "$(patch 0 a) $(patch 1 b)" = '204 204'`)
 	owner.Kill()
-	runBalanced(t, d.Bob.Machine, patch+`test "$(patch 2 c)" = 423`)
+	runBalanced(t, d.Bob.Machine, patch+`test "$(patch 2 c)" = 423; cluster-ctl upload ls 2>&1 | grep 'warning: .*incomplete'`)
 	const oldest = `oldest() { curl -fsS "$1/overview" | grep -o '"history":\[{[^}]*'; }; `
 	runBalanced(t, d.Admin.Machine, oldest+`until oldest "$CLUSTER_URL"; do sleep 0.2; done`)
 	owner.Start()

@@ -32,6 +32,8 @@ func TestNginxConfiguration(t *testing.T) {
 			curl -fsS "$CLUSTER_URL/content/file$file" | grep hello
 			curl -fsS "$GATEWAY_URL$file" | grep hello
 			curl -fsS -X POST "$PROXY_URL/api/v0/cat?arg=$file" | grep hello
+		done
+		for _ in 1 2 3; do # the APIs share one round robin
 			curl -fsS "$PINNING_URL/pins" | grep '"count":1'
 		done`
 	d.Alice.Shell(readAll)
@@ -53,6 +55,8 @@ func TestNginxConfiguration(t *testing.T) {
 
 	lost := d.Peers[2]
 	checkCuts(t, d, lost)
+	lost.Signal(syscall.SIGSTOP)
+	d.Alice.Shell(`for _ in 1 2 3; do curl -fsS -m 20 -X POST "$PROXY_URL/api/v0/version"; done`)
 	lost.CutOff()
 	d.Alice.Shell(`for _ in 1 2 3; do curl -fsS "$CLUSTER_URL/version"; done`)
 	lost.Kill()
@@ -60,6 +64,7 @@ func TestNginxConfiguration(t *testing.T) {
 	d.Alice.Shell(readAll)
 
 	d.Peers[0].Kill()
+	d.Alice.Shell(`while curl -fs "$CLUSTER_URL/health/ready"; do sleep 0.1; done; for _ in 1 2 3; do curl -fsS "$CLUSTER_URL/version"; done`)
 	d.Peers[1].Kill()
 	d.Alice.Shell(`(! ipfs pin ls 2>&1) | grep 'no response from a peer'`)
 	for accept, want := range map[string]string{"text/event-stream": "200 text/event-stream", "*/*": "502 text/html"} {
