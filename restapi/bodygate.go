@@ -3,6 +3,7 @@ package restapi
 import (
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,7 +45,8 @@ func newBodyGate(w http.ResponseWriter, r *http.Request) *bodyGate {
 // resumesBulk reports whether r is like the requests of the Go client, which in every release sends the
 // lines without a result again after CodeUnavailable.
 func resumesBulk(r *http.Request) bool {
-	return r.URL.Query().Has("line") && r.Header.Get(headerEnd) == "true" && r.Header.Get("Idempotency-Key") != ""
+	return r.URL.Query().Has("line") && r.Header.Get("Idempotency-Key") != "" &&
+		(r.Header.Get(headerEnd) == "true" || strings.HasPrefix(r.UserAgent(), "Go-http-client/")) // the first release has no end mark
 }
 
 // endAtPause makes a pause end the body with errBodyPaused. It reads through a pipe, because a read
