@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs/boxo/ipld/merkledag"
-	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	dagpb "github.com/ipld/go-codec-dagpb"
+	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // Growth describes what a reader accumulates besides its blocks.
@@ -48,25 +48,46 @@ func (g Growth) entriesOf(b blocks.Block) (memory int64, shards []cid.Cid) {
 	if g.Entries == 0 || b.Cid().Type() != cid.DagProtobuf {
 		return 0, nil
 	}
-	node, err := merkledag.DecodeProtobuf(b.RawData())
-	if err != nil {
+	builder := dagpb.Type.PBNode.NewBuilder()
+	if dagpb.DecodeBytes(builder, b.RawData()) != nil {
 		return 0, nil // the reader reports a malformed block
 	}
-	info, err := unixfs.FSNodeFromBytes(node.Data())
-	if err == nil && !info.IsDir() {
-		return 0, nil
+	node, prefix := builder.Build().(dagpb.PBNode), -1
+	if node.Data.Exists() {
+		const typeField, fanoutField, rawType, fileType, shardType = 1, 6, 0, 2, 5 // of UnixFS
+		switch data := node.Data.Must().Bytes(); varintField(data, typeField) {
+		case rawType, fileType:
+			return 0, nil
+		case shardType: // the name of a link to a shard is only its index
+			prefix = len(fmt.Sprintf("%X", varintField(data, fanoutField)-1))
+		}
 	}
-	prefix := -1 // the name of a link to a shard is only its index
-	if err == nil && info.Type() == unixfs.THAMTShard {
-		prefix = len(fmt.Sprintf("%X", info.Fanout()-1))
-	}
-	for _, link := range node.Links() {
-		memory += g.Entries*int64(entryOverhead+len(link.Name)+link.Cid.ByteLen()) + int64(g.EntryPrefix)
-		if len(link.Name) == prefix {
-			shards = append(shards, link.Cid)
+	for it := node.Links.Iterator(); !it.Done(); {
+		_, link := it.Next()
+		name := 0
+		if link.Name.Exists() {
+			name = len(link.Name.Must().String())
+		}
+		memory += g.Entries*int64(entryOverhead+name+len(link.Hash.Link().Binary())) + int64(g.EntryPrefix)
+		if name == prefix {
+			shards, _ = appendLink(shards, link.Hash.Link()) // a dag-pb link is always a CID
 		}
 	}
 	return memory, shards
+}
+
+// varintField returns a field of a protobuf message, or 0.
+func varintField(data []byte, number protowire.Number) (value uint64) {
+	for {
+		field, kind, size := protowire.ConsumeField(data)
+		if size < 0 {
+			return value
+		}
+		if _, _, tag := protowire.ConsumeTag(data); field == number && kind == protowire.VarintType {
+			value, _ = protowire.ConsumeVarint(data[tag:])
+		}
+		data = data[size:]
+	}
 }
 
 // directory is the memory for the entries of one directory so far.
