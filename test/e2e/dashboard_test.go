@@ -347,7 +347,11 @@ func (d dashboardTest) manageTenant() {
 	d.click("#token-" + id + " td.action > button")
 	d.screenshot("token-revoke")
 	d.follow("#revoke-"+id+" .danger", 200)
-	d.waitText("#results td[data-label=Expires]", "expired")
+	d.waitText("#notice", "revoked…")
+	// The leader may have removed the expired token by now.
+	if left := evaluateInTab[string](d.browserTab, textExpression("#results td[data-label=Expires]")); left != "" && left != "expired" {
+		d.t.Errorf("a token that expires %q is still listed", left)
+	}
 	d.open("/ui/namespaces/acme", 200)
 	d.click("#remove summary")
 	d.click("#remove [name=force]")
