@@ -2,6 +2,7 @@ package adder
 
 import (
 	"bytes"
+	"regexp"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,7 @@ func TestFailedUploadsCannotFillTheDisk(t *testing.T) {
 		w := newTenant(api.Quota{MaxBytes: quota}, api.NamespaceUsage{})
 		a, seed := w.adder(), uint64(0)
 		a.deps.Unpinned = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 })
-		add := func(what string, size int, want api.Code) {
+		add := func(what string, size int, want api.Code) error {
 			t.Helper()
 			seed++
 			err := a.Add(actingIn(t, "acme"), parts(t, part{"x", bytes.NewReader(noise(seed, size))}), api.NewAddParams(),
@@ -24,6 +25,7 @@ func TestFailedUploadsCannotFillTheDisk(t *testing.T) {
 			if api.CodeOf(err) != want {
 				t.Fatalf("%s: got %v, want %q", what, err, want)
 			}
+			return err
 		}
 		add("too large", quota+1, api.CodeOverQuota)
 		for range 5 {
@@ -32,8 +34,12 @@ func TestFailedUploadsCannotFillTheDisk(t *testing.T) {
 		for range 10 {
 			add("too large", quota+1, api.CodeOverQuota)
 		}
-		add("after many failures", quota-4096, api.CodeOverQuota)
-		time.Sleep(time.Hour)
-		add("an hour later", quota-4096, "")
+		refusal := add("after many failures", quota-4096, api.CodeOverQuota)
+		wait, err := time.ParseDuration(regexp.MustCompile(`\d[\dhm]*s\b`).FindString(refusal.Error()))
+		if err != nil || wait > time.Hour {
+			t.Fatalf("no wait of up to an hour in: %v", refusal)
+		}
+		time.Sleep(wait)
+		add("after the advised wait", quota-4096, "")
 	})
 }

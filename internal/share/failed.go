@@ -45,11 +45,12 @@ func (u *Unpinned) CheckFailed(namespace string, bytes uint64) error {
 	now, allowance := u.failedNow(namespace)
 	if now.bytes == 0 {
 		delete(u.failed, namespace)
-	} else if excess := now.bytes + float64(bytes) - allowance; excess > 0 {
-		wait := time.Duration(excess / allowance * failedQuotas * float64(failedDrain))
+	} else if now.bytes+float64(bytes) > allowance {
+		// The upload may have more bytes to come, and those so far fill the allowance. So wait for one quota.
+		wait := failedDrain + time.Duration(max(0, now.bytes/allowance-1)*failedQuotas*float64(failedDrain))
 		return api.Errorf(api.CodeOverQuota, "failed uploads of namespace %s have left %s of garbage, and its quota allows %s including this upload; "+
-			"nothing was pinned: wait at least %s, or have GC run or max-bytes raised",
-			namespace, humanize.IBytes(uint64(now.bytes)), humanize.IBytes(uint64(allowance)), wait.Truncate(time.Second)+time.Second)
+			"nothing was pinned: wait %s (less for a small upload), or have GC run or max-bytes raised",
+			namespace, humanize.IBytes(uint64(now.bytes)), humanize.IBytes(uint64(allowance)), (wait + time.Second - 1).Truncate(time.Second))
 	}
 	return nil
 }
