@@ -260,15 +260,17 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 			}
 			continue
 		}
+		if r.pipe {
+			if err := f.pipe(r); err != nil {
+				return err
+			}
+			continue
+		}
 		info, err := os.Lstat(r.path)
 		if err != nil {
 			return addError(err)
 		}
-		mode := info.Mode()
-		if r.pipe {
-			mode = mode.Perm() // that of a regular file
-		}
-		if err := f.entry(ctx, r.path, r.name, mode); err != nil {
+		if err := f.entry(ctx, r.path, r.name, info.Mode()); err != nil {
 			return err
 		}
 	}
@@ -276,6 +278,16 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 		return err
 	}
 	return f.out.Flush()
+}
+
+// pipe writes the content of a pipe as it arrives, because a peer aborts an upload that stalls.
+func (f *formWriter) pipe(r root) error {
+	file, err := os.Open(r.path)
+	if err != nil {
+		return addError(err)
+	}
+	defer file.Close()
+	return f.content(r.name, flushingReader{file, f.out})
 }
 
 // entry writes a file, a symbolic link, or a directory and its contents.

@@ -82,6 +82,25 @@ func readsOf(t *testing.T, files int, progress func(int64)) (reads int) {
 // Data from stdin is flushed before the next read, which may block.
 func TestStdinIsFlushed(t *testing.T) {
 	in, input := io.Pipe()
+	checkFlushed(t, client.Files{Paths: []string{"-"}, Stdin: in}, input)
+}
+
+func TestPipeIsFlushed(t *testing.T) {
+	in, input, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close()
+	path := fmt.Sprint("/dev/fd/", in.Fd())
+	if _, err := os.Stat(path); err != nil {
+		t.Skip(err)
+	}
+	checkFlushed(t, client.Files{Paths: []string{path}}, input)
+}
+
+// checkFlushed adds files, and expects each write to input to arrive before the next.
+func checkFlushed(t *testing.T, files client.Files, input io.WriteCloser) {
+	defer time.AfterFunc(20*time.Second, func() { input.Close() }).Stop() // fail instead of blocking
 	carry := transport(func(r *http.Request) error {
 		_, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 		if err != nil {
@@ -108,7 +127,7 @@ func TestStdinIsFlushed(t *testing.T) {
 		return nil
 	})
 	c := connect(t, client.Config{HTTPClient: &http.Client{Transport: carry}})
-	if err := c.AddPaths(t.Context(), client.Files{Paths: []string{"-"}, Stdin: in}, api.NewAddParams(), nil); err != nil {
+	if err := c.AddPaths(t.Context(), files, api.NewAddParams(), nil); err != nil {
 		t.Fatal(err)
 	}
 }
