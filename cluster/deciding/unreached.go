@@ -31,18 +31,13 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 	if result.Pin.Revision == 0 || pin.Revision != req.Revision {
 		return api.PinResult{}, changedError(req.Cid)
 	}
-	statuses, movable := c.holderStatuses(ctx, pin).PeerMap, req.Written == 0
+	info, movable := c.holderStatuses(ctx, pin), req.Written == 0
 	failed := map[peer.ID]bool{}
 	for _, id := range slices.Concat(req.Failed, pin.Allocations) {
 		failed[id] = true
 	}
 	for _, id := range pin.Allocations {
-		holder := statuses[id.String()]
-		if holder.Trusted() == api.StatusPinned {
-			result.Confirmed++
-		}
-		searched := holder.Status == api.StatusPinning || holder.Status == api.StatusPinError
-		movable = movable && searched && holder.Blocks == 0 && len(holder.Shallow) == 0
+		movable = movable && foundNothing(info.PeerMap[id.String()])
 	}
 	if movable {
 		decision, err := c.Peers(failed).Place(c.newRequest(req.Cid, pin.PinOptions, nil))
@@ -51,5 +46,37 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 			return c.decidePin(ctx, req)
 		}
 	}
-	return result, nil
+	result.Confirmed, err = c.completeCopies(req.By.In(), pin, info)
+	return result, err
+}
+
+// foundNothing reports whether a holder has searched for a pin without finding a block. One that has just
+// started, or whose node is down, also counts no blocks, but may have all of them from an add.
+func foundNothing(holder api.PinInfoShort) bool {
+	searched := holder.Reason == api.ReasonNoProviders || holder.Reason == api.ReasonUnanswered
+	return searched && holder.Blocks == 0 && len(holder.Shallow) == 0
+}
+
+// namespaceStatuses is an optional method of Statuses. Without it, no copy of a claimed pin is confirmed.
+type namespaceStatuses interface {
+	StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api.GlobalPinInfo, bool, error)
+}
+
+// completeCopies counts the holders that have pin within the depth and size limits of a namespace. It may modify info.
+func (c *Decider) completeCopies(namespace string, pin api.Pin, info api.GlobalPinInfo) (copies int, err error) {
+	if pin.Claimed {
+		statuses, ok := c.deps.Statuses.(namespaceStatuses)
+		if !ok || len(info.PeerMap) == 0 {
+			return 0, nil
+		}
+		if info, _, err = statuses.StatusAsSeenIn(namespace, info); err != nil {
+			return 0, err
+		}
+	}
+	for _, id := range pin.Allocations {
+		if info.PeerMap[id.String()].Trusted() == api.StatusPinned {
+			copies++
+		}
+	}
+	return copies, nil
 }
