@@ -169,6 +169,26 @@ func TestBulkLeaderLost(t *testing.T) {
 	})
 }
 
+// Without a leader, unpins by requestid wait once per chunk, not once per line.
+func TestBulkOfRequestsWithoutLeader(t *testing.T) {
+	tenants(t, 3, nil, func(t *testing.T, w *tenantWorld) {
+		var lines []api.BulkLine
+		for i := range 200 {
+			lines = append(lines, api.BulkLine{Line: i + 1, Cid: testCid(i), Unpin: true, Claim: new("0123456789abcdef")})
+		}
+		w.setLeader("")
+		start := time.Now()
+		for _, result := range bulkAll(t, w.cluster, lines) {
+			if errorCode(result.Err) != api.CodeNoLeader {
+				t.Fatalf("line %d: %v", result.Line, result.Err)
+			}
+		}
+		if waited := time.Since(start); waited > time.Minute {
+			t.Errorf("the lines failed after %s", waited)
+		}
+	})
+}
+
 // The leader is deposed while it retries some lines. The others were committed, so the error must
 // not claim that nothing was done.
 func TestBulkLeaderLostInBetween(t *testing.T) {

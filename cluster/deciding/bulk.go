@@ -261,12 +261,20 @@ func (k *bulkChunk) run(ctx context.Context, c *Pins) {
 	valid := k.lines[:0]        // lines to send together
 	var others []api.BulkResult // results of the other lines
 	var places []int            // their indexes in the chunk
+	var noLeader *api.Error     // fails the remaining lines, which would each wait for a leader again
 	for i, line := range k.lines {
+		if line.Err == nil {
+			line.Err = noLeader
+		}
 		switch {
 		case line.Err != nil:
 			others, places = append(others, api.BulkResult{Line: line.Line, Cid: line.Cid, Err: line.Err}), append(places, i)
 		case line.Unpin && line.Claim != nil:
-			others, places = append(others, c.unpinRequest(ctx, line)), append(places, i)
+			result := c.unpinRequest(ctx, line)
+			if result.Err != nil && result.Err.Code == api.CodeNoLeader {
+				noLeader = result.Err
+			}
+			others, places = append(others, result), append(places, i)
 		default:
 			valid = append(valid, line)
 		}
