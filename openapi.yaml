@@ -19,6 +19,11 @@ paths:
       description: 'Scope: `add`.'
       operationId: postAdd
       parameters:
+        - description: 'accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has the header `X-Stream-End`'
+          in: query
+          name: partial
+          schema:
+            type: boolean
         - description: '`unixfs` for files, `car` for a CAR with one root, or in `POST /add` also one part of a split CAR; default: `unixfs`'
           in: query
           name: format
@@ -467,6 +472,7 @@ paths:
                     path: /pins
                   - method: POST
                     parameters:
+                      - partial
                       - format
                       - layout
                       - chunker
@@ -6424,7 +6430,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted, and reserve no quota.
+      summary: Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted with a warning, and reserve no quota.
     options:
       description: 'Scope: `add`.'
       operationId: optionsUploads
@@ -9790,6 +9796,9 @@ components:
       type: object
     UnpinPreview:
       properties:
+        keeper_pending:
+          description: true if the outcome is unknown because another pin covers the content but is unfinished, and a size limit may stop it. Only administrators get it
+          type: boolean
         kept_by:
           description: another pin whose DAG contains the content
           type: string
