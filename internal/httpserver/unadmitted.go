@@ -6,6 +6,8 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
 )
@@ -28,6 +30,8 @@ const (
 	maxUnadmitted   = 1 << 30
 	// largeCharge is more than a connection with an ordinary request takes.
 	largeCharge = 256 << 10
+	// ordinaryHeader is the most that a header may take for its eviction to spare an HTTP/2 connection.
+	ordinaryHeader = 16 << 10
 )
 
 // unadmitted limits the memory of one API's connections outside limitShares: they are idle, send a header,
@@ -130,10 +134,47 @@ func (u *unadmitted) drainBodies(next http.Handler) http.Handler {
 				_ = c.Close()
 			}
 		}}
-		u.set(own, plainConnMemory+len(r.RequestURI)+fieldsMemory(r))
+		header := len(r.RequestURI) + fieldsMemory(r)
+		if r.ProtoMajor >= 2 && header <= ordinaryHeader {
+			stream := &evictableStream{control: http.NewResponseController(w), closeConn: own.evict}
+			defer stream.end()
+			own.evict = func() { go stream.reset() } // the caller may be the goroutine that serves a connection
+		}
+		u.set(own, plainConnMemory+header)
 		defer u.end(own)
 		next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, chargeKey{}, own)))
 	})
+}
+
+// resetTimeout is how long an evicted stream may take to end. A client that reads nothing blocks the reset.
+const resetTimeout = time.Second
+
+// evictableStream ends an HTTP/2 request without the admitted requests on its connection.
+type evictableStream struct {
+	control   *http.ResponseController
+	closeConn func()
+
+	mu    sync.Mutex // keeps the handler from returning while control is in use
+	ended atomic.Bool
+}
+
+func (s *evictableStream) reset() {
+	time.AfterFunc(resetTimeout, func() {
+		if !s.ended.Load() {
+			s.closeConn()
+		}
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.ended.Load() {
+		_ = s.control.SetWriteDeadline(time.Unix(1, 0))
+	}
+}
+
+func (s *evictableStream) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ended.Store(true)
 }
 
 // chargeDrains is middleware that charges a request after next, for the rest of its body.
