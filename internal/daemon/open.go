@@ -395,6 +395,7 @@ func (d *Daemon) openAdder() (err error) {
 
 		CheckClock:     d.cluster.CheckClock,
 		CredentialTime: d.cluster.CredentialTime,
+		Unresponsive:   func(id peer.ID) bool { return d.host != nil && d.addresses.Unresponsive(id) },
 	})
 	return err
 }

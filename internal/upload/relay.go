@@ -40,7 +40,7 @@ func (s *Service) relay(w http.ResponseWriter, r *http.Request, id string) error
 	for _, name := range relayedHeaders {
 		request.Header[name] = r.Header[name]
 	}
-	response, err := s.deps.Remote.RelayUpload(ctx, at, request, cmp.Or[io.ReadCloser](r.Body, http.NoBody))
+	response, err := s.sendTo(ctx, at, request, cmp.Or[io.ReadCloser](r.Body, http.NoBody))
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -58,6 +58,14 @@ func (s *Service) relay(w http.ResponseWriter, r *http.Request, id string) error
 		_, _ = w.Write(response.Body) // fails only if the client has disconnected
 	}
 	return nil
+}
+
+// sendTo relays a request. It fails at once across a cut link, so that the client soon tries another peer.
+func (s *Service) sendTo(ctx context.Context, to peer.ID, request api.UploadRequest, body io.Reader) (api.UploadResponse, error) {
+	if s.deps.Unresponsive != nil && s.deps.Unresponsive(to) {
+		return api.UploadResponse{}, api.Errorf(api.CodeUnavailable, "the peer does not answer pings")
+	}
+	return s.deps.Remote.RelayUpload(ctx, to, request, body)
 }
 
 // sendAway says that the upload's peer cannot be reached. tus clients retry 423. After a 503 some would

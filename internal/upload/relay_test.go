@@ -133,6 +133,28 @@ func TestAnyPeerContinuesAnUpload(t *testing.T) {
 	}
 }
 
+// cutLink is a Remote whose relayed requests time out.
+type cutLink struct{ Remote }
+
+func (cutLink) RelayUpload(context.Context, peer.ID, api.UploadRequest, io.Reader) (api.UploadResponse, error) {
+	time.Sleep(15 * time.Second)
+	return api.UploadResponse{}, errBroken
+}
+
+func TestRelayDoesNotWaitAcrossACutLink(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		w, a, b, c := threePeers(t, 100)
+		at, data, start := a.create(100), noise(100), time.Now()
+		b.service.deps.Remote = cutLink{w}
+		b.service.deps.Unresponsive = func(id peer.ID) bool { return id == a.id }
+		b.patch(at, 0, bytes.NewReader(data)).want(t, 423, api.CodeUnavailable)
+		if waited := time.Since(start); waited > 0 {
+			t.Errorf("the client waited %s before it could try another peer", waited)
+		}
+		c.patch(at, 0, bytes.NewReader(data)).want(t, 204, "")
+	})
+}
+
 func TestUploadsAreListedAndCancelledAnywhere(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		w, a, b, c := threePeers(t, 100)

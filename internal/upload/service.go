@@ -56,6 +56,8 @@ type Deps struct {
 	Members func() []peer.ID
 	View    func(peer.ID) (api.PeerView, bool) // whether a member is down, and for how long
 	Remote  Remote
+	// Unresponsive reports whether a member has stopped answering this peer's pings. It may be nil.
+	Unresponsive func(peer.ID) bool
 	// Parse parses the parameters of an add from a query string, and ignores unknown ones.
 	Parse func(query string) (api.AddParams, error)
 	// DiskSpace returns the free and total bytes of the disk of Dir. If nil, the system is asked.
