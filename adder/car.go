@@ -132,7 +132,7 @@ func (im *carImporter) checkRoots() error {
 	}
 }
 
-const partsHint = "send the parts of a split CAR with POST /add?partial=true, or 'cluster-ctl add' without --resume"
+const partsHint = "send the parts of a split CAR with POST /add?partial=true, or with 'cluster-ctl add' of this peer's version, without --resume or --complete"
 
 // fillMissing reads from the cluster the blocks that the roots need and the CARs do not contain, and
 // sends them to all destinations. As in Kubo, a CAR may hold only the new blocks, and also blocks that

@@ -63,7 +63,7 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 	if api.CodeOf(err) == api.CodeNotFound {
 		s.hintOtherForm(w, r, c)
 	}
-	s.respondWrite(w, r, result, notPinned(err))
+	s.respondWrite(w, r, result, nothingToUnpin(err, claim))
 }
 
 func (s *server) confirmUnpins(w http.ResponseWriter, r *http.Request) {
@@ -74,7 +74,7 @@ func (s *server) confirmUnpins(w http.ResponseWriter, r *http.Request) {
 func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, line api.BulkLine) {
 	for preview := range s.service.PreviewUnpins(r.Context(), slices.Values([]api.BulkLine{line})) {
 		if preview.Err != nil {
-			s.fail(w, r, notPinned(preview.Err))
+			s.fail(w, r, nothingToUnpin(preview.Err, line.Claim))
 			return
 		}
 		s.respond(w, r, preview, nil)
@@ -122,6 +122,14 @@ func notPinned(err error) error {
 		return err
 	}
 	return &api.Error{Code: api.CodeNotFound, Message: "pin is not part of the pinset"}
+}
+
+// nothingToUnpin is notPinned for an unpin, which may name one request of a CID that is still pinned.
+func nothingToUnpin(err error, request *string) error {
+	if request == nil || api.CodeOf(err) != api.CodeNotFound {
+		return notPinned(err)
+	}
+	return api.Errorf(api.CodeNotFound, "%w: no pin request has this ID; it may have been deleted or replaced", notPinned(err))
 }
 
 // hintOtherForm adds a warning if c is pinned only under its other CID version.

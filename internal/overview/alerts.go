@@ -56,7 +56,7 @@ var alertKinds = map[string]alertKind{
 	api.AlertNoPublicPeers: {summary: "the IPFS node of PEER has no public connection", remedy: "Allow outgoing traffic and DNS, or set ipfs.bootstrap."},
 	api.AlertConnections:   {summary: "PEER is refusing connections", remedy: "Find the client that holds them, or raise the open file limit."},
 	api.AlertCertificate:   {summary: "the TLS certificate of PEER needs attention", remedy: "Renew the certificate."},
-	api.AlertSettings:      {summary: "PEER could not reload its settings", remedy: "Correct the file and send SIGHUP."},
+	api.AlertSettings:      {summary: "PEER could not load all of its settings", remedy: "Correct the file and send SIGHUP."},
 	api.AlertPinsLost:      {summary: "PEER has lost blocks", remedy: refetched},
 	api.AlertPinsUnmended:  {summary: "PEER has lost blocks that no peer can supply", remedy: "Start the missing peers, or add the content again.", critical: true},
 	api.AlertUnproven:      {summary: "a holder failed a storage proof", remedy: "The replica is repaired automatically. If it recurs, check that holder's disk or drain it."},
