@@ -24,6 +24,10 @@ const (
 	// of a busy one.
 	collectionPeriod = 5 * time.Second
 	quietShare       = 4
+	// Rather than collect more than burstCollections times in that period, a heap grows by 1/burstShare.
+	// A peer whose requests hold hundreds of megabytes would otherwise collect without a pause.
+	burstCollections = 5
+	burstShare       = 4
 )
 
 // Start adjusts GOGC after each collection, so that the given number of bytes can be allocated before
@@ -84,7 +88,7 @@ func (r *tuner) stop() {
 func headroomFor(before, now heap, busy uint64) uint64 {
 	periods := max(now.at.Sub(before.at), time.Millisecond).Seconds() / collectionPeriod.Seconds()
 	perPeriod := uint64(float64(now.allocated-before.allocated) / periods)
-	return max(min(perPeriod, busy), busy/quietShare, min(now.scannable, now.live)/2)
+	return max(min(perPeriod, busy), min(perPeriod/burstCollections, now.live/burstShare), busy/quietShare, min(now.scannable, now.live)/2)
 }
 
 // percentFor returns the GOGC value that lets a heap of live bytes grow by headroom bytes, within

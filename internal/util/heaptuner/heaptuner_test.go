@@ -33,6 +33,8 @@ func TestHeadroomFor(t *testing.T) {
 		"moderate":               {10 * time.Second, 64, 40, 20, 32},
 		"idle":                   {2 * time.Minute, 10, 40, 20, 16},
 		"large without pointers": {time.Second, 64, 400, 20, 64},
+		"large and very busy":    {time.Second / 8, 64, 400, 20, 100},
+		"small and very busy":    {time.Second / 8, 64, 130, 20, 64},
 		"large with pointers":    {2 * time.Minute, 10, 400, 300, 150},
 	} {
 		now := heap{at: before.at.Add(test.took), allocated: before.allocated + test.allocated*mib, live: test.live * mib, scannable: test.scannable * mib}
