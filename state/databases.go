@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // databases reference-counts the open Pebble databases (generations): the current one, and those
@@ -72,9 +73,12 @@ func (d *databases) acquire() (*generation, error) {
 	return d.gen, nil
 }
 
-// stopCheck returns a function that fails once ctx is done or the pinset is closing.
+// stopCheck returns a function that fails once ctx is done or the pinset is closing. It also yields
+// the CPU for the request in ctx.
 func (d *databases) stopCheck(ctx context.Context) func() error {
+	request := share.Of(ctx)
 	return func() error {
+		request.Yield()
 		if d.closing.Load() {
 			return errClosed()
 		}

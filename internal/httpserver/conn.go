@@ -197,6 +197,9 @@ func (c *conn) Read(p []byte) (int, error) {
 	first := c.awaitFirstRequest()
 	n, err := c.read(p)
 	c.memory.received(p[:n])
+	if c.inLargeHeader() {
+		c.listener.parsers.Yield()
+	}
 	c.order.Observe(p[:n])
 	if first && err == nil {
 		err = c.Conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // for the rest of the header
@@ -221,6 +224,12 @@ func (c *conn) read(p []byte) (int, error) {
 		c.buffered = bufio.NewReaderSize(c.Conn, readBufferSize)
 	}
 	return n, err
+}
+
+func (c *conn) inLargeHeader() bool {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	return c.memory.estimate > largeCharge
 }
 
 // CloseWrite half-closes the connection, so that the server's final response is not lost to a reset.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits bounds the open connections of an API, so that Raft and the stores do not run out of file
@@ -58,6 +59,7 @@ type limitListener struct {
 	isProxy        func(net.Addr) bool // selects the addresses that have only the total limit; may be nil
 	memory         *unadmitted         // may be nil
 	rejections     sync.WaitGroup
+	parsers        share.RunQueue // of large headers
 
 	mu           sync.Mutex
 	count        int

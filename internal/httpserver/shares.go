@@ -115,6 +115,7 @@ func (w *shareWriter) Write(data []byte) (int, error) {
 	if !w.begin() {
 		return len(data), nil
 	}
+	w.request.Yield()
 	return w.ResponseWriter.Write(data)
 }
 

@@ -36,14 +36,15 @@ type Pool struct {
 	size   int64
 	small  int64 // the size of the largest small lease
 
-	mu   sync.Mutex
-	used int64
-	held map[string]int64 // by namespace
+	mu     sync.Mutex
+	used   int64
+	held   map[string]int64     // by namespace
+	queues map[string]*RunQueue // by namespace
 }
 
 // NewSlots returns a pool of which one namespace can get share slots. The pool is half as large again.
 func NewSlots(what string, share int64) *Pool {
-	return &Pool{what: what, share: share, size: share + (share+1)/threshold, held: map[string]int64{},
+	return &Pool{what: what, share: share, size: share + (share+1)/threshold, held: map[string]int64{}, queues: map[string]*RunQueue{},
 		format: func(n int64) string { return strconv.FormatInt(n, 10) }}
 }
 
@@ -127,6 +128,7 @@ func (l *Lease) add(n int64) {
 	l.held, p.used = l.held+n, p.used+n
 	if p.held[l.namespace] += n; p.held[l.namespace] == 0 {
 		delete(p.held, l.namespace)
+		delete(p.queues, l.namespace)
 	}
 }
 

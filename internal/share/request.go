@@ -19,6 +19,9 @@ type Request struct {
 	cancel       context.CancelCauseFunc
 	refusal      atomic.Pointer[api.Error]
 
+	began   time.Time
+	resumed atomic.Int64 // the start of the time slice, in nanoseconds since began
+
 	bodyFactor atomic.Int64
 	bodyBytes  atomic.Int64 // read since ChargeBody, less its allowance
 }
@@ -31,7 +34,7 @@ type requestKey struct{}
 // Begin returns an anonymous request that holds nothing, and a context that carries it. The caller must call End.
 func Begin(ctx context.Context, memory, slots *Pool) (context.Context, *Request) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &Request{memory: memory.Lease(Anonymous), slot: slots.Lease(Anonymous), cancel: cancel}
+	r := &Request{memory: memory.Lease(Anonymous), slot: slots.Lease(Anonymous), cancel: cancel, began: time.Now()}
 	return context.WithValue(ctx, requestKey{}, r), r
 }
 
@@ -138,12 +141,15 @@ func (b chargedBody) Read(p []byte) (int, error) {
 // never refused. The zero value is ready for use, by one goroutine.
 type Peak struct{ held int64 }
 
-// Raise makes the request in ctx hold at least that many bytes for the buffer.
+// Raise makes the request in ctx hold at least that many bytes for the buffer. It also calls Request.Yield,
+// because every loop that reads or decodes for a request passes here.
 func (p *Peak) Raise(ctx context.Context, bytes int64) error {
+	request := Of(ctx)
+	request.Yield()
 	if bytes <= p.held {
 		return nil
 	}
-	err := Of(ctx).Hold(ctx, bytes-p.held)
+	err := request.Hold(ctx, bytes-p.held)
 	if err == nil {
 		p.held = bytes
 	}
