@@ -260,7 +260,7 @@ func TestAwaitExpiry(t *testing.T) {
 		adds.Go(func() {
 			for busy.Err() == nil {
 				w.Begin()()
-				_ = Sleep(busy, time.Second)
+				_ = Sleep(busy, 700*time.Millisecond) // so that none runs at the instant when AwaitExpiry checks
 			}
 		})
 		synctest.Wait()
