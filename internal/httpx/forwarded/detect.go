@@ -20,8 +20,11 @@ func Announced(r *http.Request) bool {
 // Likely reports whether r may have come through a proxy, even one that adds no header. The response
 // to such a request must not begin before its body is read, because nginx then stops sending the body.
 // It is a guess: use it only to choose a response that also suits a direct client.
-func Likely(r *http.Request) bool {
-	if Announced(r) || Nginx(r) || len(r.Header[headerProto])+len(r.Header[headerHost]) > 0 {
+func Likely(r *http.Request) bool { return Nginx(r) || hasProxyHeaders(r) }
+
+// hasProxyHeaders is Likely without the order of the headers, in which Chromium resembles nginx.
+func hasProxyHeaders(r *http.Request) bool {
+	if Announced(r) || len(r.Header[headerProto])+len(r.Header[headerHost]) > 0 {
 		return true
 	}
 	if r.Close && r.ContentLength > 0 { // as nginx sends a body that it has buffered

@@ -30,7 +30,7 @@ func Vary(response http.Header, r *http.Request) {
 // Root returns what must replace the leading slash of a path, for a link in the response to r. Behind a
 // proxy it is relative, so it is right for any path prefix.
 func Root(r *http.Request) string {
-	if !Likely(r) {
+	if !hasProxyHeaders(r) {
 		return "/"
 	}
 	return cmp.Or(strings.Repeat("../", max(0, strings.Count(r.URL.EscapedPath(), "/")-1)), "./")
@@ -39,7 +39,7 @@ func Root(r *http.Request) string {
 // CookiePath returns the Path of a cookie for dir, which must be the directory of r's path. Behind a
 // proxy it is empty, so the browser takes that directory with any prefix.
 func CookiePath(r *http.Request, dir string) string {
-	if Likely(r) {
+	if hasProxyHeaders(r) {
 		return ""
 	}
 	return dir

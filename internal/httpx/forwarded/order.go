@@ -10,6 +10,7 @@ import (
 // HeaderOrder recognizes nginx on one connection. Without proxy_set_header, its request can have exactly
 // the headers of a direct "ipfs add". Only their order differs, which net/http discards: nginx writes the
 // body's length before all the client's headers, and clients write it after their User-Agent.
+// Chromium does not, but a browser reads no response before it has sent the body anyway.
 type HeaderOrder struct{ nginx atomic.Bool }
 
 // Observe examines the result of one read from the connection, if that is the start of a POST.
