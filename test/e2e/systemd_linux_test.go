@@ -33,7 +33,7 @@ exec setpriv --reuid "$user" --regid "$user" --init-groups env -i PATH=` + syste
 type systemdMachine struct {
 	*scratchRoot
 	service *scratchProcess // nil until started
-	notify  net.PacketConn
+	starts  int
 	values  *strings.Replacer
 }
 
@@ -129,18 +129,16 @@ func (m *systemdMachine) restart() {
 			m.t.Errorf("the service stopped with exit code %d", code)
 		}
 	}
-	if m.notify != nil {
-		_ = m.notify.Close() // the service has stopped
-	}
+	m.starts++
+	address := fmt.Sprintf("@notify%d", m.starts) // the last socket may still be open
 	var socket net.PacketConn
 	var err error
-	m.inNetwork(func() { socket, err = net.ListenPacket("unixgram", "@notify") })
+	m.inNetwork(func() { socket, err = net.ListenPacket("unixgram", address) })
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	m.notify = socket
 	// A test never joins the public IPFS network.
-	service := m.start([]string{"NOTIFY_SOCKET=@notify", "CLUSTER_IPFS_PUBLIC=false", "CLUSTER_DISK_RESERVE=0"}, "unshare", "--mount", "sh", "-ec", sandbox(m.directives()))
+	service := m.start([]string{"NOTIFY_SOCKET=" + address, "CLUSTER_IPFS_PUBLIC=false", "CLUSTER_DISK_RESERVE=0"}, "unshare", "--mount", "sh", "-ec", sandbox(m.directives()))
 	m.service = service
 	go func() { <-service.done; _ = socket.Close() }()    // ends the read below
 	_ = socket.SetReadDeadline(time.Now().Add(startTime)) // fails only if the service has ended
