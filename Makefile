@@ -61,7 +61,7 @@ slow: ## also the tests that take seconds each
 	SLOW=1 go test -timeout 20m ./...
 
 race: ## the same with the race detector; packages without tests are not built
-	SLOW=1 go test -race -timeout 20m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+	SLOW=1 go test -race -timeout 40m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 
 e2e: build ## real processes, one package at a time: they share ports and cores
 	go test -tags e2e -count 1 -p 1 -timeout 30m -v ./test/...

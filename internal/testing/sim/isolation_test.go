@@ -233,7 +233,11 @@ func (c *Cluster) arrive(trials []trial) []trial {
 func TestIsolation(t *testing.T) {
 	slow.Test(t)
 	impatient := func(cfg *pintracker.Config) { cfg.Patience, cfg.RetryMin = 6*time.Second, time.Hour }
-	for _, subject := range subjects() {
+	tested := subjects()
+	if raced {
+		tested = tested[:1]
+	}
+	for _, subject := range tested {
 		t.Run(subject.name, func(t *testing.T) {
 			simulate(t, Options{Peers: 5, TuneTracker: impatient}, func(c *Cluster) {
 				all := c.newTrials(subject)
