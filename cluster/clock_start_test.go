@@ -17,8 +17,8 @@ func (w *tenantWorld) bootWithClock(ahead time.Duration) *time.Duration {
 }
 
 func (w *tenantWorld) setView(i int, state api.PeerState, report api.PeerReport) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.world.mu.Lock()
+	defer w.world.mu.Unlock()
 	report.Peer = testPeer(i)
 	w.view[i] = api.PeerView{State: state, Report: report}
 }

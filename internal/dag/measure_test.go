@@ -47,6 +47,9 @@ func jsonMap(entries int) string {
 }
 
 func TestMeasureCoversTheHeap(t *testing.T) {
+	if raced {
+		t.Skip("the race detector pads small allocations")
+	}
 	live := func() int64 {
 		var stats runtime.MemStats
 		runtime.GC()
