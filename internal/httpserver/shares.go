@@ -75,6 +75,7 @@ type shareWriter struct {
 	request         *share.Request
 	api             *API
 	begun, replaced bool
+	wrote           bool
 }
 
 // begin reports whether the handler's response is to be sent. Otherwise it has sent the refusal.
@@ -115,7 +116,10 @@ func (w *shareWriter) Write(data []byte) (int, error) {
 	if !w.begin() {
 		return len(data), nil
 	}
-	w.request.Yield()
+	if w.wrote { // most responses are one write, with nothing left to compute
+		w.request.Yield()
+	}
+	w.wrote = true
 	return w.ResponseWriter.Write(data)
 }
 
