@@ -39,7 +39,7 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	} {
 		b.Run(work.name, func(b *testing.B) {
 			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, claimsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
-			ratios := make([]float64, 31)
+			ratios := make([]float64, 75)
 			for round := range ratios {
 				var took [2]time.Duration
 				for _, side := range []int{round % 2, 1 - round%2} {
