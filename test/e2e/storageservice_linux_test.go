@@ -178,8 +178,11 @@ func readFromOutside(t *testing.T, d *fixture.Deployment, all []*storedContent) 
 	var readers errgroup.Group
 	readers.SetLimit(6)
 	for _, c := range all {
-		readers.Go(func() error { // get alone would fetch one file at a time
-			const script = `ipfs pin add --timeout 1m "$1"; ipfs get -o "$3/copy" "$1"; diff -r "$2" "$3/copy"`
+		readers.Go(func() error {
+			if err := pinOutside(t, d, c.path); err != nil { // get alone would fetch one file at a time
+				return fmt.Errorf("%s: %w\n%s", c.name, err, describeContent(t.Context(), d, c.path))
+			}
+			const script = `ipfs get -o "$3/copy" "$1"; diff -r "$2" "$3/copy"`
 			_, err := d.Outside.Try(t.Context(), "sh", "-ec", script, c.name, c.path, c.source, t.TempDir())
 			return err
 		})
@@ -187,6 +190,34 @@ func readFromOutside(t *testing.T, d *fixture.Deployment, all []*storedContent) 
 	if err := readers.Wait(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// pinOutside gives the outside Kubo a minute to fetch a path, in three attempts. On a busy machine,
+// its bitswap session can drop the only peer for replying late, and then sends no more requests.
+func pinOutside(t *testing.T, d *fixture.Deployment, path string) (err error) {
+	for range 3 {
+		_, err = d.Outside.Try(t.Context(), "ipfs", "pin", "add", "--timeout", "20s", path)
+		if err == nil || !strings.Contains(err.Error(), context.DeadlineExceeded.Error()) {
+			break
+		}
+		t.Log(err)
+	}
+	return err
+}
+
+// describeContent reports what is needed to tell lost blocks from a missing announcement or a stalled transfer.
+func describeContent(ctx context.Context, d *fixture.Deployment, path string) string {
+	var report strings.Builder
+	run := func(m *fixture.Machine, script string) {
+		out, _ := m.Try(ctx, "sh", "-c", "exec 2>&1; "+script, "-", path) // the output includes the error
+		fmt.Fprintf(&report, "%s: %s\n%s\n", m.Name, script, out)
+	}
+	run(d.Outside.Machine, `ipfs refs --offline -r "$1" | tail -n 1`)
+	run(d.Outside.Machine, `ipfs routing findprovs --timeout 10s "$1"`)
+	run(d.Outside.Machine, `ipfs swarm peers`)
+	run(d.Alice.Machine, `cluster-ctl status "$1"`)
+	run(d.Alice.Machine, `ipfs dag stat --timeout 10s --progress=false "$1"`)
+	return report.String()
 }
 
 func checkPeakMemory(t *testing.T, p *fixture.Peer) {
