@@ -138,6 +138,7 @@ type Config struct {
 	// apply to pins that are already complete or pinned on this node.
 	PinMost uint64
 	// StallTimeout ends a fetch session that receives no block for this long (default: 20s).
+	// A read of outside content repeats its request after the same time.
 	StallTimeout time.Duration
 	// StallLimit is how many consecutive stalls (see StallTimeout) make a fetch fail (default: 3).
 	StallLimit int

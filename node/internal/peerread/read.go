@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -86,16 +87,11 @@ func (r *read) remember(b blocks.Block) {
 	r.cache[b.Cid()], r.cachedBytes = b, r.cachedBytes+len(b.RawData())
 }
 
-// blockGetter is bitswap or one of its sessions.
-type blockGetter interface {
-	GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error)
-}
-
 // fetcher is an exchange.Fetcher. Like bitswap, it waits for a block that nobody has until its
 // context ends.
 type fetcher struct {
 	*read
-	bitswap blockGetter
+	bitswap func() exchange.Fetcher
 	damaged func(cid.Cid) bool
 }
 
@@ -149,7 +145,7 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 		}
 		if outside == nil && (inside == nil || overdue) {
 			var err error
-			if outside, err = f.bitswap.GetBlocks(ctx, slices.Clone(missing)); err != nil {
+			if outside, err = f.bitswap().GetBlocks(ctx, slices.Clone(missing)); err != nil {
 				return err
 			}
 		}

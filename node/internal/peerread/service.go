@@ -2,6 +2,7 @@ package peerread
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ipfs/boxo/blockservice"
@@ -23,7 +24,8 @@ type Members struct {
 	Damaged func(cid.Cid) bool
 	// Check, if set, can reject a block that is read without being stored, which the store never sees.
 	Check func(context.Context, blocks.Block) error
-	// StallTimeout is how long after its last block a bitswap session is restarted.
+	// StallTimeout is how long a request waits for bitswap's next block before it is repeated
+	// outside its session.
 	StallTimeout time.Duration
 }
 
@@ -80,23 +82,27 @@ func (e membersFirst) NotifyNewBlocks(ctx context.Context, stored ...blocks.Bloc
 }
 
 func (e membersFirst) GetBlock(ctx context.Context, id cid.Cid) (blocks.Block, error) {
-	return e.fetcher(ctx, e.Interface).GetBlock(ctx, id)
+	return e.fetcher(ctx, e.sessionless).GetBlock(ctx, id)
 }
 
 func (e membersFirst) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan blocks.Block, error) {
-	return e.fetcher(ctx, e.Interface).GetBlocks(ctx, ids)
+	return e.fetcher(ctx, e.sessionless).GetBlocks(ctx, ids)
 }
 
 func (e membersFirst) NewSession(ctx context.Context) exchange.Fetcher {
 	sessions, ok := e.Interface.(exchange.SessionExchange)
 	if !ok {
-		return e.fetcher(ctx, e.Interface)
+		return e.fetcher(ctx, e.sessionless)
 	}
-	return e.fetcher(ctx, &restartingSession{ctx: ctx, bitswap: sessions, stallTimeout: e.members.StallTimeout})
+	return e.fetcher(ctx, sync.OnceValue(func() exchange.Fetcher {
+		return resumingSession{sessions.NewSession(ctx), e.Interface, e.members.StallTimeout}
+	}))
 }
 
+func (e membersFirst) sessionless() exchange.Fetcher { return e.Interface }
+
 // fetcher continues the read in ctx, or starts one that stores its blocks.
-func (e membersFirst) fetcher(ctx context.Context, bitswap blockGetter) fetcher {
+func (e membersFirst) fetcher(ctx context.Context, bitswap func() exchange.Fetcher) fetcher {
 	r, ok := ctx.Value(readKey{}).(*read)
 	if !ok {
 		r = &read{source: e.members.NewSession()}
