@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
-	"github.com/holdfast-ipfs/holdfast/internal/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Destination receives the blocks of one add on one peer. It is not safe for concurrent use.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 func TestFailedUploadsCannotFillTheDisk(t *testing.T) {

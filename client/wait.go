@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinwait"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 )
 
 // WaitFor polls the status of a CID until it is target on limit peers, and returns the last status.

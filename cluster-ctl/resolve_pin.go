@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
-	"github.com/holdfast-ipfs/holdfast/internal/cidform"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
 )
 
 // pinSelector is a flag whose value is the name of an existing pin. Shells complete it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/pinwait"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 )
 
 // The status is polled every waitInterval. Without --wait, a command still waits up to waitSettle,

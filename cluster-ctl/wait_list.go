@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
-	"github.com/holdfast-ipfs/holdfast/internal/pinwait"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinwait"
 )
 
 // listWait is the --wait of a command that changes a list of pins.

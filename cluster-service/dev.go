@@ -11,7 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/dev"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/dev"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 

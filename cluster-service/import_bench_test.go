@@ -18,8 +18,8 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/dev"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/dev"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
 // exportOf writes an export of b.N pins. With varied, each pin has its own name and creation time,

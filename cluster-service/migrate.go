@@ -16,8 +16,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
 // compare reads the cluster's pinset. It marks which of the file's bare CIDs are already pinned

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/admin"
-	"github.com/holdfast-ipfs/holdfast/internal/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
 // storedPins records imported pins. Its other methods are not called.

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
 )
 
 // An unproven copy does not count as the copy that allows another peer to be removed.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
 )
 
 // Any request for a pin that is being replaced changes it, even an identical one. So the update

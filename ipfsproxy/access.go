@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // withoutCredentials removes the client's credentials, which the node must not see.

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 )
 
 // newKuboProxy returns a proxy in front of a real Kubo node.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 )
 
 // mfsMiddleware wraps the node's RPC handler so that the cluster pins the MFS tree after 'files

@@ -17,8 +17,8 @@ import (
 	"github.com/multiformats/go-multicodec"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // partLimiter passes a multipart body on unchanged, but holds back each block until it has been admitted.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // maxPinName is Kubo's limit on a pin name, in bytes.

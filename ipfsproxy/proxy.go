@@ -14,11 +14,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
-	httproute "github.com/holdfast-ipfs/holdfast/internal/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Pinset reads and changes the cluster's pins.

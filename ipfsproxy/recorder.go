@@ -11,7 +11,7 @@ import (
 	"net/url"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 )
 
 // recorder is an http.ResponseWriter that buffers a node response of at most limit bytes.

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
 )
 
 // responseWriter carries every RPC response, the cluster's or the node's, and ensures that a client

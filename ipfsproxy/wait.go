@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 // deadlineMargin is how long before the client's deadline a wait ends (at most a tenth of the time

@@ -14,7 +14,7 @@ import (
 	cmdshttp "github.com/ipfs/go-ipfs-cmds/http"
 	"github.com/ipfs/kubo/core/commands"
 
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )

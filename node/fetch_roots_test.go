@@ -8,7 +8,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 )
 
 // Concurrent root requests form one batch, up to its size limit.

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/kubo/core/corerepo"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/mark"
 )
 

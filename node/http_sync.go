@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/boxo/mfs"
 	ds "github.com/ipfs/go-datastore"
 
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 )
 
 // syncOf returns the function that makes the writes of a command durable, or nil if the command

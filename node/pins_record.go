@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-datastore/query"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 

@@ -12,9 +12,9 @@ import (
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/kuborpc"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // meteredBlocks charges the blocks that Kubo reads for a request to that request's memory.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // serveOperation runs the handler of o if the caller has the required token scope. It writes an

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 )
 
 func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {

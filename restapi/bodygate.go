@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 )
 
 // gatePatience is how long a client may pause before it is taken to wait for the response.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // Events serves the events that the caller in the context may see.

@@ -3,7 +3,7 @@ package restapi
 import (
 	"net/http"
 
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // ErrorBody is the JSON of an error.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // OrbitDB pins OrbitDB databases in the namespace of the caller in ctx (api.CallerOf).

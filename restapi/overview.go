@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // Overview summarizes the entire cluster for the caller in each context.

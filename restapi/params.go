@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // pinParams are the pin options, shared by all routes that create a pin.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/cidform"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
 )
 
 // pin serves POST /pins/{cid} and its path form. It validates the options before it resolves a

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // operation is an entry of the route table, from which the router, docs/reference/rest.md and

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/recorder"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
-	"github.com/holdfast-ipfs/holdfast/internal/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 
 	"github.com/gorilla/mux"
 )

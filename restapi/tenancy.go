@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 // Tenancy manages namespaces and API tokens, and reports usage and the audit log. Every method takes

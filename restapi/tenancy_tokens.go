@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 )
 
 func (s *server) tokenOperations() []operation {

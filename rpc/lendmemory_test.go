@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Reading stops for a member that receives nothing, and goes on for another.

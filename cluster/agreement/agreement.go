@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/readindex"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/readindex"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 

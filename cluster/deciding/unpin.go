@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
-	"github.com/holdfast-ipfs/holdfast/internal/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/tenantfault"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 )
 
 const (

@@ -1,4 +1,4 @@
-# The Debian package. This is a Go template: internal/release fills it, and tools/deb reads the result.
+# The Debian package. This is a Go template: internal/version/release fills it, and tools/deb reads the result.
 name: holdfast
 version: "{{.Version}}"
 version_schema: none

@@ -9,7 +9,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/webhook"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/webhook"
 )
 
 func TestOnlyAuthenticMessagesAreHandled(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // WriteArchive writes the content at path to w. After an error the archive is incomplete, although

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/adder"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/internal/blocktransfer"
-	"github.com/holdfast-ipfs/holdfast/internal/drainwarning"
-	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
-	"github.com/holdfast-ipfs/holdfast/internal/denylist"
-	"github.com/holdfast-ipfs/holdfast/internal/overview"
-	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
+	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/overview"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )

@@ -3,8 +3,8 @@ package daemon
 import (
 	"net/http"
 
-	"github.com/holdfast-ipfs/holdfast/internal/dashboard"
-	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/http/dashboard"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 )
 
 // dashboard returns the web interface of the REST listener, or nil if it is turned off.

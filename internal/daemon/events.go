@@ -1,6 +1,6 @@
 package daemon
 
-import "github.com/holdfast-ipfs/holdfast/internal/telemetry"
+import "github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
 
 func (d *Daemon) eventMetrics() *telemetry.Events {
 	stats := d.events.Stats()

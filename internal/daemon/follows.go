@@ -6,8 +6,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/internal/follow"
-	"github.com/holdfast-ipfs/holdfast/internal/mirror"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )

@@ -3,7 +3,7 @@ package daemon
 import (
 	"context"
 
-	"github.com/holdfast-ipfs/holdfast/internal/mirror"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
 )
 
 func (d *Daemon) mirrorDeps() mirror.Deps {

@@ -1,8 +1,8 @@
 package daemon
 
 import (
-	"github.com/holdfast-ipfs/holdfast/internal/orbitdb"
-	"github.com/holdfast-ipfs/holdfast/internal/tenancy"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/orbitdb"
+	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
-	"github.com/holdfast-ipfs/holdfast/internal/divergence"
-	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
-	"github.com/holdfast-ipfs/holdfast/internal/join"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 

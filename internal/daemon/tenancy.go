@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/telemetry"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
-	"github.com/holdfast-ipfs/holdfast/internal/httpserver"
-	"github.com/holdfast-ipfs/holdfast/internal/tracing"
-	"github.com/holdfast-ipfs/holdfast/internal/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/holdfast-ipfs/holdfast/internal/webhook"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/webhook"
 )
 
 // openWebhooks builds the parts that send webhook requests. The Raft log must be open.

@@ -17,7 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"

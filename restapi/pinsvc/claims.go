@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 
 	"github.com/gorilla/mux"
 )

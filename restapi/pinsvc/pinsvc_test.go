@@ -23,7 +23,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/asking"
-	"github.com/holdfast-ipfs/holdfast/internal/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 
 	"github.com/ipfs/go-cid"

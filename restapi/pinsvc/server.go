@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 
 	"github.com/gorilla/mux"
 	"github.com/libp2p/go-libp2p/core/peer"

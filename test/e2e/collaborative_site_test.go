@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/internal/release"
+	"github.com/holdfast-ipfs/holdfast/internal/version/release"
 )
 
 // A follower of the pinset serves a distribution site after its origin is gone. It also follows the site's

@@ -16,7 +16,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/pinindex"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 )
 
 // collaborating returns the settings of peers that accept other clusters, but know only the nodes that a

@@ -24,7 +24,7 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo/migrations"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/release"
+	"github.com/holdfast-ipfs/holdfast/internal/version/release"
 )
 
 // distResult is the output of 'dist publish'.

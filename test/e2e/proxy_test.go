@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/node"
 )

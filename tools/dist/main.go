@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/holdfast-ipfs/holdfast/internal/release"
+	"github.com/holdfast-ipfs/holdfast/internal/version/release"
 )
 
 func main() {

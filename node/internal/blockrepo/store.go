@@ -16,7 +16,7 @@ import (
 	"github.com/ipfs/go-datastore/query"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/holdfast-ipfs/holdfast/internal/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 )
 
 // relativeListings is middleware that keeps the links in boxo's generated pages below the path prefix of

@@ -7,7 +7,7 @@ import (
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/path"
 
-	"github.com/holdfast-ipfs/holdfast/internal/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 )
 
 // GetBlock charges no memory for decoding a block that is requested by its CID. The gateway converts no

@@ -1,0 +1,79 @@
+package mirror
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+)
+
+// Cluster changes pins for the caller in the context, and reports their statuses.
+type Cluster interface {
+	claimrecord.Cluster
+	Barrier(context.Context) error
+	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
+	Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
+}
+
+// Pinset reads this peer's replica of the pinset.
+type Pinset interface {
+	claimrecord.Pinset
+	Applied() uint64
+	Namespaces() []api.Namespace
+	Namespace(name string) (api.Namespace, bool)
+	View(namespace string, c cid.Cid) (api.Pin, bool, error)
+	NamespaceChanges(namespace string, since uint64, enough int) ([]api.Change, error)
+}
+
+// Node stores blocks and fetches them from other nodes.
+type Node interface {
+	Block(context.Context, cid.Cid) ([]byte, error)
+	PutBlocks(context.Context, []blocks.Block) error
+	Lease(context.Context) (release func(), err error)
+}
+
+// Deps are the dependencies of a Publisher or a Follower.
+type Deps struct {
+	Cluster Cluster
+	Pinset  Pinset
+	Node    Node
+	Wall    func() time.Time
+	Logger  *slog.Logger
+}
+
+const blockTimeout = time.Minute
+
+// read implements pinindex.Reader.
+func (d Deps) read(ctx context.Context, c cid.Cid) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, blockTimeout)
+	defer cancel()
+	return d.Node.Block(ctx, c)
+}
+
+// statusBatch is how many pins one status query names.
+const statusBatch = 256
+
+// sizes returns the sizes of those of a namespace's pins of which some peer has a complete copy.
+func (d Deps) sizes(ctx context.Context, namespace string, cids []api.Cid) (map[api.Cid]uint64, error) {
+	sizes := map[api.Cid]uint64{}
+	if len(cids) == 0 {
+		return sizes, nil
+	}
+	for info, err := range d.Cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, Pins: api.PinFilter{Namespace: namespace}, OmitRemote: true}) {
+		if err != nil {
+			return nil, err
+		}
+		for _, replica := range info.PeerMap {
+			if replica.Status == api.StatusPinned {
+				sizes[info.Cid] = max(sizes[info.Cid], replica.Bytes)
+			}
+		}
+	}
+	return sizes, ctx.Err()
+}

@@ -1,0 +1,147 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+)
+
+const (
+	recordKind = "publication"
+	recordName = "pinset" // a namespace has one publication
+)
+
+// Names distributes signed IPNS records.
+type Names interface {
+	NameRecord(ctx context.Context, name string) ([]byte, error)
+	PutNameRecord(ctx context.Context, name string, data []byte) error
+}
+
+// Publisher implements restapi.Publications for the caller in each context, and runs the leader's loop
+// that keeps the publications current.
+type Publisher struct {
+	Deps
+	names   Names
+	secret  []byte
+	records claimrecord.Store
+}
+
+// NewPublisher returns a Publisher that derives its IPNS keys from the cluster's secret. If names is nil,
+// nothing can be published.
+func NewPublisher(deps Deps, names Names, secret []byte) *Publisher {
+	return &Publisher{Deps: deps, names: names, secret: secret, records: claimrecord.Store{Kind: recordKind, Cluster: deps.Cluster, Pinset: deps.Pinset}}
+}
+
+// key returns the IPNS key and name of a namespace. Every peer derives the same, so no key is stored or
+// sent. A later namespace with the same name gets another.
+func (p *Publisher) key(name string) (key crypto.PrivKey, ipnsName string, err error) {
+	namespace, exists := p.Pinset.Namespace(name)
+	if !exists {
+		return nil, "", api.Errorf(api.CodeNotFound, "there is no namespace %q; 'cluster-ctl namespace ls' lists them", name)
+	}
+	info := "holdfast pinset " + name
+	if name != api.DefaultNamespace {
+		info += fmt.Sprint(" ", namespace.Created.UnixMicro())
+	}
+	seed, err := hkdf.Key(sha256.New, p.secret, nil, info, 32)
+	if err != nil {
+		return nil, "", err
+	}
+	if key, _, err = crypto.GenerateEd25519Key(bytes.NewReader(seed)); err != nil {
+		return nil, "", err
+	}
+	id, err := peer.IDFromPrivateKey(key)
+	if err != nil {
+		return nil, "", err
+	}
+	ipnsName, err = api.ParseIPNSName(id.String())
+	return key, ipnsName, err
+}
+
+// load returns a namespace's publication and the revision of its record, which is 0 if there is none.
+func (p *Publisher) load(namespace string) (publication api.Publication, revision uint64, err error) {
+	record, exists, err := p.records.Get(namespace, recordName)
+	if exists {
+		err = json.Unmarshal([]byte(record.Value), &publication)
+	}
+	return publication, record.Revision, err
+}
+
+func (p *Publisher) store(ctx context.Context, publication api.Publication, revision uint64) error {
+	value, err := json.Marshal(publication)
+	if err != nil {
+		return err
+	}
+	return p.records.Put(ctx, claimrecord.Record{Namespace: publication.Namespace, Name: recordName, Value: string(value), Revision: revision}, api.PinOptions{})
+}
+
+func (p *Publisher) indexes(namespace string) claimSet {
+	return claimSet{p.Deps, namespace, "published", metaIndex}
+}
+
+// Publish starts to publish the pinset of the caller's namespace. If it is published already, Publish
+// changes nothing.
+func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
+	if p.names == nil {
+		return api.Publication{}, api.Errorf(api.CodeUnsupported, "this peer's IPFS node cannot publish IPNS records")
+	}
+	if err := p.Cluster.Barrier(ctx); err != nil {
+		return api.Publication{}, err
+	}
+	namespace := api.CallerOf(ctx).In()
+	_, name, err := p.key(namespace)
+	if err != nil {
+		return api.Publication{}, err
+	}
+	publication, revision, err := p.load(namespace)
+	if err != nil || revision != 0 {
+		return publication, err
+	}
+	publication = api.Publication{Namespace: namespace, Name: name, Created: p.Wall().UTC().Truncate(time.Second)}
+	return publication, p.store(ctx, publication, 0)
+}
+
+// Unpublish ends the publication of the caller's namespace. The leader then unpins its indexes.
+func (p *Publisher) Unpublish(ctx context.Context) error {
+	if err := p.Cluster.Barrier(ctx); err != nil {
+		return err
+	}
+	namespace := api.CallerOf(ctx).In()
+	record, exists, err := p.records.Get(namespace, recordName)
+	switch {
+	case err != nil:
+		return err
+	case !exists:
+		return api.Errorf(api.CodeNotFound, "the pinset of the namespace %q is not published; 'cluster-ctl pinset ls' lists those that are", namespace)
+	}
+	record.Revision = 0 // whatever the leader has written since
+	return p.records.Remove(ctx, record)
+}
+
+// Publications yields the publication of the caller's namespace or, for an administrator who names
+// api.AllNamespaces, those of all.
+func (p *Publisher) Publications(ctx context.Context) iter.Seq2[api.Publication, error] {
+	return func(yield func(api.Publication, error) bool) {
+		caller := api.CallerOf(ctx)
+		for _, namespace := range p.Pinset.Namespaces() {
+			if namespace.Name != caller.In() && (caller.In() != api.AllNamespaces || !caller.May(api.ScopeAdmin)) {
+				continue
+			}
+			publication, revision, err := p.load(namespace.Name)
+			if (err != nil || revision != 0) && (!yield(publication, err) || err != nil) {
+				return
+			}
+		}
+	}
+}

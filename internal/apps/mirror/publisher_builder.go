@@ -1,0 +1,187 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
+)
+
+const (
+	maxBuffered = 250_000          // changes that are held in memory before they are written to the index
+	maxRecheck  = 15 * time.Second // between looks at the pins that are not complete yet
+)
+
+// A builder keeps the index of a namespace up to date. It scans the namespace once, and from then on
+// reads its change feed.
+type builder struct {
+	Deps
+	namespace string
+	base      cid.Cid // the last committed root
+
+	index     pinindex.Index
+	scanned   bool
+	cursor    uint64           // position in the change feed
+	changed   map[api.Cid]bool // CIDs whose entry may be out of date, including pins that are not complete yet
+	recheckAt time.Time
+	delay     time.Duration
+
+	put    []pinindex.Entry
+	remove []cid.Cid
+}
+
+// update brings the index up to date, and calls commit if it has not been committed yet. The new blocks
+// are safe from GC until commit returns. After an error, the next update starts with a scan.
+func (b *builder) update(ctx context.Context, commit func(pinindex.Index) error) (err error) {
+	if b.scanned {
+		if err := b.readChanges(ctx); err != nil {
+			b.scanned = false // usually the feed has been trimmed
+		} else if len(b.put)+len(b.remove) == 0 {
+			return nil
+		}
+	}
+	release, err := b.Node.Lease(ctx)
+	if err == nil {
+		defer release()
+		err = b.write(ctx, commit)
+	}
+	b.scanned = err == nil
+	return err
+}
+
+func (b *builder) write(ctx context.Context, commit func(pinindex.Index) error) error {
+	if !b.scanned {
+		if err := b.scan(ctx); err != nil {
+			return err
+		}
+	}
+	if err := b.flush(ctx); err != nil || b.scanned && b.index.Root == b.base {
+		return err
+	}
+	if err := commit(b.index); err != nil {
+		return err
+	}
+	b.base = b.index.Root
+	return nil
+}
+
+func (b *builder) flush(ctx context.Context) error {
+	write := func(ctx context.Context, block blocks.Block) error {
+		return b.Node.PutBlocks(ctx, []blocks.Block{block})
+	}
+	index, err := b.index.Update(ctx, b.read, write, b.put, b.remove)
+	b.index, b.put, b.remove = index, nil, nil
+	return err
+}
+
+// published reports whether a pin belongs in the index. The cluster's own records, indexes and MFS trees do not.
+func published(pin api.Pin) bool {
+	return !pin.IsFiles() && pin.Metadata[claimrecord.MetaKind] == "" && pin.Metadata[metaIndex] == ""
+}
+
+func (b *builder) add(pin api.Pin, size uint64) {
+	e := pinindex.Entry{Cid: pin.Cid.Cid, Name: strings.ToValidUTF8(pin.Name, "?"), Size: size, Mode: pin.Mode}
+	if err := e.Validate(); err != nil {
+		b.Logger.Warn("a pin is left out of the published pinset", "namespace", b.namespace, "err", err)
+		return
+	}
+	b.put = append(b.put, e)
+}
+
+// scan compares the entire namespace with the last committed index. A listed pin whose size is unknown,
+// for example because its holders are down, keeps its entry. So an unreadable index is an error: one built
+// from nothing could lack such pins, and followers would unpin them.
+func (b *builder) scan(ctx context.Context) (err error) {
+	b.cursor, b.changed, b.put, b.remove = b.Pinset.Applied(), map[api.Cid]bool{}, nil, nil
+	if b.index, err = pinindex.Open(ctx, b.read, b.base); err != nil {
+		return err
+	}
+	err = b.index.Each(ctx, b.read, func(e pinindex.Entry) error {
+		pin, exists, err := b.Pinset.View(b.namespace, e.Cid)
+		if !exists || !published(pin) {
+			b.remove = append(b.remove, e.Cid)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for pin, err := range b.Cluster.Sizes(ctx, api.PinFilter{Namespace: b.namespace}) {
+		switch {
+		case err != nil:
+			return err
+		case !published(pin.Pin):
+		case pin.Bytes == nil:
+			b.changed[pin.Cid] = true
+		default:
+			b.add(pin.Pin, *pin.Bytes)
+		}
+		if len(b.put) >= maxBuffered {
+			if err := b.flush(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readChanges collects the entries of the pins that have changed or become complete. Incomplete pins are
+// checked again after a delay that grows while nothing happens.
+func (b *builder) readChanges(ctx context.Context) error {
+	applied := b.Pinset.Applied()
+	changes, err := b.Pinset.NamespaceChanges(b.namespace, b.cursor, maxBuffered)
+	if err != nil {
+		return err
+	}
+	if len(changes) < maxBuffered {
+		b.cursor = applied
+	}
+	due := map[api.Cid]bool{}
+	for _, change := range changes {
+		b.changed[change.Cid], due[change.Cid], b.cursor = true, true, max(b.cursor, change.Index)
+	}
+	now := b.Wall()
+	if !now.Before(b.recheckAt) {
+		due, b.delay = b.changed, min(max(2*b.delay, tick), maxRecheck)
+		defer func() { b.recheckAt = b.Wall().Add(b.delay + 4*b.Wall().Sub(now)) }()
+	}
+	if len(changes) > 0 && len(b.changed) <= statusBatch {
+		b.delay, b.recheckAt = 0, now
+	}
+	for cids := range slices.Chunk(slices.Collect(maps.Keys(due)), statusBatch) {
+		if err := b.refresh(ctx, cids); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *builder) refresh(ctx context.Context, cids []api.Cid) error {
+	pins := map[api.Cid]api.Pin{}
+	for _, c := range cids {
+		pin, exists, err := b.Pinset.View(b.namespace, c.Cid)
+		switch {
+		case err != nil:
+			return err
+		case exists && published(pin):
+			pins[c] = pin
+		default:
+			b.remove = append(b.remove, c.Cid)
+			delete(b.changed, c)
+		}
+	}
+	sizes, err := b.sizes(ctx, b.namespace, slices.Collect(maps.Keys(pins)))
+	for c, size := range sizes {
+		b.add(pins[c], size)
+		delete(b.changed, c)
+	}
+	return err
+}

@@ -1,0 +1,96 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/restapi"
+)
+
+// recordMark begins a line that holds a backup.Record instead of a plain pin. It makes the line
+// invalid JSON, so that a release without namespaces cannot take it for a pin.
+const recordMark = '@'
+
+// Lines is a batch of exported records, held as JSON lines so that ordinary pins reach the peer
+// without being decoded.
+type Lines struct {
+	text    []byte
+	pins    int
+	encoder *restapi.PinLines
+}
+
+// NewLines returns an empty batch with room for the given number of bytes.
+func NewLines(bytes int) *Lines { return &Lines{text: make([]byte, 0, bytes)} }
+
+// Pins returns the number of records in the batch, including those that are not pins.
+func (l *Lines) Pins() int { return l.pins }
+
+// Bytes returns the encoded size.
+func (l *Lines) Bytes() int { return len(l.text) }
+
+// Add appends a pin of the default namespace that has no claim records.
+func (l *Lines) Add(pin api.Pin) error { return l.AddRecord(backup.Record{Pin: pin}) }
+
+// AddRecord appends a record. For Import and Remove it may have at most one claim.
+func (l *Lines) AddRecord(record backup.Record) error {
+	if l.encoder == nil {
+		l.encoder = restapi.NewPinLines()
+	}
+	text, err := appendRecord(l.text, l.encoder, record)
+	if err != nil {
+		return fmt.Errorf("encode pin %s: %w", record.Pin.Cid, err)
+	}
+	l.text, l.pins = text, l.pins+1
+	return nil
+}
+
+func appendRecord(to []byte, pins *restapi.PinLines, record backup.Record) ([]byte, error) {
+	if record.IsPin() && len(record.Claims) == 0 {
+		return pins.Append(to, record.Pin)
+	}
+	record.Pin = api.Pin{Cid: record.Pin.Cid, Allocations: record.Pin.Allocations}
+	text, err := json.Marshal(record)
+	return append(append(append(to, recordMark), text...), '\n'), err
+}
+
+func decodeRecord(line []byte, pins *api.PinReader, record *backup.Record) error {
+	*record = backup.Record{}
+	if text, marked := bytes.CutPrefix(line, []byte{recordMark}); marked {
+		return json.Unmarshal(text, record)
+	}
+	return pins.Read(line, &record.Pin)
+}
+
+// AddText appends a pin that is already encoded on one line.
+func (l *Lines) AddText(text []byte) {
+	l.text, l.pins = append(append(l.text, text...), '\n'), l.pins+1
+}
+
+// Only returns a new batch with just the records that failed names.
+func (l *Lines) Only(failed []ImportFailure) (*Lines, error) {
+	wanted := map[ImportFailure]bool{}
+	for _, failure := range failed {
+		failure.Error = nil
+		wanted[failure] = true
+	}
+	some := &Lines{}
+	for record, err := range l.All() {
+		if err != nil {
+			return nil, err
+		}
+		if !wanted[failureOf(record)] {
+			continue
+		}
+		if err := some.AddRecord(record); err != nil {
+			return nil, err
+		}
+	}
+	return some, nil
+}
+
+// All yields the decoded records, ending at the first error.
+func (l *Lines) All() iter.Seq2[backup.Record, error] { return readRecords(bytes.NewReader(l.text)) }

@@ -1,0 +1,125 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Pinset gives local commands access to the pinset of a running or stopped peer.
+type Pinset interface {
+	Running() bool
+	// Dump calls begin with a log index, and each with every record as of that index, or with those of one
+	// namespace if that is not empty. Plain pins have their revision. notes are caveats for the user.
+	Dump(ctx context.Context, namespace string, begin func(index uint64) error, each func(backup.Record) error) (notes []string, err error)
+	// Tenants returns the namespaces and tokens.
+	Tenants(ctx context.Context) (TenantsResult, error)
+	// ImportTenants stores exported namespaces and API tokens. A token's namespace must exist before the call.
+	ImportTenants(ctx context.Context, records *Lines) (ImportResult, error)
+	// Import stores exported pins and claims. Identical ones are left unchanged.
+	Import(ctx context.Context, pins *Lines) (ImportResult, error)
+	// Remove removes the dumped pins and claims that have not been pinned again since.
+	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
+	// Hash returns a hash that is comparable between peers at the same index.
+	Hash(ctx context.Context) (HashResult, error)
+	// Check verifies the pinset's indexes and counters against its pins and, on a stopped peer,
+	// inspects the Raft log and snapshots.
+	Check(ctx context.Context) (CheckResult, error)
+	Close() error
+}
+
+// ImportResult counts the records that an import or removal changed or left unchanged, and lists
+// those that failed.
+type ImportResult struct {
+	Changed   uint64          `json:"changed"`
+	Unchanged uint64          `json:"unchanged"`
+	Failed    []ImportFailure `json:"failed,omitempty"`
+}
+
+// ImportFailure names a pin, or one namespace's claim on a CID, that could not be imported or removed.
+type ImportFailure struct {
+	Cid       api.Cid    `json:"cid"`
+	Namespace string     `json:"namespace,omitempty"` // empty unless the record is a claim
+	Key       string     `json:"key,omitempty"`
+	Error     *api.Error `json:"error"`
+}
+
+// TenantsResult holds a cluster's namespaces and API tokens, and what an import of them must know.
+type TenantsResult struct {
+	backup.Tenants
+	Supported bool // the cluster's command version allows namespaces, tokens and claims
+	NeverRan  bool // the peer has never been started, so it has not revoked any token
+}
+
+// HashResult is a hash of the pinset at a log index.
+type HashResult struct {
+	Hash  string `json:"hash"`
+	Index uint64 `json:"index"`
+}
+
+// CheckResult lists the inconsistencies that Pinset.Check found at a log index.
+type CheckResult struct {
+	Checked  uint64   `json:"checked"` // number of pins
+	Index    uint64   `json:"index"`
+	Problems []string `json:"problems"`
+	More     uint64   `json:"more,omitempty"` // number of further problems, not listed because of maxProblems
+	Notes    []string `json:"notes,omitempty"`
+}
+
+const maxProblems = 100
+
+func (a *CheckResult) report(problem string) {
+	if len(a.Problems) == maxProblems {
+		a.More++
+		return
+	}
+	a.Problems = append(a.Problems, problem)
+}
+
+// OpenPinset opens the pinset of a running or stopped peer. The caller must close it.
+func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pinset, error) {
+	unlock, err := datadir.Lock(of.Dir)
+	if errors.Is(err, datadir.ErrLocked) {
+		running := runningPinset{dir: of.Dir}
+		return running, CheckAlive(ctx, of.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	stopped, err := openStopped(of, defaults)
+	if err != nil {
+		return nil, errors.Join(err, unlock())
+	}
+	stopped.unlock = unlock
+	return stopped, nil
+}
+
+// Replication holds the settings for imports into a stopped peer: the default replication factors,
+// and HoldVersion.
+type Replication struct {
+	Min, Max int
+	// HoldVersion keeps an import from raising the cluster's command version, which older releases
+	// could then not run.
+	HoldVersion bool
+}
+
+func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error) {
+	out := CheckResult{Problems: []string{}, Index: pinset.Applied()}
+	var err error
+	out.Checked, err = pinset.Check(ctx, out.report)
+	return out, err
+}
+
+// dumpPinset implements Pinset.Dump.
+func dumpPinset(ctx context.Context, pinset *state.Pinset, namespace string, now time.Time,
+	begin func(uint64) error, each func(backup.Record) error) error {
+	if namespace == "" {
+		return backup.Dump(ctx, pinset, now, begin, each)
+	}
+	return backup.DumpNamespace(ctx, pinset, namespace, now, begin, each)
+}

@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+)
+
+// HTTP headers and trailers of a pinset dump. trailerPins is the number of records, and is sent
+// only if the dump is complete.
+const (
+	trailerPins  = "X-Pins"
+	trailerError = "X-Error"
+	headerIndex  = "X-Index"
+	headerNote   = "X-Note"
+)
+
+const (
+	// barrierTimeout is how long a read waits for this peer to catch up with the leader. After that, a
+	// dump or hash uses the local state.
+	barrierTimeout = 5 * time.Second
+	maxImportBytes = 64 << 20
+)
+
+// runningPinset accesses the pinset through the admin socket.
+type runningPinset struct{ dir string }
+
+func (runningPinset) Running() bool { return true }
+func (runningPinset) Close() error  { return nil }
+
+func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
+	path := "/pinset"
+	if namespace != "" {
+		path += "/namespaces/" + url.PathEscape(namespace)
+	}
+	response, err := send(ctx, p.dir, http.MethodGet, path, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	index, err := strconv.ParseUint(response.Header.Get(headerIndex), 10, 64)
+	if err != nil {
+		return nil, fmt.Errorf("the peer's response has no log index: %w", err)
+	}
+	if err := begin(index); err != nil {
+		return nil, err
+	}
+	pins := 0
+	for record, err := range readRecords(response.Body) {
+		if err != nil {
+			return nil, fmt.Errorf("the peer's response was cut off: %w", err)
+		}
+		if err := each(record); err != nil {
+			return nil, err
+		}
+		pins++
+	}
+	if response.Trailer.Get(trailerPins) != strconv.Itoa(pins) {
+		return nil, fmt.Errorf("the peer's response was cut off after %d pins: %s", pins, response.Trailer.Get(trailerError))
+	}
+	return response.Header.Values(headerNote), nil
+}
+
+func (p runningPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
+	return p.change(ctx, "/pinset/import", pins)
+}
+
+func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
+	return p.change(ctx, "/pinset/remove", pins)
+}
+
+func (p runningPinset) Tenants(ctx context.Context) (TenantsResult, error) {
+	var out TenantsResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/tenants", "", &out)
+}
+
+func (p runningPinset) ImportTenants(ctx context.Context, records *Lines) (ImportResult, error) {
+	return p.change(ctx, "/pinset/tenants", records)
+}
+
+func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportResult, error) {
+	var out ImportResult
+	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
+	if err != nil {
+		return out, err
+	}
+	return out, decodeResponse(response, &out)
+}
+
+// readRecords yields one record per line until EOF or an error.
+func readRecords(body io.Reader) iter.Seq2[backup.Record, error] {
+	return func(yield func(backup.Record, error) bool) {
+		in := bufio.NewReaderSize(body, 64<<10)
+		var reader api.PinReader
+		var record backup.Record // declared once, because decoding moves it to the heap
+		for {
+			line, err := in.ReadSlice('\n')
+			if errors.Is(err, bufio.ErrBufferFull) {
+				var rest []byte
+				line = bytes.Clone(line)
+				rest, err = in.ReadBytes('\n')
+				line = append(line, rest...)
+			}
+			if line = bytes.TrimSpace(line); len(line) == 0 && err == nil {
+				continue
+			} else if len(line) == 0 && errors.Is(err, io.EOF) {
+				return
+			}
+			if err == nil || errors.Is(err, io.EOF) {
+				err = decodeRecord(line, &reader, &record)
+			}
+			if !yield(record, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (p runningPinset) Hash(ctx context.Context) (HashResult, error) {
+	var out HashResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/hash", "", &out)
+}
+
+func (p runningPinset) Check(ctx context.Context) (CheckResult, error) {
+	var out CheckResult
+	return out, call(ctx, p.dir, http.MethodGet, "/pinset/check", "", &out)
+}

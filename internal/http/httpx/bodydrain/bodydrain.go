@@ -1,0 +1,134 @@
+package bodydrain
+
+import (
+	"io"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+)
+
+// Limits on discarding the rest of a body after an early response. They matter only for clients
+// that send everything before they read.
+const (
+	maxBytes = 1 << 30
+	maxTime  = 30 * time.Second
+	maxIdle  = 5 * time.Second // per read
+	// maxProxyIdle is short because nginx stops sending at the response, and then waits for its end.
+	maxProxyIdle = 500 * time.Millisecond
+)
+
+// Handler is middleware that lets next respond before it has read the request body. Closing a
+// connection with incoming data resets it, which can discard the response, so Handler first reads
+// the rest of the body, within limits.
+func Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, nested := r.Body.(*body); nested || r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		control := http.NewResponseController(w)
+		_ = control.EnableFullDuplex() // HTTP/2 is always full duplex
+		b := &body{ReadCloser: r.Body, expectsContinue: r.Header.Get("Expect") != ""}
+		own := *r
+		own.Body = b
+		returned := false
+		defer func() { b.drain(r, control, returned) }()
+		next.ServeHTTP(&closingWriter{ResponseWriter: w, body: b}, &own)
+		returned = true
+	})
+}
+
+// Wrap replaces the body of r, if it has one. A Handler further in still leaves the draining to the outer one.
+func Wrap(r *http.Request, wrap func(io.ReadCloser) io.ReadCloser) {
+	if _, drained := r.Body.(*body); drained {
+		r.Body = &body{ReadCloser: wrap(r.Body)}
+	} else if r.Body != nil && r.Body != http.NoBody {
+		r.Body = wrap(r.Body)
+	}
+}
+
+// body records whether reading a request body has started and whether it reached EOF.
+type body struct {
+	io.ReadCloser
+	ended           atomic.Bool
+	expectsContinue bool        // the client waits for 100 Continue
+	begun           atomic.Bool // Read was called, which sends 100 Continue
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	b.begun.Store(true)
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		b.ended.Store(true)
+	}
+	return n, err
+}
+
+// Close does nothing, so that the rest can be drained. The server closes the body.
+func (b *body) Close() error { return nil }
+
+// drain discards the rest of the body, first flushing the response if flush is set.
+func (b *body) drain(r *http.Request, control *http.ResponseController, flush bool) {
+	if b.ended.Load() {
+		return
+	}
+	share.Of(r.Context()).Handled()
+	if flush && control.Flush() != nil {
+		return
+	}
+	if b.expectsContinue && !b.begun.Load() {
+		return // the client will see the response and not send the body
+	}
+	idle := maxIdle
+	if flush && (forwarded.Announced(r) || forwarded.Nginx(r)) {
+		idle = maxProxyIdle
+	}
+	last := time.Now().Add(maxTime)
+	buf := make([]byte, 32<<10)
+	for left := maxBytes; left > 0; {
+		deadline := time.Now().Add(idle)
+		if deadline.After(last) {
+			deadline = last
+		}
+		if time.Now().After(last) { // an HTTP/2 stream ignores its deadline while data is buffered
+			return
+		}
+		_ = control.SetReadDeadline(deadline)
+		n, err := b.Read(buf)
+		if err != nil {
+			return
+		}
+		left -= n
+	}
+}
+
+// closingWriter adds "Connection: close" to a response that starts before the end of the body.
+// Reusing such a connection makes net/http panic with "invalid concurrent Body.Read call".
+type closingWriter struct {
+	http.ResponseWriter
+	body  *body
+	begun bool
+}
+
+func (c *closingWriter) WriteHeader(status int) {
+	if !c.begun && status >= http.StatusOK {
+		c.begun = true
+		if !c.body.ended.Load() {
+			c.Header().Set("Connection", "close")
+		}
+	}
+	c.ResponseWriter.WriteHeader(status)
+}
+
+func (c *closingWriter) Write(data []byte) (int, error) {
+	if !c.begun {
+		c.WriteHeader(http.StatusOK)
+	}
+	return c.ResponseWriter.Write(data)
+}
+
+// Unwrap supports http.ResponseController.
+func (c *closingWriter) Unwrap() http.ResponseWriter { return c.ResponseWriter }

@@ -1,0 +1,74 @@
+package divergence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+)
+
+func missingName(saved string) string { return missingPrefix + strings.TrimPrefix(saved, savedPrefix) }
+
+// errNoneMissing aborts the export in saveMissing when the current pinset lacks nothing, so that no
+// empty file is written.
+var errNoneMissing = errors.New("no pin is missing")
+
+// saveMissing writes the pins, claims, namespaces and tokens of a saved pinset that the current
+// pinset does not have.
+func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
+	file, err := r.fs.Open(r.path(saved))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	missing := 0
+	err = r.export(missingName(saved), func(each func(backup.Record) error) error {
+		keepIfMissing := func(record backup.Record) error {
+			if has, err := r.has(record); has || err != nil {
+				return errors.Join(err, ctx.Err())
+			}
+			missing++
+			return each(record)
+		}
+		summary, err := backup.Read(file, backup.Rules{}, func(entry backup.Entry) error { return keepIfMissing(entry.Record()) })
+		if err == nil {
+			err = summary.Tenants.Each(keepIfMissing)
+		}
+		if err == nil && missing == 0 {
+			return errNoneMissing
+		}
+		return err
+	})
+	if errors.Is(err, errNoneMissing) {
+		return nil
+	}
+	if err == nil {
+		r.logger.Error("the diverged pinset had pins that the cluster lacks; restore them with 'cluster-service state import'",
+			"pins", missing, "file", r.path(missingName(saved)))
+	}
+	return err
+}
+
+// has reports whether the current pinset contains a pin, namespace or token from the saved pinset.
+// The record must have at most one claim.
+func (r *Rescue) has(record backup.Record) (bool, error) {
+	if record.Namespace != nil {
+		// A name may have been reused. The saved record then makes the import refuse the file.
+		current, exists := r.pinset.Namespace(record.Namespace.Name)
+		return exists && current.Created.Unix() == record.Namespace.Created.Unix(), nil
+	}
+	if record.Token != nil {
+		_, exists, err := r.pinset.APIToken(record.Token.ID)
+		return exists, err
+	}
+	key := ""
+	if len(record.Claims) > 0 {
+		key = record.Claims[0].ID.Key
+	}
+	claims, err := r.pinset.ClaimsOf(cmp.Or(record.Pin.Namespace, api.DefaultNamespace), record.Pin.Cid.Cid)
+	return slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.ID.Key == key }), err
+}
