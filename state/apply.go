@@ -200,6 +200,8 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return t.setPolicy(op.SetPolicy)
 	case *statepb.Command_Claim:
 		return t.claim(op.Claim, s)
+	case *statepb.Command_Record:
+		return t.recordOnce(op.Record, s)
 	case *statepb.Command_SetSizes:
 		return Result{}, t.setSizes(op.SetSizes)
 	case *statepb.Command_PutNamespace:

@@ -156,6 +156,8 @@ func commandCID(c *statepb.Command) (data []byte, ok bool) {
 		return op.Unpin.Cid, true
 	case *statepb.Command_Claim:
 		return op.Claim.Cid, true
+	case *statepb.Command_Record:
+		return op.Record.Unclaim.GetCid(), op.Record.Unclaim != nil
 	}
 	return nil, false
 }

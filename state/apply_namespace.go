@@ -162,6 +162,9 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	if err := t.removeWebhooksOf(name); err != nil {
 		return Result{}, err
 	}
+	if err := t.removeRecordsOf(name); err != nil {
+		return Result{}, err
+	}
 	if err := t.editUsage(name, func([]*statepb.UsageDay) []*statepb.UsageDay { return nil }); err != nil {
 		return Result{}, err
 	}

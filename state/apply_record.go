@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// recordTable is a transaction's view of the claims, usage records, API tokens, events and webhooks, which
-// are not kept in memory. It maintains Meta.RecordSum.
+// recordTable is a transaction's view of the claims, usage records, API tokens, events, webhooks and
+// named records, which are not kept in memory. It maintains Meta.RecordSum.
 type recordTable struct {
 	db      *pebble.DB
 	batch   *pebble.Batch

@@ -16,7 +16,7 @@ import (
 // CommandVersion is the highest command version that this release supports. Old log entries must
 // keep their effect forever, so any change to what Apply does with an existing command needs a new
 // version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
-const CommandVersion uint32 = 10
+const CommandVersion uint32 = 11
 
 // firstVersion is always enabled. A command that it can express is always encoded in it, with the
 // same bytes, so that all releases can share one log.
@@ -307,6 +307,8 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_Claim, *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
 		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
+	case *statepb.Command_Record:
+		return RecordsSince
 	case *statepb.Command_TrimAudit:
 		return TrimAuditCommand{Through: op.TrimAudit.GetThrough()}.Version()
 	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents, *statepb.Command_RenewEventIds,

@@ -99,6 +99,10 @@ func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Mes
 		for _, claim := range op.Claim.Put {
 			parts = appendPin(append(parts, claim), claim.Options)
 		}
+	case *statepb.Command_Record:
+		if parts = appendActor(append(parts, op.Record), op.Record.By); op.Record.Unclaim != nil {
+			parts = appendParts(parts, &statepb.Command{Op: &statepb.Command_Claim{Claim: op.Record.Unclaim}})
+		}
 	case *statepb.Command_SetSizes:
 		parts = appendEach(append(parts, op.SetSizes), op.SetSizes.Sizes)
 	case *statepb.Command_PutNamespace:

@@ -83,7 +83,7 @@ type PutNamespaceCommand struct {
 	RequestID string // if set, a retry after a success succeeds too
 }
 
-// RemoveNamespaceCommand removes a namespace with its tokens, webhooks and daily usage. It fails
+// RemoveNamespaceCommand removes a namespace with its tokens, webhooks, records and daily usage. It fails
 // with not_found, or with conflict if the namespace has claims.
 type RemoveNamespaceCommand struct {
 	Name      string
@@ -161,6 +161,10 @@ func (c TrimAuditCommand) Version() uint32 {
 
 // Encode returns the command as stored in the log.
 func (c ClaimCommand) Encode() []byte {
+	return encode(&statepb.Command{Op: &statepb.Command_Claim{Claim: c.op()}})
+}
+
+func (c ClaimCommand) op() *statepb.ClaimOp {
 	op := &statepb.ClaimOp{Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
 		By: auditedBy(c.Action, c.By), NoQuota: c.NoQuota}
 	if c.Pin != nil {
@@ -173,7 +177,7 @@ func (c ClaimCommand) Encode() []byte {
 	for _, ref := range c.Delete {
 		op.Delete = append(op.Delete, &statepb.ClaimRef{Namespace: []byte(ref.Namespace), Key: []byte(ref.Key)})
 	}
-	return encode(&statepb.Command{Op: &statepb.Command_Claim{Claim: op}})
+	return op
 }
 
 // Encode returns the command as stored in the log.

@@ -56,6 +56,9 @@ func FuzzApply(f *testing.F) {
 			must(p.DailyUsage(namespace.Name, epoch, epoch.AddDate(1, 0, 0)))
 			all(t, p.APITokens(namespace.Name))
 		}
+		for _, record := range all(t, p.Records("", api.AllNamespaces)) {
+			same(t, "record", must(p.Record(record.RecordKey)), record)
+		}
 		all(t, p.Audit(t.Context(), api.AuditQuery{Since: epoch}))
 		if _, err := firstExpired(p, epoch, 10); err != nil {
 			t.Error(err)

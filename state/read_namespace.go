@@ -112,11 +112,12 @@ type Dumper struct {
 	Begin     func(applied uint64) error
 	Namespace func(api.Namespace, []api.DailyUsage) error // all but the default namespace
 	Token     func(api.StoredToken) error
+	Record    func(Record) error
 	// Pin receives every stored pin with the claim records on it, if any, oldest first.
 	Pin func(api.Pin, []api.Claim) error
 }
 
-// DumpAll is like Dump for namespaces, tokens, pins and claims, all from one snapshot. The daily usage
+// DumpAll is like Dump for namespaces, tokens, records, pins and claims, all from one snapshot. The daily usage
 // is counted up to now.
 func (r *reader) DumpAll(ctx context.Context, now time.Time, to Dumper) error {
 	return r.withSelection(ctx, api.PinFilter{}, func(s *listing.Selection) (err error) {
@@ -128,6 +129,9 @@ func (r *reader) DumpAll(ctx context.Context, now time.Time, to Dumper) error {
 		}
 		if err == nil && to.Token != nil {
 			err = scanAPITokens(s.Reader, to.Token)
+		}
+		if err == nil && to.Record != nil {
+			err = scanRecords(s.Reader, []byte{layout.PrefixRecord}, to.Record)
 		}
 		if err != nil || to.Pin == nil {
 			return err

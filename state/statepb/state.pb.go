@@ -399,6 +399,7 @@ type Command struct {
 	//	*Command_RetryWebhook
 	//	*Command_RemoveWebhook
 	//	*Command_WebhookProgress
+	//	*Command_Record
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -700,6 +701,15 @@ func (x *Command) GetWebhookProgress() *WebhookProgressOp {
 	return nil
 }
 
+func (x *Command) GetRecord() *RecordOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Record); ok {
+			return x.Record
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -816,6 +826,10 @@ type Command_WebhookProgress struct {
 	WebhookProgress *WebhookProgressOp `protobuf:"bytes,33,opt,name=webhook_progress,json=webhookProgress,proto3,oneof"` // since version 9
 }
 
+type Command_Record struct {
+	Record *RecordOp `protobuf:"bytes,40,opt,name=record,proto3,oneof"` // since version 11
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -871,6 +885,8 @@ func (*Command_RetryWebhook) isCommand_Op() {}
 func (*Command_RemoveWebhook) isCommand_Op() {}
 
 func (*Command_WebhookProgress) isCommand_Op() {}
+
+func (*Command_Record) isCommand_Op() {}
 
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1551,18 +1567,20 @@ func (x *RaiseVersionOp) GetVersion() uint32 {
 
 // ClaimOp changes claims on one CID together with its pin.
 type ClaimOp struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
-	Pin           *Pin                   `protobuf:"bytes,2,opt,name=pin,proto3" json:"pin,omitempty"` // without cid; absent if no claim remains
-	Expect        uint64                 `protobuf:"varint,3,opt,name=expect,proto3" json:"expect,omitempty"`
-	Put           []*Claim               `protobuf:"bytes,4,rep,name=put,proto3" json:"put,omitempty"`
-	Delete        []*ClaimRef            `protobuf:"bytes,5,rep,name=delete,proto3" json:"delete,omitempty"`
-	Request       []byte                 `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
-	At            int64                  `protobuf:"zigzag64,7,opt,name=at,proto3" json:"at,omitempty"`
-	By            *Actor                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"` // absent if the command is not audited
-	NoQuota       bool                   `protobuf:"varint,9,opt,name=no_quota,json=noQuota,proto3" json:"no_quota,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Cid               []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
+	Pin               *Pin                   `protobuf:"bytes,2,opt,name=pin,proto3" json:"pin,omitempty"` // without cid; absent if no claim remains
+	Expect            uint64                 `protobuf:"varint,3,opt,name=expect,proto3" json:"expect,omitempty"`
+	Put               []*Claim               `protobuf:"bytes,4,rep,name=put,proto3" json:"put,omitempty"`
+	Delete            []*ClaimRef            `protobuf:"bytes,5,rep,name=delete,proto3" json:"delete,omitempty"`
+	Request           []byte                 `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
+	At                int64                  `protobuf:"zigzag64,7,opt,name=at,proto3" json:"at,omitempty"`
+	By                *Actor                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"` // absent if the command is not audited
+	NoQuota           bool                   `protobuf:"varint,9,opt,name=no_quota,json=noQuota,proto3" json:"no_quota,omitempty"`
+	Successor         []byte                 `protobuf:"bytes,10,opt,name=successor,proto3" json:"successor,omitempty"`                                           // since version 11; CID of another pin, which must have successor_revision
+	SuccessorRevision uint64                 `protobuf:"varint,11,opt,name=successor_revision,json=successorRevision,proto3" json:"successor_revision,omitempty"` // since version 11
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ClaimOp) Reset() {
@@ -1656,6 +1674,20 @@ func (x *ClaimOp) GetNoQuota() bool {
 		return x.NoQuota
 	}
 	return false
+}
+
+func (x *ClaimOp) GetSuccessor() []byte {
+	if x != nil {
+		return x.Successor
+	}
+	return nil
+}
+
+func (x *ClaimOp) GetSuccessorRevision() uint64 {
+	if x != nil {
+		return x.SuccessorRevision
+	}
+	return 0
 }
 
 // ClaimRef identifies one of the claims on a CID.
@@ -2908,6 +2940,7 @@ type Claim struct {
 	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
 	ReplacedBy    []byte                 `protobuf:"bytes,8,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // CID, followed by the key
 	Measured      bool                   `protobuf:"varint,9,opt,name=measured,proto3" json:"measured,omitempty"`                      // values only; a SetSizesOp set bytes
+	Fallback      bool                   `protobuf:"varint,10,opt,name=fallback,proto3" json:"fallback,omitempty"`                     // since version 11; it stays if the claim in replaced_by is removed first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3001,6 +3034,13 @@ func (x *Claim) GetReplacedBy() []byte {
 func (x *Claim) GetMeasured() bool {
 	if x != nil {
 		return x.Measured
+	}
+	return false
+}
+
+func (x *Claim) GetFallback() bool {
+	if x != nil {
+		return x.Fallback
 	}
 	return false
 }
@@ -4842,8 +4882,10 @@ type Meta struct {
 	LastSuperseding    uint64 `protobuf:"varint,27,opt,name=last_superseding,json=lastSuperseding,proto3" json:"last_superseding,omitempty"` // last log index that removed a claim or accepted an existing one again
 	EventIdSalt        uint32 `protobuf:"fixed32,28,opt,name=event_id_salt,json=eventIdSalt,proto3" json:"event_id_salt,omitempty"`          // of the last RenewEventIDsOp
 	WebhookRevision    uint64 `protobuf:"varint,30,opt,name=webhook_revision,json=webhookRevision,proto3" json:"webhook_revision,omitempty"` // last log index that created, retried or removed a webhook
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Since version 11. record_sum also covers the table of records and its counters.
+	RecordRevision uint64 `protobuf:"varint,40,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"` // last revision that a change to that table took
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
@@ -5075,6 +5117,13 @@ func (x *Meta) GetEventIdSalt() uint32 {
 func (x *Meta) GetWebhookRevision() uint64 {
 	if x != nil {
 		return x.WebhookRevision
+	}
+	return 0
+}
+
+func (x *Meta) GetRecordRevision() uint64 {
+	if x != nil {
+		return x.RecordRevision
 	}
 	return 0
 }
@@ -5831,11 +5880,205 @@ func (x *WebhookFailure) GetBody() []byte {
 	return nil
 }
 
+// RecordOp is a compare-and-swap of one record.
+type RecordOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          []byte                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Namespace     []byte                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty for a cluster-wide record
+	Name          []byte                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Expect        uint64                 `protobuf:"varint,4,opt,name=expect,proto3" json:"expect,omitempty"` // revision that the record must have; 0 if it must not exist
+	Remove        bool                   `protobuf:"varint,5,opt,name=remove,proto3" json:"remove,omitempty"`
+	Value         []byte                 `protobuf:"bytes,6,opt,name=value,proto3" json:"value,omitempty"`
+	Secret        []byte                 `protobuf:"bytes,7,opt,name=secret,proto3" json:"secret,omitempty"`   // empty to keep the stored one
+	Limit         uint32                 `protobuf:"varint,8,opt,name=limit,proto3" json:"limit,omitempty"`    // the most records of this kind that the namespace may have; 0 for the table's limit
+	Unclaim       *ClaimOp               `protobuf:"bytes,9,opt,name=unclaim,proto3" json:"unclaim,omitempty"` // deletes the claim that held the record before version 11
+	At            int64                  `protobuf:"zigzag64,10,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,11,opt,name=by,proto3" json:"by,omitempty"` // absent if the command is not audited
+	Request       []byte                 `protobuf:"bytes,12,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordOp) Reset() {
+	*x = RecordOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordOp) ProtoMessage() {}
+
+func (x *RecordOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordOp.ProtoReflect.Descriptor instead.
+func (*RecordOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *RecordOp) GetKind() []byte {
+	if x != nil {
+		return x.Kind
+	}
+	return nil
+}
+
+func (x *RecordOp) GetNamespace() []byte {
+	if x != nil {
+		return x.Namespace
+	}
+	return nil
+}
+
+func (x *RecordOp) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *RecordOp) GetExpect() uint64 {
+	if x != nil {
+		return x.Expect
+	}
+	return 0
+}
+
+func (x *RecordOp) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+func (x *RecordOp) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *RecordOp) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *RecordOp) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *RecordOp) GetUnclaim() *ClaimOp {
+	if x != nil {
+		return x.Unclaim
+	}
+	return nil
+}
+
+func (x *RecordOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *RecordOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *RecordOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// Record is a stored record. Its kind, namespace and name are in the key.
+type Record struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         []byte                 `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Record) Reset() {
+	*x = Record{}
+	mi := &file_state_statepb_state_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Record) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Record) ProtoMessage() {}
+
+func (x *Record) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Record.ProtoReflect.Descriptor instead.
+func (*Record) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *Record) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Record) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *Record) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xbf\x0e\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xf3\x0e\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -5871,7 +6114,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"putWebhook\x12@\n" +
 	"\rretry_webhook\x18\x1f \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\fretryWebhook\x12B\n" +
 	"\x0eremove_webhook\x18  \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\rremoveWebhook\x12N\n" +
-	"\x10webhook_progress\x18! \x01(\v2!.holdfast.state.WebhookProgressOpH\x00R\x0fwebhookProgressB\x04\n" +
+	"\x10webhook_progress\x18! \x01(\v2!.holdfast.state.WebhookProgressOpH\x00R\x0fwebhookProgress\x122\n" +
+	"\x06record\x18( \x01(\v2\x18.holdfast.state.RecordOpH\x00R\x06recordB\x04\n" +
 	"\x02op\"\x97\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -5916,7 +6160,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06policy\x18\x01 \x01(\v2\x16.holdfast.state.PolicyR\x06policy\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x12R\x06expect\"*\n" +
 	"\x0eRaiseVersionOp\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\rR\aversion\"\xa1\x02\n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\"\xee\x02\n" +
 	"\aClaimOp\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12%\n" +
 	"\x03pin\x18\x02 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -5926,7 +6170,10 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\arequest\x18\x06 \x01(\fR\arequest\x12\x0e\n" +
 	"\x02at\x18\a \x01(\x12R\x02at\x12%\n" +
 	"\x02by\x18\b \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x19\n" +
-	"\bno_quota\x18\t \x01(\bR\anoQuota\":\n" +
+	"\bno_quota\x18\t \x01(\bR\anoQuota\x12\x1c\n" +
+	"\tsuccessor\x18\n" +
+	" \x01(\fR\tsuccessor\x12-\n" +
+	"\x12successor_revision\x18\v \x01(\x04R\x11successorRevision\":\n" +
 	"\bClaimRef\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\"M\n" +
@@ -6050,7 +6297,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\x83\x02\n" +
+	"_timestamp\"\x9f\x02\n" +
 	"\x05Claim\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12-\n" +
@@ -6061,7 +6308,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x05limit\x18\a \x01(\x04R\x05limit\x12\x1f\n" +
 	"\vreplaced_by\x18\b \x01(\fR\n" +
 	"replacedBy\x12\x1a\n" +
-	"\bmeasured\x18\t \x01(\bR\bmeasured\"\xea\x03\n" +
+	"\bmeasured\x18\t \x01(\bR\bmeasured\x12\x1a\n" +
+	"\bfallback\x18\n" +
+	" \x01(\bR\bfallback\"\xea\x03\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -6220,7 +6469,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\xde\a\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\x87\b\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -6258,7 +6507,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\fawaited_pins\x18\x1a \x01(\x04R\vawaitedPins\x12)\n" +
 	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding\x12\"\n" +
 	"\revent_id_salt\x18\x1c \x01(\aR\veventIdSalt\x12)\n" +
-	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\"%\n" +
+	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\x12'\n" +
+	"\x0frecord_revision\x18( \x01(\x04R\x0erecordRevision\"%\n" +
 	"\x0fRenewEventIDsOp\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\aR\x04salt\"\xf2\x01\n" +
 	"\fPutWebhookOp\x12\x1c\n" +
@@ -6335,7 +6585,25 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x05error\x18\n" +
 	" \x01(\fR\x05error\x12\x12\n" +
 	"\x04body\x18\v \x01(\fR\x04bodyB\x0f\n" +
-	"\r_next_attempt*6\n" +
+	"\r_next_attempt\"\xc8\x02\n" +
+	"\bRecordOp\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\fR\x04kind\x12\x1c\n" +
+	"\tnamespace\x18\x02 \x01(\fR\tnamespace\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\fR\x04name\x12\x16\n" +
+	"\x06expect\x18\x04 \x01(\x04R\x06expect\x12\x16\n" +
+	"\x06remove\x18\x05 \x01(\bR\x06remove\x12\x14\n" +
+	"\x05value\x18\x06 \x01(\fR\x05value\x12\x16\n" +
+	"\x06secret\x18\a \x01(\fR\x06secret\x12\x14\n" +
+	"\x05limit\x18\b \x01(\rR\x05limit\x121\n" +
+	"\aunclaim\x18\t \x01(\v2\x17.holdfast.state.ClaimOpR\aunclaim\x12\x0e\n" +
+	"\x02at\x18\n" +
+	" \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\v \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\f \x01(\fR\arequest\"R\n" +
+	"\x06Record\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\fR\x05value\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision*6\n" +
 	"\x04Type\x12\b\n" +
 	"\x04DATA\x10\x00\x12\b\n" +
 	"\x04META\x10\x01\x12\x0f\n" +
@@ -6389,7 +6657,7 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                 // 0: holdfast.state.Type
 	(Mode)(0),                 // 1: holdfast.state.Mode
@@ -6461,6 +6729,8 @@ var file_state_statepb_state_proto_goTypes = []any{
 	(*WebhookTarget)(nil),     // 67: holdfast.state.WebhookTarget
 	(*WebhookStatus)(nil),     // 68: holdfast.state.WebhookStatus
 	(*WebhookFailure)(nil),    // 69: holdfast.state.WebhookFailure
+	(*RecordOp)(nil),          // 70: holdfast.state.RecordOp
+	(*Record)(nil),            // 71: holdfast.state.Record
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
@@ -6491,66 +6761,69 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	63, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
 	63, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
 	64, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
-	34, // 28: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	32, // 29: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	32, // 30: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	50, // 31: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	50, // 32: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 33: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	51, // 34: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	52, // 35: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 36: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	34, // 37: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	35, // 38: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	20, // 39: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	32, // 40: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	22, // 41: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 42: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	38, // 43: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	32, // 44: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	32, // 45: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	39, // 46: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	32, // 47: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 48: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 49: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	30, // 50: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 51: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	45, // 52: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 53: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 54: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	33, // 55: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 56: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	34, // 57: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	38, // 58: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	40, // 59: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	42, // 60: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	43, // 61: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	32, // 62: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	45, // 63: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 64: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	47, // 65: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	49, // 66: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 67: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	51, // 68: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	53, // 69: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	51, // 70: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	52, // 71: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 72: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	59, // 73: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	67, // 74: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	32, // 75: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	32, // 76: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	65, // 77: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	68, // 78: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	69, // 79: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	67, // 80: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	68, // 81: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	5,  // 82: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	83, // [83:83] is the sub-list for method output_type
-	83, // [83:83] is the sub-list for method input_type
-	83, // [83:83] is the sub-list for extension type_name
-	83, // [83:83] is the sub-list for extension extendee
-	0,  // [0:83] is the sub-list for field type_name
+	70, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
+	34, // 29: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	32, // 30: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	32, // 31: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	50, // 32: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	50, // 33: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 34: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	51, // 35: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	52, // 36: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 37: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	34, // 38: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	35, // 39: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	20, // 40: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	32, // 41: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	22, // 42: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 43: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	38, // 44: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	32, // 45: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	32, // 46: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	39, // 47: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	32, // 48: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 49: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 50: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	30, // 51: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 52: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	45, // 53: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 54: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 55: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	33, // 56: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 57: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	34, // 58: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	38, // 59: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	40, // 60: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	42, // 61: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	43, // 62: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	32, // 63: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	45, // 64: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 65: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	47, // 66: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	49, // 67: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 68: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	51, // 69: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	53, // 70: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	51, // 71: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	52, // 72: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 73: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	59, // 74: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	67, // 75: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	32, // 76: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	32, // 77: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	65, // 78: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	68, // 79: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	69, // 80: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	67, // 81: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	68, // 82: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	5,  // 83: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	19, // 84: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
+	32, // 85: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
+	86, // [86:86] is the sub-list for method output_type
+	86, // [86:86] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -6587,6 +6860,7 @@ func file_state_statepb_state_proto_init() {
 		(*Command_RetryWebhook)(nil),
 		(*Command_RemoveWebhook)(nil),
 		(*Command_WebhookProgress)(nil),
+		(*Command_Record)(nil),
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
@@ -6602,7 +6876,7 @@ func file_state_statepb_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   64,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -64,7 +64,7 @@ func (k *checker) run() error {
 	for _, step := range []func() error{
 		k.checkPeers, k.readPins, k.checkCounts, k.checkIndexes, k.checkChanges, k.checkRequests,
 		k.readClaims, k.checkClaimIndexes, k.checkNamespaces, k.checkAPITokens, k.checkEvents, k.checkAwaited, k.checkOngoing,
-		k.checkRetained, k.checkWebhooks, k.checkClaimCounts, k.checkNamespaceFeeds, k.checkAudit,
+		k.checkRetained, k.checkWebhooks, k.checkRecords, k.checkClaimCounts, k.checkNamespaceFeeds, k.checkAudit,
 	} {
 		if err := step(); err != nil {
 			return err

@@ -195,7 +195,7 @@ func (k *checker) checkClaimCounts() error {
 		}
 	}
 	if k.counted.RecordSum != k.meta.RecordSum {
-		k.report("the claims, namespaces, usage, tokens, events and webhooks have the checksum %x, want %x", k.counted.RecordSum, k.meta.RecordSum)
+		k.report("the claims, namespaces, usage, tokens, events, webhooks and records have the checksum %x, want %x", k.counted.RecordSum, k.meta.RecordSum)
 	}
 	return nil
 }

@@ -62,6 +62,8 @@ func (h *hasher) all(r pebble.Reader, stop func() error) error {
 		{layout.PrefixWebhook, h.verbatim},
 		{layout.PrefixWebhookFailure, h.verbatim},
 		{layout.PrefixRetained, h.verbatim},
+		{layout.PrefixRecord, h.verbatim},
+		{layout.PrefixRecordKind, h.verbatim},
 	} {
 		h.buf = append(h.buf[:0], part.prefix)
 		err := layout.Scan(r, []byte{part.prefix}, func(key, value []byte) error {

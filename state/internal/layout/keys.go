@@ -67,6 +67,13 @@ const (
 // statepb.RetainedEvents, and scope, log index, position (4) → statepb.Events. See also KeyRetainedSince.
 const PrefixRetained = 'Y'
 
+// The kinds of keys since command version 11. The scope of a cluster-wide record has an empty name.
+const (
+	PrefixRecord      = 'Z' // kind, 0, scope, name → statepb.Record
+	PrefixRecordCount = 'J' // scope, kind → number of records, as a varint
+	PrefixRecordKind  = 'Q' // kind → revision of its last change, as a varint
+)
+
 // RequestIDBytes is the length of a hashed request ID.
 const RequestIDBytes = 16
 
