@@ -73,8 +73,15 @@ func WithCaller(ctx context.Context, a Caller) context.Context {
 
 // CallerOf returns the caller stored in ctx. The zero Caller means the peer itself or an unknown caller.
 func CallerOf(ctx context.Context) Caller {
-	a, _ := ctx.Value(callerKey{}).(Caller)
+	a, _ := LookupCaller(ctx)
 	return a
+}
+
+// LookupCaller returns the caller stored in ctx, and whether there is one. Unlike CallerOf, it lets
+// an access check tell the peer itself from a caller that was never set.
+func LookupCaller(ctx context.Context) (Caller, bool) {
+	a, ok := ctx.Value(callerKey{}).(Caller)
+	return a, ok
 }
 
 // WithAsker calls WithCaller.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -23,7 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/cluster/proving"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -328,18 +327,12 @@ const announceInterval = 10 * time.Second
 
 // Run runs, until ctx is cancelled, the background loops that every peer needs, leader or not.
 func (c *Cluster) Run(ctx context.Context) error {
-	var loops sync.WaitGroup
-	loops.Go(func() { c.Health.Run(ctx) })
-	loops.Go(func() { c.Prover.Run(ctx) })
-	loops.Go(func() { c.WatchUnfetched(ctx) })
-	loops.Go(func() {
-		backoff.Every(ctx, announceInterval, func() {
-			if err := c.Announce(ctx); err != nil {
-				c.deps.Logger.Debug("cannot announce this peer's addresses; will retry", "err", err)
-			}
-		})
-	})
-	loops.Wait()
+	worker.Run(ctx,
+		worker.Loop("leader-check", c.Health.Run),
+		worker.Loop("proofs", c.Prover.Run),
+		worker.Loop("unfetched-pins", c.WatchUnfetched),
+		worker.Periodic("announce", announceInterval, c.Announce),
+	)
 	return nil
 }
 
@@ -347,11 +340,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
 	_ = c.AwaitClock(ctx) // repair must run even if the clocks disagree
-	var duties sync.WaitGroup
-	duties.Go(func() { c.Prover.Examine(ctx) })
-	duties.Go(func() { c.recordEvents(ctx) })
-	c.duties.Lead(ctx)
-	duties.Wait()
+	worker.Run(ctx, worker.Loop("proof-examiner", c.Prover.Examine), worker.Nested(c.recordEvents), worker.Nested(c.duties.Lead))
 }
 
 // Repairs returns the counts of lost peers and of the pins that this peer has repaired as leader.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/events"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // EventsEnabled returns nil if the cluster records events. Errors: no_leader, unavailable; unsupported, while
@@ -22,10 +22,7 @@ func (c *Cluster) recordEvents(ctx context.Context) {
 	settler := &events.Settler{State: d.State, Log: c.agreement, Statuses: c.Statuses, Wall: d.Wall, Logger: d.Logger}
 	observer := &events.Observer{Self: c.self, State: d.State, Log: c.agreement, Views: d.Peers.View, Alerts: c.Alerts,
 		Resolved: c.duties.Resolved, Repairs: c.repairProgress, Wall: d.Wall, Logger: d.Logger}
-	var loops sync.WaitGroup
-	loops.Go(func() { settler.Run(ctx) })
-	observer.Run(ctx)
-	loops.Wait()
+	worker.Run(ctx, worker.Loop("pin-events", settler.Run), worker.Loop("cluster-events", observer.Run))
 }
 
 // repairProgress returns the progress of the moves for each reason, from counters.

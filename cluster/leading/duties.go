@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -21,7 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -172,27 +171,31 @@ func (c *Duties) Lead(ctx context.Context) {
 	}
 	elected := time.Now()
 	c.deps.Seats.Begin()
-	var loops sync.WaitGroup
-	loops.Go(func() { backoff.Every(ctx, voterInterval, func() { c.deps.Seats.Balance(ctx, elected) }) })
-	loops.Go(func() { backoff.Every(ctx, versionInterval, func() { c.deps.Agreement.RaiseVersion(ctx) }) })
-	loops.Go(func() { c.expiry.Run(ctx) })
+	workers := []worker.Worker{
+		worker.Periodic("voters", voterInterval, func(ctx context.Context) error { c.deps.Seats.Balance(ctx, elected); return nil }),
+		worker.Periodic("command-version", versionInterval, func(ctx context.Context) error { c.deps.Agreement.RaiseVersion(ctx); return nil }),
+		worker.Nested(c.expiry.Run),
+		worker.Loop("stuck-pins", c.repair.WatchStuck),
+		worker.Loop("last-copies", c.repair.WatchLastCopies),
+		worker.Nested(c.move),
+	}
 	if d := &c.deps; d.Claims != nil {
 		sizes := &meter.Meter{State: d.State, Log: d.Log, Statuses: d.Statuses, Members: d.Peers.Members,
 			Wall: d.Wall, Logger: d.Logger}
 		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Statuses: d.Statuses, Logger: d.Logger}
-		loops.Go(func() { sizes.Run(ctx) })
-		loops.Go(func() { replaced.Run(ctx) })
+		workers = append(workers, worker.Loop("meter", sizes.Run))
+		workers = append(workers, worker.Loop("replacements", replaced.Run))
 	}
-	loops.Go(func() { c.repair.WatchStuck(ctx) })
-	loops.Go(func() { c.repair.WatchLastCopies(ctx) })
-	loops.Go(func() {
-		defer c.repair.EndTerm()
-		defer c.drain.EndTerm()
-		defer c.rebalance.EndTerm()
-		defer c.policy.EndTerm()
-		c.Mover().Run(ctx)
-	})
-	loops.Wait()
+	worker.Run(ctx, workers...)
+}
+
+// move runs the workers that move replicas for one leadership term.
+func (c *Duties) move(ctx context.Context) {
+	defer c.repair.EndTerm()
+	defer c.drain.EndTerm()
+	defer c.rebalance.EndTerm()
+	defer c.policy.EndTerm()
+	c.Mover().Run(ctx)
 }
 
 // Mover returns the scheduler of all replica moves (repair, drain, rebalance, policy) for one
@@ -201,11 +204,20 @@ func (c *Duties) Mover() *mover.Mover {
 	replicas, unproven, excess := c.repair.Sources()
 	constraints, defaults := c.policy.Sources()
 	return mover.New(mover.Budget{Pins: c.cfg.RepairRate, Bytes: c.cfg.RepairBytes, Busy: c.deps.Busy}, c.deps.Logger,
-		replicas, unproven, c.drain.Source(), excess, constraints, defaults, c.rebalance.Source())
+		named{replicas, "repair"}, named{unproven, "repair-unproven"}, named{c.drain.Source(), "drain"}, named{excess, "excess-copies"},
+		named{constraints, "constraints"}, named{defaults, "policy"}, named{c.rebalance.Source(), "rebalance"})
 }
 
+// named is a source of moves with the name of its worker.
+type named struct {
+	mover.Source
+	name string
+}
+
+func (n named) String() string { return n.name }
+
 // Expire unpins the pins that have expired. Lead calls it periodically.
-func (c *Duties) Expire(ctx context.Context) { c.expiry.Expire(ctx) }
+func (c *Duties) Expire(ctx context.Context) { _ = c.expiry.Expire(ctx) } // it logs its errors
 
 // LookForLastCopies recounts the pins whose last copy is on a lost peer, unless the count is
 // recent. Lead does so periodically.

@@ -3,12 +3,14 @@ package mover
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -29,9 +31,16 @@ func New(budget Budget, logger *slog.Logger, sources ...Source) *Mover {
 	return &Mover{sources: sources, queue: newQueue(budget), logger: logger}
 }
 
-// Run polls the sources and runs their work until ctx is cancelled.
+// Run polls the sources and runs their work until ctx is cancelled. A source with a String method is
+// listed under that name among the peer's workers.
 func (m *Mover) Run(ctx context.Context) {
-	m.forEachSource(ctx, func(s Source) { backoff.Every(ctx, pollInterval, func() { m.serve(ctx, s) }) })
+	m.forEachSource(ctx, func(s Source) {
+		var name string
+		if named, ok := s.(fmt.Stringer); ok {
+			name = named.String()
+		}
+		worker.Run(ctx, worker.Periodic(name, pollInterval, func(ctx context.Context) error { m.serve(ctx, s); return nil }))
+	})
 }
 
 // Round runs the work that is due now. It returns when every task was tried or has become obsolete.
@@ -77,6 +86,7 @@ func (m *Mover) runWork(ctx context.Context, work *Work) (completed bool) {
 			if ctx.Err() == nil {
 				m.logger.Error("cannot list the pins to move", "why", work.Why, "err", err)
 			}
+			worker.Report(ctx, fmt.Errorf("list the pins to move: %w", err))
 			total.count(ctx, work.Totals, err)
 			break
 		}
@@ -97,6 +107,9 @@ func (m *Mover) runWork(ctx context.Context, work *Work) (completed bool) {
 			})
 			if total.count(ctx, work.Totals, err) {
 				m.logger.Debug("cannot move pin", "cid", task.Pin.Cid, "why", work.Why, "err", err)
+				worker.Report(ctx, fmt.Errorf("move %s: %w", task.Pin.Cid, err))
+			} else if err == nil {
+				worker.Report(ctx, nil) // one Work can take hours
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/overview"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
@@ -67,8 +68,8 @@ func (d *Daemon) contentReader(service *tenancy.Service) *content.Reader {
 	})
 }
 
-func (d *Daemon) startOverview(g *group) {
+func (d *Daemon) startOverview(g *worker.Group) {
 	d.overview = overview.New(overview.Deps{Self: d.ID(), Cluster: d.cluster, Pinset: d.state, Raft: d.log, View: d.monitor.View,
 		HistoryOf: d.remote.History, Wall: d.seams.Wall})
-	g.start("overview", d.overview.Run)
+	g.Go(worker.Essential("overview", d.overview.Run))
 }

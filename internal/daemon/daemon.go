@@ -42,6 +42,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
@@ -74,6 +75,7 @@ type Daemon struct {
 	membership *join.Membership
 	settings   *reload.Settings
 	metrics    *telemetry.Metrics
+	workers    *worker.Registry
 	memory     *share.Pool // for requests
 
 	// Run sets the remaining fields before it closes ready.
@@ -146,6 +148,7 @@ func New(opts Options) (*Daemon, error) {
 		logger:     logger,
 		ready:      make(chan struct{}),
 		metrics:    telemetry.New(),
+		workers:    worker.NewRegistry(logger, opts.Seams.wall()),
 		memory:     newRequestMemory(),
 		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),
@@ -175,16 +178,16 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	listeners := newGroup(d.logger)
+	listeners := d.workers.NewGroup()
 	if err := d.openListeners(listeners); err != nil {
 		return err
 	}
-	components := newGroup(d.logger)
+	components := d.workers.NewGroup()
 	err = d.startComponents(ctx, components)
 	if err == nil {
 		err = d.serve(ctx, listeners, components)
 	}
-	return errors.Join(err, listeners.stop(), components.stop())
+	return errors.Join(err, listeners.Stop(), components.Stop())
 }
 
 // recordExit stores why the peer stopped, so that later commands can report it.

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -85,7 +86,7 @@ const (
 
 // awaitResync waits until a diverged pinset, if any, has been replaced and has caught up. The APIs
 // and the components that act on the pinset start afterwards.
-func (d *Daemon) awaitResync(ctx context.Context, g *group) error {
+func (d *Daemon) awaitResync(ctx context.Context, g *worker.Group) error {
 	if !d.rescue.Pending() {
 		return nil
 	}
@@ -98,7 +99,7 @@ func (d *Daemon) awaitResync(ctx context.Context, g *group) error {
 			break
 		}
 		select {
-		case err := <-g.failed:
+		case err := <-g.Failed():
 			return err
 		default:
 		}

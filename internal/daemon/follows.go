@@ -12,9 +12,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
 
-// nameNode is a node that can resolve the names of follows. The fake node cannot.
+// nameNode is a node that can resolve and publish names. The fake node cannot.
 type nameNode interface {
 	follow.Names
+	mirror.Names
 	LookupTXT(ctx context.Context, name string) ([]string, error)
 }
 
@@ -43,13 +44,4 @@ func (d *Daemon) openFollows() {
 	d.follows = follow.NewService(deps, func(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
 		return agreement.Ask(ctx, forwarder, req, d.followLeader.Do, d.remote.Follow)
 	})
-}
-
-// leadFollows runs the follows, once the node is ready, until ctx is cancelled.
-func (d *Daemon) leadFollows(ctx context.Context) {
-	select {
-	case <-d.node.Ready():
-		d.followLeader.Lead(ctx)
-	case <-ctx.Done():
-	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -27,7 +28,7 @@ import (
 )
 
 // openListeners opens the HTTP listeners and the admin socket.
-func (d *Daemon) openListeners(g *group) error {
+func (d *Daemon) openListeners(g *worker.Group) error {
 	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}
 	if d.opts.Seams.simulated() {
 		return nil
@@ -78,9 +79,9 @@ func (d *Daemon) openListeners(g *group) error {
 	}
 	d.settings.Attach(shared.Auth, shared.Certificate)
 	if err := d.openAPIs(g, shared); err != nil {
-		return errors.Join(err, g.stop())
+		return errors.Join(err, g.Stop())
 	}
-	g.start("admin socket", func(ctx context.Context) error { return admin.Serve(ctx, d.opts.Dir, d) })
+	g.Start("admin socket", func(ctx context.Context) error { return admin.Serve(ctx, d.opts.Dir, d) })
 	return nil
 }
 
@@ -144,7 +145,7 @@ func (d *Daemon) listeners() []listener {
 }
 
 // openAPIs opens the HTTP listeners. Until the peer is ready they serve only health checks.
-func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
+func (d *Daemon) openAPIs(g *worker.Group, shared httpserver.Shared) error {
 	for _, o := range d.listeners() {
 		o.api.Hint = "; is another peer running? Choose another address with " + config.Variable(o.api.Name+".listen")
 		if len(o.api.Libp2p.Listen) > 0 {
@@ -161,7 +162,7 @@ func (d *Daemon) openAPIs(g *group, shared httpserver.Shared) error {
 		*o.into = f
 		if len(o.api.Listen)+len(o.api.Libp2p.Listen) > 0 {
 			d.metrics.HTTPListens(o.api.Name)
-			g.start(o.api.Name, f.Run)
+			g.Start(o.api.Name, f.Run)
 			d.alertSources = append(d.alertSources, f.Conditions)
 		}
 	}

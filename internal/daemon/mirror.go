@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"context"
-
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
 )
 
@@ -15,13 +13,4 @@ func (d *Daemon) mirrorDeps() mirror.Deps {
 func (d *Daemon) publisher() *mirror.Publisher {
 	names, _ := d.node.(mirror.Names)
 	return mirror.NewPublisher(d.mirrorDeps(), names, d.opts.Cluster.Secret)
-}
-
-// leadPublications keeps the published pinsets current, once the node is ready, until ctx is cancelled.
-func (d *Daemon) leadPublications(ctx context.Context) {
-	select {
-	case <-d.node.Ready():
-		d.publisher().Lead(ctx)
-	case <-ctx.Done():
-	}
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
@@ -40,7 +41,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-func (d *Daemon) openSwarm(g *group) (err error) {
+func (d *Daemon) openSwarm(g *worker.Group) (err error) {
 	if d.opts.Seams.simulated() {
 		return nil
 	}
@@ -57,7 +58,7 @@ func (d *Daemon) openSwarm(g *group) (err error) {
 		Urgent:      libp2ptransport.Protocol,
 	})
 	if err == nil {
-		g.atStop("cluster swarm", d.host.Close)
+		g.AtStop("cluster swarm", d.host.Close)
 	}
 	return err
 }
@@ -87,12 +88,12 @@ func (d *Daemon) openPinset() (*state.Pinset, error) {
 }
 
 // openLog opens the Raft log, and bootstraps the cluster at the first start of its first peer.
-func (d *Daemon) openLog(g *group) error {
+func (d *Daemon) openLog(g *worker.Group) error {
 	backend, err := d.seams.Raft(d.trust.IsMember)
 	if err != nil {
 		return err
 	}
-	g.atStop("raft log", backend.Close)
+	g.AtStop("raft log", backend.Close)
 	c := consensus.Config{
 		ID:               d.ID(),
 		Dir:              filepath.Join(d.opts.Dir, "raft"),
@@ -147,7 +148,7 @@ func (d *Daemon) trackerConfig() pintracker.Config {
 	return c
 }
 
-func (d *Daemon) openTracker(g *group) (err error) {
+func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	d.declines = capacity.New(capacity.Deps{
 		Self: d.ID(),
 		Wall: d.seams.Wall,
@@ -192,11 +193,11 @@ func (d *Daemon) openTracker(g *group) (err error) {
 	}
 	d.tenantFaults = tenantfault.NewCounter(d.state, d.tracker)
 	d.alertSources = append(d.alertSources, func() []api.Condition { return d.tenantFaults.Mark(d.tracker.Conditions()) })
-	g.atStop("tracker store", d.tracker.Close)
+	g.AtStop("tracker store", d.tracker.Close)
 	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // must happen before the node runs
 		return err
 	}
-	g.start("disk formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run)
+	g.Go(worker.Essential("disk-formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run))
 	return nil
 }
 

@@ -57,6 +57,13 @@ type Seams struct {
 // simulated reports whether the peer must use no sockets and no files outside FS.
 func (s Seams) simulated() bool { return s.FS != nil }
 
+func (s Seams) wall() func() time.Time {
+	if s.Wall == nil {
+		return time.Now
+	}
+	return s.Wall
+}
+
 // resolveSeams returns the seams with each zero field set to the real dependency.
 func (d *Daemon) resolveSeams() Seams {
 	o, h, s := d.opts, d.host, d.opts.Seams
@@ -75,9 +82,7 @@ func (d *Daemon) resolveSeams() Seams {
 		s.Node = d.openNode
 	}
 	s.CommandVersion = cmp.Or(s.CommandVersion, state.CommandVersion)
-	if s.Wall == nil {
-		s.Wall = time.Now
-	}
+	s.Wall = s.wall()
 	if s.Addresses == nil {
 		s.Addresses = h.Addrs
 	}

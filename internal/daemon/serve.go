@@ -5,10 +5,11 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // serve opens the APIs once the node and the Raft log are ready, and then waits for shutdown or a failure.
-func (d *Daemon) serve(ctx context.Context, listeners, components *group) error {
+func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group) error {
 	opening := "opening the IPFS repository"
 	if at := d.opts.Config.IPFSNode; at != "" {
 		opening = "waiting for the IPFS node at " + at
@@ -21,9 +22,9 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *group) error 
 		d.setStage(part.stage)
 		select {
 		case <-part.ready:
-		case err := <-components.failed:
+		case err := <-components.Failed():
 			return err
-		case err := <-listeners.failed:
+		case err := <-listeners.Failed():
 			return err
 		case <-ctx.Done():
 			return nil
@@ -48,9 +49,9 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *group) error 
 		d.logger.Info("ready", "id", d.ID(), "rest", d.rest.Addrs(), "proxy", d.proxy.Addrs())
 	}
 	select {
-	case err := <-components.failed:
+	case err := <-components.Failed():
 		return err
-	case err := <-listeners.failed:
+	case err := <-listeners.Failed():
 		return err
 	case <-ctx.Done():
 		d.logger.Info("stopping")

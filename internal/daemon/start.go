@@ -16,11 +16,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
 // startComponents builds and starts the peer. The caller must stop g, even after an error.
-func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
+func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err error) {
 	if err := d.openTracing(g); err != nil {
 		return err
 	}
@@ -33,8 +34,8 @@ func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 	if d.state, err = d.openPinset(); err != nil {
 		return err
 	}
-	g.atStop("pinset", d.state.Close)
-	g.start("pinset survey", d.state.Survey)
+	g.AtStop("pinset", d.state.Close)
+	g.Go(worker.Essential("pinset-filter", d.state.Survey))
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
 	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
 		return err
@@ -76,26 +77,26 @@ func (d *Daemon) startComponents(ctx context.Context, g *group) (err error) {
 
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
-func (d *Daemon) startCore(g *group) error {
-	g.start("node", d.node.Run)
-	g.start("log", d.log.Run)
+func (d *Daemon) startCore(g *worker.Group) error {
+	g.Start("node", d.node.Run)
+	g.Start("log", d.log.Run)
 	if d.host != nil {
 		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.opts.Cluster.Secret, d.logger)
 		if err != nil {
 			return err
 		}
-		g.start("address hints", hints.Run)
-		g.start("address book", d.addresses.Run)
-		g.start("prober", d.prober.Run)
+		g.Go(worker.Essential("address-hints", hints.Run))
+		g.Go(worker.Essential("address-book", d.addresses.Run))
+		g.Go(worker.Essential("prober", d.prober.Run))
 	}
-	g.start("membership lookups", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
-	g.start("monitor", d.monitor.Run)
+	g.Start("membership lookups", func(ctx context.Context) error { return d.trust.Vouch(ctx, d.remote) })
+	g.Go(worker.Essential("monitor", d.monitor.Run))
 	if d.opts.Deployment != nil && d.opts.Cluster.Founder {
-		g.start("deployment credential", func(ctx context.Context) error { return d.issuer.KeepCredential(ctx, *d.opts.Deployment) })
+		g.Go(worker.Essential("deployment-credential", func(ctx context.Context) error { return d.issuer.KeepCredential(ctx, *d.opts.Deployment) }))
 	}
-	g.start("cluster", d.cluster.Run)
+	g.Start("cluster", d.cluster.Run)
 	if d.opts.Config.IPFSRepo != "" { // only a repository named by ipfs.repo can have pre-existing pins to hand over automatically
-		g.start("handover", d.afterNode(func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }))
+		g.Go(worker.Essential("handover", func(ctx context.Context) error { return d.cluster.FollowImports(ctx, d.loggerFor("handover")) }).After(d.node.Ready()))
 	}
 	updater := peering.Updater{
 		Self:       d.ID(),
@@ -109,24 +110,24 @@ func (d *Daemon) startCore(g *group) error {
 	if embedded, ok := d.node.(*node.Node); ok { // an external node stays connected to all
 		updater.StayConnected, updater.SetIntroduced = embedded.StayConnected, embedded.SetIntroduced
 	}
-	g.start("peering", updater.Run)
-	g.start("declines", d.declines.Run)
-	g.start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
-	g.start("cancel departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) })
+	g.Go(worker.Essential("peering", updater.Run))
+	g.Go(worker.Essential("declines", d.declines.Run))
+	g.Go(worker.Essential("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) }))
+	g.Go(worker.Essential("cancel-departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) }))
 	others := join.Others{Known: d.trust.Contacts, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
-	g.start("membership status", func(ctx context.Context) error { return d.membership.WatchStatus(ctx, d.state, others) })
+	g.Go(worker.Essential("membership-status", func(ctx context.Context) error { return d.membership.WatchStatus(ctx, d.state, others) }))
 	if d.disks != nil {
-		g.start("disks", d.disks.Run)
-		g.start("reserve", d.opts.reserve.Run)
+		g.Go(worker.Essential("disks", d.disks.Run))
+		g.Go(worker.Essential("disk-reserve", d.opts.reserve.Run))
 	}
 	return nil
 }
 
 // startPinsetUsers starts the components that act on the pinset.
-func (d *Daemon) startPinsetUsers(g *group) {
-	g.start("replicas", d.checker.Run)
+func (d *Daemon) startPinsetUsers(g *worker.Group) {
+	g.Go(worker.Essential("divergence", d.checker.Run))
 	if d.backups != nil {
-		g.start("backups", d.backups.Run)
+		g.Go(worker.Essential("backups", d.backups.Run))
 	}
 	var updatesFile, alertsFile string // empty means in memory only
 	if !d.opts.Seams.simulated() {
@@ -139,26 +140,14 @@ func (d *Daemon) startPinsetUsers(g *group) {
 		Wall:   d.seams.Wall,
 		Logger: d.loggerFor("alerts"),
 	})
-	g.start("alerts", d.alerts.Run)
+	g.Go(worker.Essential("alerts", d.alerts.Run))
 	d.startOverview(g)
 	d.updates = pinupdate.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
-	g.start("pin updates", d.updates.Run)
+	g.Go(worker.Essential("pin-updates", d.updates.Run))
 	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
 	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))
-	g.start("files", d.afterNode(d.files.Run))
-	g.start("uploads", d.uploads.Run)
-	g.start("GC guards", d.gc.Run)
-	g.start("tracker", d.afterNode(d.tracker.Run))
-}
-
-// afterNode returns a component that calls run once the node is ready.
-func (d *Daemon) afterNode(run func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		select {
-		case <-d.node.Ready():
-			return run(ctx)
-		case <-ctx.Done():
-			return nil
-		}
-	}
+	g.Go(worker.Essential("files", d.files.Run).After(d.node.Ready()))
+	g.Go(worker.Essential("uploads", d.uploads.Run))
+	g.Start("GC guards", d.gc.Run)
+	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
 }

@@ -12,13 +12,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
 // openTracing starts the tracer if a collector is configured. Otherwise d.tracer stays nil, and the
 // functions of this file wrap nothing.
-func (d *Daemon) openTracing(g *group) error {
+func (d *Daemon) openTracing(g *worker.Group) error {
 	c := d.opts.Config
 	url, headers, err := c.TracingExport()
 	if err != nil || url == "" {
@@ -39,7 +40,7 @@ func (d *Daemon) openTracing(g *group) error {
 		},
 		Logger: d.loggerFor("tracing"),
 	})
-	g.start("tracing", d.tracer.Run)
+	g.Start("tracing", d.tracer.Run)
 	return nil
 }
 

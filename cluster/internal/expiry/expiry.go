@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -14,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -51,22 +51,24 @@ func (e *Expirer) Run(ctx context.Context) {
 	if !backoff.Sleep(ctx, startDelay) {
 		return
 	}
-	var loops sync.WaitGroup
-	loops.Go(func() { backoff.Every(ctx, interval, func() { e.Expire(ctx) }) })
-	backoff.Every(ctx, housekeepingInterval, func() {
-		if err := e.housekeep(ctx); err != nil {
-			e.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot remove expired records; will retry", "err", err)
-		}
-	})
-	loops.Wait()
+	worker.Run(ctx,
+		worker.Periodic("expiry", interval, e.Expire),
+		worker.Periodic("housekeeping", housekeepingInterval, func(ctx context.Context) error {
+			err := e.housekeep(ctx)
+			if err != nil {
+				e.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot remove expired records; will retry", "err", err)
+			}
+			return err
+		}),
+	)
 }
 
 // Expire unpins the expired pins. It runs maxParallel unpins at once, so that they share log
 // entries without crowding out users. After a failure, the rest is left for the next call.
-func (e *Expirer) Expire(ctx context.Context) {
+func (e *Expirer) Expire(ctx context.Context) error {
 	now, wait := e.Clock.TimeToExpire()
 	if e.Clock.NoteExpiry(wait); wait != "" {
-		return
+		return errors.New(wait)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxParallel)
@@ -79,7 +81,9 @@ func (e *Expirer) Expire(ctx context.Context) {
 	}
 	if err := group.Wait(); err != nil {
 		e.Logger.Warn("cannot unpin an expired pin; will retry", "err", err)
+		return err
 	}
+	return err
 }
 
 // unpin removes a pin unless it changed meanwhile. The command is never retried, so it has no request ID.

@@ -13,7 +13,10 @@ type layer struct {
 }
 
 // common lists the packages that every layer may import.
-var common = []string{"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff"}
+var common = []string{
+	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff",
+	"internal/util/caller", "internal/util/worker",
+}
 
 // with returns base and more as a new list.
 func with(base []string, more ...string) []string { return append(more, base...) }

@@ -1,0 +1,24 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+)
+
+// lead runs the leader-only workers until ctx is cancelled.
+func (d *Daemon) lead(ctx context.Context) {
+	worker.Lead(ctx, worker.Nested(d.cluster.Lead), worker.Nested(d.leadApplications))
+}
+
+func (d *Daemon) leadApplications(ctx context.Context) {
+	_ = d.cluster.AwaitClock(ctx) // they run even if the clocks disagree
+	workers := []worker.Worker{worker.Loop("webhooks", d.webhooks.Lead)}
+	if _, ok := d.node.(nameNode); ok {
+		workers = append(workers,
+			worker.Loop("follows", d.followLeader.Lead).After(d.node.Ready()),
+			worker.Loop("publications", d.publisher().Lead).After(d.node.Ready()),
+		)
+	}
+	worker.Run(ctx, workers...)
+}
