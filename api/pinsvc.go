@@ -21,14 +21,19 @@ const (
 var ServiceStatuses = []ServiceStatus{ServiceQueued, ServicePinning, ServicePinned, ServiceFailed}
 
 // ServiceStatusOf summarizes the statuses of a pin's holders. The result is pinned once the pin has
-// its minimum number of replicas, and failed only if all holders have failed.
+// its minimum number of replicas, and failed only if all holders have failed. A replica that failed a
+// storage proof counts as pinning: it may be the last one, and clients delete failed pins.
 func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	var have, working, waiting, broken, silent int
 	for _, p := range info.PeerMap {
 		switch p.Status {
 		case StatusRemote:
 		case StatusPinned:
-			have++
+			if p.Trusted() == StatusPinned {
+				have++
+			} else {
+				working++
+			}
 		case StatusPinning:
 			working++
 		case StatusPinError:

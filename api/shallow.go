@@ -56,7 +56,7 @@ func (p PinInfoShort) Abandoned() bool {
 // complete copy or, if the content exceeds the limits of the namespaces that claim all of it, the
 // shallow copies for the other claims.
 func (p Pin) KeptBy(holder PinInfoShort) bool {
-	return holder.Status == StatusPinned ||
+	return holder.Trusted() == StatusPinned ||
 		p.Namespace != "" && holder.Abandoned() && p.Exceeded(holder.Bytes) &&
 			!slices.ContainsFunc(holder.Shallow, func(own ShallowCopy) bool { return !own.Complete })
 }

@@ -1,0 +1,82 @@
+package copies
+
+import "github.com/holdfast-ipfs/holdfast/api"
+
+// State classifies one peer's report on a pin.
+type State uint8
+
+// The states of a peer's copy.
+const (
+	Absent      State = iota // no report: the peer is not a member, or the query left it out
+	Remote                   // the pin is allocated to other peers
+	Complete                 // it has every block, and no storage proof is failing
+	Unproven                 // it reports every block, but failed a storage proof
+	Fetching                 // an attempt is running
+	Waiting                  // an attempt has yet to start
+	Failed                   // the last attempt failed
+	Unreachable              // the peer did not answer
+	Releasing                // it has unpinned the CID, or is trying to
+)
+
+// StateOf classifies a report.
+func StateOf(report api.PinInfoShort) State {
+	switch report.Status {
+	case api.StatusUndefined:
+		return Absent
+	case api.StatusRemote:
+		return Remote
+	case api.StatusPinned:
+		if report.Trusted() != api.StatusPinned {
+			return Unproven
+		}
+		return Complete
+	case api.StatusPinning:
+		return Fetching
+	case api.StatusPinError:
+		return Failed
+	case api.StatusClusterError:
+		return Unreachable
+	case api.StatusUnpinQueued, api.StatusUnpinning, api.StatusUnpinError, api.StatusUnpinned:
+		return Releasing
+	}
+	return Waiting
+}
+
+// Holder is one peer's report on a pin.
+type Holder struct {
+	Peer string // its ID as text
+	api.PinInfoShort
+}
+
+// State classifies the report.
+func (h Holder) State() State { return StateOf(h.PinInfoShort) }
+
+// Complete reports whether the peer has a copy that can be relied on.
+func (h Holder) Complete() bool { return h.State() == Complete }
+
+// Finished reports whether the peer says that it has every block, whether or not it can prove it.
+func (h Holder) Finished() bool { return h.Complete() || h.State() == Unproven }
+
+// MayBeComplete reports whether the peer's copy must be protected like a complete one.
+func (h Holder) MayBeComplete() bool { return h.Finished() || h.State() == Unreachable }
+
+// Keeps reports whether the peer can be relied on for all that the cluster keeps of pin (see api.Pin.KeptBy).
+func (h Holder) Keeps(pin api.Pin) bool { return pin.KeptBy(h.PinInfoShort) }
+
+// Receiving reports whether the peer's attempt has found blocks and met no problem.
+func (h Holder) Receiving() bool { return h.State() == Fetching && h.Blocks > 0 && h.Reason == "" }
+
+// GaveUp reports whether the peer stopped fetching because of a size limit or a full disk. A once
+// complete copy that lost blocks does not count: it may be the only one.
+func (h Holder) GaveUp() bool {
+	return h.State() == Failed && (h.ErrorCode == api.CodeTooLarge && h.Reason != api.ReasonIncomplete ||
+		h.ErrorCode == api.CodeNoSpace && h.NextAttempt == nil)
+}
+
+// Problem returns what is wrong with the copy, or "".
+func (h Holder) Problem() string {
+	if h.State() == Unproven {
+		return "the peer reports the pin as pinned but failed a storage proof"
+	}
+	return h.Error
+}

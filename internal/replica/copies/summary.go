@@ -1,0 +1,115 @@
+package copies
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Summary is the state of a pin's copies at one moment.
+type Summary struct {
+	Reports
+	Pin api.Pin
+}
+
+// Of summarizes info, the status of pin. It must list every holder, but may omit the remote peers.
+// The result refers to info, which must not be modified afterwards.
+func Of(pin api.Pin, info api.GlobalPinInfo) Summary { return Summary{In(info), pin} }
+
+// For returns the summary for one of several requests that share the pin: by its own replication
+// factors and depth. A holder that has the DAG to that depth is complete, whatever happens below.
+func (s Summary) For(options api.PinOptions) Summary {
+	if !options.Mode.Covers(s.Pin.Mode) {
+		s = s.AtDepth(options.Mode)
+	}
+	s.Pin.PinOptions = options
+	return s
+}
+
+// AtDepth returns the summary of the DAG down to the depth of mode. Sizes are 0 until a holder has
+// measured that depth. A recursive mode changes nothing.
+func (s Summary) AtDepth(mode api.PinMode) Summary {
+	if mode.Covers(api.ModeRecursive) {
+		return s
+	}
+	info := s.info
+	info.PeerMap = make(map[string]api.PinInfoShort, len(info.PeerMap))
+	for name, report := range s.info.PeerMap {
+		info.PeerMap[name] = report.AtDepth(mode)
+	}
+	return Of(s.Pin, info)
+}
+
+// WithFinalSizes returns the summary without the holders that are measuring the pin again.
+func (s Summary) WithFinalSizes() Summary {
+	info := s.info
+	info.PeerMap = maps.Clone(info.PeerMap)
+	maps.DeleteFunc(info.PeerMap, func(_ string, report api.PinInfoShort) bool { return report.Recounting })
+	return Of(s.Pin, info)
+}
+
+// SizeAt returns the size of the DAG down to the depth of mode, and whether a holder has completed and
+// measured that much.
+func (s Summary) SizeAt(mode api.PinMode) (bytes uint64, known bool) {
+	for holder := range s.each {
+		if !mode.Covers(s.Pin.Mode) {
+			holder.PinInfoShort = holder.AtDepth(mode)
+		}
+		if have, shallow := holder.ShallowCopyOf(mode); holder.Complete() && (!shallow || have.Measured && have.Mode == mode) {
+			bytes, known = max(bytes, holder.Bytes), true
+		}
+	}
+	return bytes, known
+}
+
+// Needed returns the number of complete copies at which the minimum is reached.
+func (s Summary) Needed() int { return s.Pin.Needed() }
+
+// MinimumReached reports whether the pin is safely stored. For a pin on every peer, one copy suffices.
+func (s Summary) MinimumReached() bool { return s.Complete >= s.Needed() }
+
+// Service returns the status that users are told. It is pinned once the minimum is reached and, for a
+// pin on every peer, each reachable peer has it. It is failed only if every holder has failed.
+func (s Summary) Service() api.ServiceStatus { return api.ServiceStatusOf(s.Pin, s.info) }
+
+// Oversized reports whether a holder gave up at the pin's own max-size, as every other will.
+func (s Summary) Oversized() bool {
+	return s.Any(func(h Holder) bool { return h.GaveUp() && h.ErrorCode == api.CodeTooLarge && s.Pin.Exceeded(h.Bytes) })
+}
+
+// AllGaveUp reports whether as many holders gave up as the pin has allocations, and at least one.
+func (s Summary) AllGaveUp() bool { return s.Count(Holder.GaveUp) >= max(len(s.Pin.Allocations), 1) }
+
+// MayReplace reports whether old, an earlier version of the pin, may be removed.
+func (s Summary) MayReplace(old Summary) bool { return s.Complete >= s.NeededToReplace(old) }
+
+// NeededToReplace returns the number of complete copies at which the pin may replace old: as many as
+// old has, or all that the pin asks for, and at least its minimum. Unproven and unreachable copies of
+// old count too, as far as the pin has holders to match them.
+func (s Summary) NeededToReplace(old Summary) int {
+	want := old.Possible()
+	if holders := len(s.Pin.Allocations); holders > 0 {
+		want = max(old.Complete, min(want, holders))
+	}
+	if s.Pin.ReplicationFactorMax > 0 {
+		want = min(want, s.Pin.ReplicationFactorMax)
+	}
+	return max(want, s.Needed())
+}
+
+// SafeToDrop reports whether peer id may delete its copy: enough other holders keep the pin for each
+// of its claims. The summary must be fresh.
+func (s Summary) SafeToDrop(id peer.ID, claims []api.Claim) bool {
+	name := id.String()
+	return s.Needed() <= s.Count(func(h Holder) bool {
+		// A holder that lags, or is of an earlier release, does not list the shallow copies that it lacks.
+		lacks := slices.ContainsFunc(claims, func(claim api.Claim) bool {
+			mode := claim.Options.Mode
+			return !(claim.Pending && mode.Covers(s.Pin.Mode)) && StateOf(h.AtDepth(mode)) != Complete
+		})
+		return h.Peer != name && h.Keeps(s.Pin) && !lacks
+	})
+}
