@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 func addCommand(p *program) *cli.Command {
@@ -278,12 +279,6 @@ func (a *addRun) waitForRoot(ctx context.Context, w waitOptions) error {
 		}
 		return err
 	}
-	pinned := 0
-	for _, holder := range info.PeerMap {
-		if holder.Trusted() == api.StatusPinned {
-			pinned++
-		}
-	}
-	a.reportCopies(max(a.last.Copies, pinned))
+	a.reportCopies(max(a.last.Copies, copies.In(info).Complete))
 	return nil
 }

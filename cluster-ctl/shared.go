@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // The functions in this file tell an administrator about CIDs that other namespaces pin. Peers name
@@ -60,10 +59,9 @@ func (p *program) acrossNamespaces(c *cli.Context, to *show.Screen, query api.St
 // noteSharedFailures passes on a listing, with a note on each failed pin that namespaces share. It is
 // listed under one of them, which need not be the one that failed.
 func noteSharedFailures(to *show.Screen, all iter.Seq2[api.GlobalPinInfo, error]) iter.Seq2[api.GlobalPinInfo, error] {
-	failed := func(s api.PinInfoShort) bool { return s.Status == api.StatusPinError }
 	return func(yield func(api.GlobalPinInfo, error) bool) {
 		for info, err := range all {
-			if !to.JSON && len(info.OtherNamespaces) > 0 && slices.ContainsFunc(slices.Collect(maps.Values(info.PeerMap)), failed) {
+			if !to.JSON && len(info.OtherNamespaces) > 0 && copies.In(info).Failed > 0 {
 				to.Notef("note: the namespaces %s, %s share %s; its status with --namespace shows for which it fails",
 					show.Name(cmp.Or(info.Namespace, api.DefaultNamespace)), show.Name(strings.Join(info.OtherNamespaces, ", ")), info.Cid)
 			}

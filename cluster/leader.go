@@ -48,7 +48,7 @@ func (l Leader) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyCh
 func (l Leader) ReadIndex(ctx context.Context) (uint64, error) { return l.deps.Log.ReadIndex(ctx) }
 
 // leaderStatuses adapts status queries for the leader's loops. It caches the pin sizes in the
-// replies for placement, and does not report a replica as pinned if it failed a storage proof.
+// replies for placement.
 type leaderStatuses struct {
 	*asking.Statuses
 	decider *deciding.Decider
@@ -57,13 +57,5 @@ type leaderStatuses struct {
 func (s leaderStatuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) []api.GlobalPinInfo {
 	infos := s.Statuses.StatusOf(ctx, pins, q)
 	deciding.NoteSizes(s.decider, pins, infos)
-	for _, info := range infos {
-		for id, short := range info.PeerMap {
-			if trusted := short.Trusted(); trusted != short.Status {
-				short.Status, short.Error = trusted, "the peer reports the pin as pinned but failed a storage proof"
-				info.PeerMap[id] = short
-			}
-		}
-	}
 	return infos
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 var pinVerifyOptions = []option{{"verbose", "", boolOpt}, {"quiet", "q", boolOpt}}
@@ -70,7 +69,7 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
 		if err != nil {
 			return err
 		}
-		out := verifyOutput{Cid: enc.encode(info.Cid.Cid), Ok: countPinned(info) >= pin.Needed(), quiet: quiet}
+		out := verifyOutput{Cid: enc.encode(info.Cid.Cid), Ok: copies.Of(pin, info).MinimumReached(), quiet: quiet}
 		if out.Ok && !verbose {
 			continue
 		}
@@ -84,26 +83,16 @@ func (p *proxy) pinVerify(ctx context.Context, c *call, a *response) error {
 	return nil
 }
 
-func countPinned(info api.GlobalPinInfo) (pinned int) {
-	for _, peer := range info.PeerMap {
-		if peer.Status == api.StatusPinned {
-			pinned++
-		}
-	}
-	return pinned
-}
-
 // incompleteCopies describes each allocated peer that lacks a complete copy of c.
 func incompleteCopies(c string, info api.GlobalPinInfo) []badNode {
 	var out []badNode
-	for _, id := range slices.Sorted(maps.Keys(info.PeerMap)) {
-		peer := info.PeerMap[id]
-		if peer.Status == api.StatusPinned || peer.Status == api.StatusRemote {
+	for _, peer := range copies.In(info).Holders() {
+		if peer.Complete() {
 			continue
 		}
-		text := fmt.Sprintf("%s on peer %s", peer.Status, peer.PeerName)
-		if peer.Error != "" {
-			text += ": " + peer.Error
+		text := fmt.Sprintf("%s on peer %s", peer.Trusted(), peer.PeerName)
+		if peer.Problem() != "" {
+			text += ": " + peer.Problem()
 		}
 		out = append(out, badNode{Cid: c, Err: text})
 	}

@@ -3,16 +3,13 @@ package asking
 import "github.com/holdfast-ipfs/holdfast/api"
 
 // StatusOfClaim returns info, the status of pin, as the peers would report it if claim were the pin's only one.
-// A replica that failed a storage proof has the status pin_error. info is not modified.
+// info is not modified.
 func (c *Statuses) StatusOfClaim(claim api.Claim, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
 	own, reported := restrictionOf([]api.Claim{claim}, pin.Mode), info.PeerMap
 	info.PeerMap = make(map[string]api.PinInfoShort, len(pin.Allocations))
 	for member, short := range reported {
 		if short.Status == api.StatusRemote {
 			continue
-		}
-		if trusted := short.Trusted(); trusted != short.Status {
-			short.Status, short.Reason, short.Error = trusted, api.ReasonIncomplete, "the peer failed a storage proof"
 		}
 		if pin.Claimed {
 			short = own.apply(short)

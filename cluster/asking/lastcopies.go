@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // unfinished are the statuses of a holder without a complete copy.
@@ -94,12 +95,12 @@ func (c *Statuses) yieldUnproven(of, live []peer.ID, yield func(api.Pin, error) 
 // onlyAmong reports whether pin has live holders and all of them appear in info, which lists only
 // the peers without a complete copy.
 func onlyAmong(pin api.Pin, live []peer.ID, info api.GlobalPinInfo) bool {
-	holders := 0
+	holders, reports := 0, copies.In(info)
 	for _, id := range live {
 		if !pin.AllocatedTo(id) {
 			continue
 		}
-		if short, reported := info.PeerMap[id.String()]; !reported || pin.KeptBy(short) {
+		if holder := reports.Holder(id); holder.State() == copies.Absent || holder.Keeps(pin) {
 			return false
 		}
 		holders++

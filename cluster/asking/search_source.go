@@ -121,13 +121,36 @@ func entriesOf[T any](items iter.Seq2[T, error], convert func(T) entry) iter.Seq
 	}
 }
 
-// unfinishedOnPeers yields the entries of source whose CID is unfinished on some peer.
+// unfinishedCids yields each CID once that is unfinished or unproven on some peer. No status filter selects
+// an unproven copy, because its holder reports it as pinned.
+func unfinishedCids(ctx context.Context, statuses SearchStatuses) iter.Seq2[api.Cid, error] {
+	return func(yield func(api.Cid, error) bool) {
+		unproven := map[api.Cid]bool{}
+		if own, ok := statuses.(*Statuses); ok {
+			for _, doubt := range own.peers.Doubts() {
+				unproven[doubt.Cid] = true
+			}
+		}
+		for info, err := range statuses.StatusAll(ctx, api.StatusQuery{Filter: unpinnedStatuses}) {
+			if delete(unproven, info.Cid); !yield(info.Cid, err) || err != nil {
+				return
+			}
+		}
+		for id := range unproven {
+			if !yield(id, nil) {
+				return
+			}
+		}
+	}
+}
+
+// unfinishedOnPeers yields the entries of source whose CID is unfinished or unproven on some peer.
 func unfinishedOnPeers(ctx context.Context, statuses SearchStatuses, source searchSource) iter.Seq2[entry, error] {
 	return func(yield func(entry, error) bool) {
-		for info, err := range statuses.StatusAll(ctx, api.StatusQuery{Filter: unpinnedStatuses}) {
+		for id, err := range unfinishedCids(ctx, statuses) {
 			var entries []entry // none if the CID is unpinned and a peer has yet to drop it
 			if err == nil {
-				entries, err = source.on(ctx, info.Cid)
+				entries, err = source.on(ctx, id)
 			}
 			if err != nil {
 				yield(entry{}, err)

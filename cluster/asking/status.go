@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -176,18 +177,7 @@ func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
 	if err != nil {
 		return false
 	}
-	pinned := 0
-	for name, short := range status.PeerMap {
-		// A holder that lags, or is of an earlier release, does not list the shallow copies that it lacks.
-		lacks := slices.ContainsFunc(claims, func(claim api.Claim) bool {
-			mode := claim.Options.Mode
-			return !(claim.Pending && mode.Covers(pin.Mode)) && short.AtDepth(mode).Status != api.StatusPinned
-		})
-		if pin.KeptBy(short) && !lacks && short.Trusted() == short.Status && name != c.cfg.Self.String() {
-			pinned++
-		}
-	}
-	return pinned >= pin.Needed()
+	return copies.Of(pin, status).SafeToDrop(c.cfg.Self, claims)
 }
 
 // pinOf returns the pin for id, or a pin with only its CID set and false.

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // sizeBatch is the number of pins per size request.
@@ -134,12 +135,12 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 			return api.Usage{}, err
 		}
 		var content api.Amount
-		for name, short := range info.PeerMap {
-			i, member := at[name]
+		for _, short := range copies.In(info).Holders() {
+			i, member := at[short.Peer]
 			switch {
-			case member && short.Status == api.StatusClusterError:
+			case member && short.State() == copies.Unreachable:
 				out.Peers[i].Error = short.Error
-			case member && short.Status == api.StatusPinned:
+			case member && short.Finished(): // an unproven copy takes up space too
 				one := api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes}
 				out.Peers[i].Copies, out.Copies = out.Peers[i].Copies.Plus(one), out.Copies.Plus(one)
 				content = larger(content, one)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // keepHolders chooses the holders of content that was just added to the peers in added. If the
@@ -30,7 +31,7 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 			c.deps.Logger.Debug("cannot get the status of an earlier add", "cid", current.Cid, "err", err)
 		}
 		for _, id := range current.Allocations {
-			if slices.Contains(added, id) || status.PeerMap[id.String()].Trusted() == api.StatusPinned {
+			if slices.Contains(added, id) || copies.In(status).Holder(id).Complete() {
 				kept = append(kept, id)
 			}
 		}

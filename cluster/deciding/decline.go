@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -129,7 +130,7 @@ func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now p
 	if slices.ContainsFunc(req.Have, func(id peer.ID) bool { return id != now && out[id] }) {
 		info, err := c.deps.Statuses.Status(ctx, api.NewCid(req.Cid), false)
 		for _, id := range req.Have {
-			if id != now && (err != nil || info.PeerMap[id.String()].Status != api.StatusPinError) {
+			if id != now && (err != nil || copies.In(info).Holder(id).State() != copies.Failed) {
 				delete(out, id)
 			}
 		}
@@ -189,10 +190,9 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 	if err != nil {
 		return err
 	}
-	held := false
-	for _, short := range info.PeerMap {
-		held = held || pinnedLargerThan(short, pin.MaxSize) || short.ErrorCode == api.CodeTooLarge && short.Reason == api.ReasonIncomplete
-	}
+	held := copies.In(info).Any(func(h copies.Holder) bool {
+		return pinnedLargerThan(h, pin.MaxSize) || h.ErrorCode == api.CodeTooLarge && h.Reason == api.ReasonIncomplete
+	})
 	if !held {
 		return nil
 	}

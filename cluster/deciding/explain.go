@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Explain reports where a pin should be placed, why, and what each peer is doing about it. Any peer
@@ -39,9 +40,9 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}
 	reasons, placeErr := peers.Explain(request)
-	out := api.Explanation{Pin: pin}
+	out, reports := api.Explanation{Pin: pin}, copies.In(status)
 	for _, reason := range reasons {
-		short := status.PeerMap[reason.Peer.String()]
+		short := reports.Holder(reason.Peer).PinInfoShort
 		held := pin.IsEverywhere() || pin.AllocatedTo(reason.Peer)
 		out.Peers = append(out.Peers, api.PeerReason{Peer: reason.Peer, PeerName: c.deps.Peers.NameOf(reason.Peer), Tags: reason.Tags,
 			Allocated: held, Chosen: reason.Chosen, Why: reason.Text, Score: reason.Score,

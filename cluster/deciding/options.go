@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -240,7 +241,7 @@ func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.
 	if !lower || current.Revision == 0 || current.Mode != options.Mode {
 		return nil
 	}
-	for _, short := range by.holders(ctx, current).PeerMap {
+	for _, short := range copies.In(by.holders(ctx, current)).Holders() {
 		if pinnedLargerThan(short, options.MaxSize) {
 			return api.Errorf(api.CodeInvalid, "%s is already pinned with size %s, which exceeds max-size %s; "+
 				"unpin it first, or omit max-size", current.Cid, api.Bytes(short.Bytes), options.MaxSize)
@@ -249,9 +250,10 @@ func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.
 	return nil
 }
 
-// pinnedLargerThan reports whether a peer has a complete copy larger than size.
-func pinnedLargerThan(short api.PinInfoShort, size api.Bytes) bool {
-	return short.Status == api.StatusPinned && short.Bytes > uint64(size)
+// pinnedLargerThan reports whether a peer has finished a copy larger than size. An unproven one counts,
+// because the limit would prevent its repair.
+func pinnedLargerThan(holder copies.Holder, size api.Bytes) bool {
+	return holder.Finished() && holder.Bytes > uint64(size)
 }
 
 // earlierExpiryError rejects an earlier expiry for a protected pin, which would amount to an unpin.

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -112,8 +113,7 @@ func (c *Decider) newRepinRequest(ctx context.Context, by placer, current api.Pi
 	if current.Revision == 0 || len(have) <= o.ReplicationFactorMax {
 		return request
 	}
-	info := by.holders(ctx, current)
-	return c.withStatuses(request, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Trusted() })
+	return c.withStatuses(request, copies.In(by.holders(ctx, current)).ForPlacement)
 }
 
 // placer holds the placement functions of a single or a bulk write.

@@ -2,11 +2,11 @@ package deciding
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // namespaceOf returns the namespace that a caller writes to.
@@ -119,10 +119,7 @@ func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namesp
 func withFinalSizes(by placer) placer {
 	all := by.holders
 	by.holders = func(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
-		info := all(ctx, pin)
-		info.PeerMap = maps.Clone(info.PeerMap)
-		maps.DeleteFunc(info.PeerMap, func(_ string, short api.PinInfoShort) bool { return short.Recounting })
-		return info
+		return copies.Of(pin, all(ctx, pin)).WithFinalSizes().Info()
 	}
 	return by
 }
@@ -142,8 +139,7 @@ func storedSize(ctx context.Context, by placer, set claims.Set, namespace string
 	if !query {
 		return 0
 	}
-	size, _ := claims.CompleteSize(by.holders(ctx, set.Pin))
-	return size
+	return copies.In(by.holders(ctx, set.Pin)).Size
 }
 
 // checkClaimSize rejects a new or lowered max-size that is below the size of the stored content.

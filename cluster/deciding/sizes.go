@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // maxCachedSizes limits the size cache to about 10 MB.
@@ -106,11 +107,8 @@ func NoteSizes(c *Decider, pins []api.Pin, infos []api.GlobalPinInfo) {
 }
 
 // largest returns the largest size that any holder reports for a pin, and whether that copy is partial.
-func largest(info api.GlobalPinInfo) (out pinSize) {
-	for _, short := range info.PeerMap {
-		if one := (pinSize{short.Bytes, short.Status != api.StatusPinned}); one.improves(out) {
-			out = one
-		}
-	}
-	return out
+func largest(info api.GlobalPinInfo) pinSize {
+	reports := copies.In(info)
+	finished := reports.Any(func(h copies.Holder) bool { return h.Finished() && h.Bytes == reports.Bytes })
+	return pinSize{reports.Bytes, reports.Bytes > 0 && !finished}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // reachesNoHolder reports whether a request comes from a waiting write whose peer cannot query any holder.
@@ -37,7 +38,7 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 		failed[id] = true
 	}
 	for _, id := range pin.Allocations {
-		movable = movable && foundNothing(info.PeerMap[id.String()])
+		movable = movable && foundNothing(copies.In(info).Holder(id).PinInfoShort)
 	}
 	if movable {
 		decision, err := c.Peers(failed).Place(c.newRequest(req.Cid, pin.PinOptions, nil))
@@ -63,10 +64,10 @@ type namespaceStatuses interface {
 }
 
 // completeCopies counts the holders that have pin within the depth and size limits of a namespace. It may modify info.
-func (c *Decider) completeCopies(namespace string, pin api.Pin, info api.GlobalPinInfo) (copies int, err error) {
+func (c *Decider) completeCopies(namespace string, pin api.Pin, info api.GlobalPinInfo) (complete int, err error) {
 	if pin.Claimed {
 		statuses, ok := c.deps.Statuses.(namespaceStatuses)
-		if !ok || len(info.PeerMap) == 0 {
+		if !ok || copies.In(info).Total() == 0 {
 			return 0, nil
 		}
 		if info, _, err = statuses.StatusAsSeenIn(namespace, info); err != nil {
@@ -74,9 +75,9 @@ func (c *Decider) completeCopies(namespace string, pin api.Pin, info api.GlobalP
 		}
 	}
 	for _, id := range pin.Allocations {
-		if info.PeerMap[id.String()].Trusted() == api.StatusPinned {
-			copies++
+		if copies.In(info).Holder(id).Complete() {
+			complete++
 		}
 	}
-	return copies, nil
+	return complete, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -54,12 +55,12 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 			return false // the check timed out, so the statuses mean nothing
 		}
 		for i, info := range infos {
-			if info.PeerMap[id.String()].Status == api.StatusClusterError {
+			own := copies.In(info).Holder(id)
+			if own.State() == copies.Unreachable {
 				died = true
 				return false
 			}
-			own := info.PeerMap[id.String()]
-			searching := own.Status == api.StatusPinning && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
+			searching := own.State() == copies.Fetching && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
 			if !searching && hasBestCopy(info, id, c.deps.State.Version()) {
 				atRisk = append(atRisk, info.Cid.String())
 			}
@@ -234,20 +235,22 @@ func (c *Seats) movedAway(ctx context.Context, id peer.ID) iter.Seq2[api.Pin, er
 
 // hasBestCopy reports whether peer id has more blocks of a pin than any other holder.
 func hasBestCopy(info api.GlobalPinInfo, id peer.ID, version uint32) bool {
-	own := info.PeerMap[id.String()]
-	complete := own.Status == api.StatusPinned || own.Status == api.StatusClusterError || // unknown, so assume complete
+	reports := copies.In(info)
+	own := reports.Holder(id)
+	complete := own.MayBeComplete() ||
 		own.AttemptCount == 0 && own.Status.Match(api.StatusPinQueued|api.StatusPinning) // not attempted yet, so assume complete
 	if !complete && own.Blocks == 0 {
 		return false
 	}
 	// A peer that abandoned a pin may keep an earlier, shallower one. It is sure to list that only for tenants.
 	garbage := own.Abandoned() && (len(own.Shallow) > 0 || info.Namespace != "" && version >= api.IsolationSince)
-	for name, other := range info.PeerMap {
-		switch {
-		case name == id.String():
-		case other.Trusted() == api.StatusPinned, !complete && other.HasShallowCopiesOf(own) && (garbage || other.Blocks >= own.Blocks):
+	if garbage && (api.PinInfoShort{}).HasShallowCopiesOf(own.PinInfoShort) && reports.Remote > 0 {
+		return false // a peer that holds nothing has all that is worth keeping
+	}
+	return !reports.Any(func(other copies.Holder) bool {
+		if other.Peer == own.Peer || other.State() == copies.Unproven {
 			return false
 		}
-	}
-	return true
+		return other.Complete() || !complete && other.HasShallowCopiesOf(own.PinInfoShort) && (garbage || other.Blocks >= own.Blocks)
+	})
 }

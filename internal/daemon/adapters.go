@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -171,12 +172,7 @@ func completeSize(ctx context.Context, c *cluster.Cluster, id api.Cid) uint64 {
 	if err != nil {
 		return 0
 	}
-	for _, short := range info.PeerMap {
-		if short.Status == api.StatusPinned {
-			return short.Bytes
-		}
-	}
-	return 0
+	return copies.In(info).Size
 }
 
 // lateTransport lets the RPC client exist before the transport, whose services need that client.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 
 	"github.com/gorilla/mux"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -192,8 +193,7 @@ func (s *server) holders(ctx context.Context, pin api.Pin) []peer.ID {
 		return nil // let the cluster choose
 	}
 	return slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
-		_, member := info.PeerMap[id.String()]
-		return !member
+		return copies.In(info).Holder(id).State() == copies.Absent
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
@@ -78,10 +79,8 @@ func newStatus(found api.FoundPin) pinStatus {
 		s.Pin.Origins = append(s.Pin.Origins, origin.String())
 	}
 	if s.Status != api.ServicePinned {
-		for _, p := range info.PeerMap {
-			if p.Error != "" && s.Info["status_details"] < p.Error { // choose one error deterministically
-				s.Info = map[string]string{"status_details": p.Error}
-			}
+		if problem := copies.In(info).Problem(); problem != "" {
+			s.Info = map[string]string{"status_details": problem}
 		}
 	}
 	return s
@@ -104,10 +103,7 @@ func delegates(info api.GlobalPinInfo) []string {
 		addr            string
 	}
 	var all []delegate
-	for _, p := range info.PeerMap {
-		if p.Status == api.StatusRemote {
-			continue
-		}
+	for _, p := range copies.In(info).Holders() {
 		var counts [scopeMachine + 1]int
 		for _, addr := range p.IPFSAddresses {
 			if _, err := addr.ValueForProtocol(multiaddr.P_P2P); err != nil && p.IPFS != "" {

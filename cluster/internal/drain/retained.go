@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // retainedWindow is how many pins that await their new holders are kept in memory per draining peer.
@@ -116,7 +117,7 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 	for i, pin := range pins {
 		verdict, why := relocate.InProgress, "" // this peer is shutting down and has no member list
 		if i < len(infos) {
-			own := infos[i].PeerMap[k.id.String()]
+			own := copies.In(infos[i]).Holder(k.id).PinInfoShort
 			if has != nil {
 				own = has[i]
 			} else if own.Status == api.StatusRemote {
@@ -148,7 +149,7 @@ func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) 
 	}
 	var holders []api.PinInfoShort
 	for _, holder := range pin.Allocations {
-		holders = append(holders, info.PeerMap[holder.String()])
+		holders = append(holders, copies.In(info).Holder(holder).PinInfoShort)
 	}
 	verdict, why := relocate.CompareCopies(&pin, holders, []api.PinInfoShort{has}, 1)
 	switch verdict {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const (
@@ -118,8 +119,9 @@ func (d *source) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 			}
 			for batch := range slices.Chunk(page, relocate.BatchSize) {
 				for i, info := range d.Statuses.StatusOf(ctx, batch, api.StatusQuery{}) {
-					verdict, _ := d.compare(batch[i], info)
-					if verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: len(info.PeerMap)}, nil) {
+					reports := copies.In(info)
+					verdict, _ := d.compare(batch[i], reports, nil)
+					if verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: reports.Total()}, nil) {
 						return
 					}
 				}
@@ -145,7 +147,7 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 		if err != nil {
 			return err
 		}
-		switch verdict, why := d.compare(pin, withEmpty(info, pin, empty)); {
+		switch verdict, why := d.compare(pin, copies.In(info), empty); {
 		case verdict == relocate.Stuck:
 			return d.recordProblem(pin, errors.New(why))
 		case verdict == relocate.InProgress:
@@ -174,17 +176,13 @@ func (d *source) noteEmpty(empty map[peer.ID]time.Time, pin api.Pin) {
 	}
 }
 
-// withEmpty marks the draining peers known to have no block of the pin as failed, so the drain does
-// not wait for another attempt, unless they got a block or the pin was requested again since.
-func withEmpty(info api.GlobalPinInfo, pin api.Pin, empty map[peer.ID]time.Time) api.GlobalPinInfo {
-	for id, requested := range empty {
-		short := info.PeerMap[id.String()]
-		if requested.Equal(pin.Timestamp) && short.Blocks == 0 && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
-			short.Status = api.StatusPinError
-			info.PeerMap[id.String()] = short
-		}
+// failIfEmpty marks a draining peer as failed if it had no block of the pin as last requested at emptyAt, so
+// the drain does not wait for another attempt, unless it got a block or the pin was requested again since.
+func failIfEmpty(short api.PinInfoShort, pin api.Pin, emptyAt time.Time) api.PinInfoShort {
+	if emptyAt.Equal(pin.Timestamp) && short.Blocks == 0 && short.Status.Match(api.StatusPinQueued|api.StatusPinning) {
+		short.Status = api.StatusPinError
 	}
-	return info
+	return short
 }
 
 // recordProblem records err as the reason why a pin did not move, and returns it.
@@ -248,12 +246,15 @@ func (d *source) release(ctx context.Context, pin api.Pin) error {
 // compare decides whether the draining holders of a pin may be released. It waits for a briefly
 // absent peer that could hold the pin; otherwise a drain during a restart would leave fewer copies
 // than the cluster can keep.
-func (d *source) compare(pin api.Pin, info api.GlobalPinInfo) (relocate.Verdict, string) {
+func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]time.Time) (relocate.Verdict, string) {
 	var others, leaving []api.PinInfoShort
 	away := 0
 	candidates, _ := d.Pins.Look(nil)
 	for _, candidate := range candidates {
-		short := info.PeerMap[candidate.ID.String()]
+		short := reports.Holder(candidate.ID).PinInfoShort
+		if at, noted := empty[candidate.ID]; noted {
+			short = failIfEmpty(short, pin, at)
+		}
 		view, known := d.Peers.View(candidate.ID)
 		switch {
 		case pin.AllocatedTo(candidate.ID) && candidate.Leaving:

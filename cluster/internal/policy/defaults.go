@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const maxParallel = 64
@@ -163,7 +164,7 @@ func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin a
 		}
 		if next.Allocations = nil; !next.IsEverywhere() {
 			next.Allocations = holders
-			decision, err := s.Pins.Fewer(*next, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+			decision, err := s.Pins.Fewer(*next, copies.In(info).ForPlacement)
 			if err != nil {
 				return nil, err
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -95,7 +96,7 @@ func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (
 		}
 		var others, from []api.PinInfoShort
 		for _, id := range pin.Allocations {
-			if short := info.PeerMap[id.String()]; slices.Contains(leaving, id) {
+			if short := copies.In(info).Holder(id).PinInfoShort; slices.Contains(leaving, id) {
 				from = append(from, short)
 			} else {
 				others = append(others, short)
@@ -147,9 +148,10 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
 			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
 	}
-	complete, refused, blocks := false, true, uint64(0)
+	complete, refused, empty, blocks := false, true, true, uint64(0)
 	for _, short := range leaving {
 		refused = refused && short.Abandoned()
+		empty = empty && short.Blocks == 0 && len(short.Shallow) == 0
 		switch {
 		case short.Abandoned():
 		case short.Status == api.StatusPinError, short.Status == api.StatusUnexpectedlyUnpinned:
@@ -162,8 +164,10 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 	for _, short := range others {
 		tooLarge := pin.MaxSize > 0 && short.ErrorCode == api.CodeTooLarge
 		lacks := slices.ContainsFunc(leaving, func(from api.PinInfoShort) bool { return !short.HasShallowCopiesOf(from) })
-		switch {
-		case short.Status == api.StatusPinned, !lacks && !complete && short.Blocks >= blocks && (refused || !tooLarge):
+		switch state := copies.StateOf(short); {
+		case state == copies.Unproven && (complete || !empty): // its count of blocks cannot be relied on either
+			return Stuck, fmt.Sprintf("%s does not have it: %s", short.PeerName, copies.Holder{PinInfoShort: short}.Problem())
+		case state == copies.Complete, !lacks && !complete && short.Blocks >= blocks && (refused || !tooLarge):
 		case !lacks && !complete && pin.KeptBy(short): // no peer may fetch more of it
 		case short.Status&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0:
 			why := fmt.Sprintf("%s does not have it: %s", short.PeerName, short.Error)
@@ -189,7 +193,7 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 	}
 	if added > 0 && size == 0 && r.LimitBytes {
 		for _, info := range r.Statuses.StatusOf(ctx, []api.Pin{before}, api.StatusQuery{Filter: api.StatusPinned}) {
-			size = SizeOf(info)
+			size = copies.In(info).Bytes
 		}
 	}
 	return added * size
@@ -199,15 +203,6 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 // because the bytes were counted before the move.
 func (r *Relocator) Account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
 	if moved == nil && !r.LimitBytes {
-		spend(SizeOf(info))
+		spend(copies.In(info).Bytes)
 	}
-}
-
-// SizeOf returns the largest size that a holder reports for a pin, or 0.
-func SizeOf(info api.GlobalPinInfo) uint64 {
-	bytes := uint64(0)
-	for _, short := range info.PeerMap {
-		bytes = max(bytes, short.Bytes)
-	}
-	return bytes
 }

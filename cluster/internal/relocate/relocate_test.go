@@ -2,6 +2,7 @@ package relocate
 
 import (
 	"testing"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -23,6 +24,8 @@ func TestCompareCopies(t *testing.T) {
 	lost.Reason = api.ReasonIncomplete
 	pin := api.Pin{PinOptions: api.PinOptions{MaxSize: 1000}}
 	pinned, failed, pinning := has(api.StatusPinned, 9), has(api.StatusPinError, 0), has(api.StatusPinning, 3)
+	unproven := pinned
+	unproven.UnprovenSince = new(time.Unix(1, 0))
 	for name, test := range map[string]struct {
 		others, leaving []api.PinInfoShort
 		wanted          int
@@ -32,6 +35,12 @@ func TestCompareCopies(t *testing.T) {
 		"one fetches":                  {[]api.PinInfoShort{pinned, pinning}, []api.PinInfoShort{pinned}, 2, InProgress},
 		"one cannot":                   {[]api.PinInfoShort{pinning, failed}, []api.PinInfoShort{pinned}, 2, Stuck},
 		"one does not answer":          {[]api.PinInfoShort{has(api.StatusClusterError, 0)}, []api.PinInfoShort{pinned}, 1, Stuck},
+		"one is unproven":              {[]api.PinInfoShort{unproven}, []api.PinInfoShort{pinned}, 1, Stuck},
+		"both are unproven":            {[]api.PinInfoShort{unproven}, []api.PinInfoShort{unproven}, 1, Stuck},
+		"unproven against a part":      {[]api.PinInfoShort{unproven}, []api.PinInfoShort{has(api.StatusPinError, 5)}, 1, Stuck},
+		"unproven against nothing":     {[]api.PinInfoShort{unproven}, []api.PinInfoShort{failed}, 1, Copied},
+		"who leaves is unproven":       {[]api.PinInfoShort{pinned}, []api.PinInfoShort{unproven}, 1, Copied},
+		"the last copy is unproven":    {[]api.PinInfoShort{failed}, []api.PinInfoShort{unproven}, 1, Stuck},
 		"too few":                      {[]api.PinInfoShort{pinned}, []api.PinInfoShort{pinned}, 2, Stuck},
 		"nobody has it":                {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed}, 1, Copied},
 		"who leaves may have it soon":  {[]api.PinInfoShort{failed}, []api.PinInfoShort{pinning}, 1, Stuck},

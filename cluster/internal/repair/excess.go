@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const (
@@ -182,7 +183,7 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 		if current.Revision != pin.Revision || spare <= 0 {
 			return nil, agreement.ErrNothingToDo
 		}
-		drop, err := chooseExcess(holders, spare, func(id peer.ID) api.TrackerStatus { return info.PeerMap[id.String()].Status })
+		drop, err := chooseExcess(holders, spare, copies.In(info).ForPlacement)
 		if err != nil {
 			return nil, err
 		}
@@ -200,7 +201,7 @@ func chooseExcess(holders []peer.ID, spare int, status func(peer.ID) api.Tracker
 		for _, id := range slices.Backward(holders) {
 			switch has := status(id); {
 			case has == api.StatusClusterError:
-				return nil, api.Errorf(api.CodeUnavailable, "cannot get the pin's status from %s", id)
+				return nil, api.Errorf(api.CodeUnavailable, "cannot tell whether %s has the pin", id)
 			case len(out) < spare && (has == api.StatusPinned) == complete:
 				out = append(out, id)
 			}

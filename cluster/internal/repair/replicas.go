@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const (
@@ -331,10 +332,11 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 		}
 	}
 	for i, info := range r.Statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
-		of[i].Bytes = relocate.SizeOf(info)
+		reports := copies.In(info)
+		of[i].Bytes = reports.Bytes
 		of[i].Copied = slices.ContainsFunc(of[i].Pin.Allocations, func(id peer.ID) bool {
 			_, away := lost[id]
-			return !away && of[i].Pin.KeptBy(info.PeerMap[id.String()])
+			return !away && reports.Holder(id).Keeps(of[i].Pin)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const unprovenParallel = 8
@@ -115,7 +116,7 @@ func (s *unprovenSource) release(ctx context.Context, pin api.Pin) error {
 		return err
 	}
 	for _, id := range others {
-		if info.PeerMap[id.String()].Status != api.StatusPinned || !s.Proofs.Shows(ctx, pin, id) {
+		if !copies.In(info).Holder(id).Complete() || !s.Proofs.Shows(ctx, pin, id) {
 			return agreement.ErrNothingToDo
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Cluster changes pins for the caller in the context, and reports their statuses.
@@ -69,10 +70,8 @@ func (d Deps) sizes(ctx context.Context, namespace string, cids []api.Cid) (map[
 		if err != nil {
 			return nil, err
 		}
-		for _, replica := range info.PeerMap {
-			if replica.Status == api.StatusPinned {
-				sizes[info.Cid] = max(sizes[info.Cid], replica.Bytes)
-			}
+		if reports := copies.In(info); reports.HasCopy() {
+			sizes[info.Cid] = reports.Size
 		}
 	}
 	return sizes, ctx.Err()

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // maxOversized is the number of entries with understated sizes after which a pass pins no more.
@@ -60,18 +61,14 @@ func isRefusal(err error) bool {
 }
 
 // permanentFailure returns why an entry will never be complete, or nil. A holder that is unreachable may have a copy.
-func permanentFailure(claim api.Claim, info api.GlobalPinInfo) (err error) {
-	for _, replica := range info.PeerMap {
-		switch {
-		case replica.Status == api.StatusPinned, replica.Status == api.StatusClusterError:
-			return nil
-		case replica.Reason == api.ReasonUndecodable:
-			err = errors.New("its links cannot be decoded")
-		case replica.Reason == api.ReasonTooLarge && claim.Limit > 0 && api.Bytes(claim.Limit) < claim.Options.MaxSize:
-			err = errors.New("it exceeds the namespace's quota")
-		case replica.Reason == api.ReasonTooLarge:
-			err = errOversized
-		}
+func permanentFailure(claim api.Claim, info api.GlobalPinInfo) error {
+	switch reason := copies.In(info).FailedForGood(); {
+	case reason == "":
+		return nil
+	case reason == api.ReasonUndecodable:
+		return errors.New("its links cannot be decoded")
+	case claim.Limit > 0 && api.Bytes(claim.Limit) < claim.Options.MaxSize:
+		return errors.New("it exceeds the namespace's quota")
 	}
-	return err
+	return errOversized
 }

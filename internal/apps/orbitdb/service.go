@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Cluster reads and changes the pins of the caller's namespace. See tenancy.Service.
@@ -69,16 +70,12 @@ func (s *Service) completeIndexes(ctx context.Context, blocks *store, pins []api
 		if err != nil && !errors.Is(err, api.ErrNotFound) {
 			return nil, err
 		}
-		for _, holder := range info.PeerMap {
-			if holder.Status != api.StatusPinned {
-				continue
-			}
+		if copies.In(info).HasCopy() {
 			x, err := readIndex(ctx, blocks, pin.Name, pin.Cid)
 			if err != nil {
 				return nil, err
 			}
 			out = append(out, x)
-			break
 		}
 	}
 	return out, nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // pinRow is a pin in a list.
@@ -31,19 +32,10 @@ type pinSummary struct {
 }
 
 func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
-	var s pinSummary
-	var seen api.TrackerStatus
-	for _, holder := range info.PeerMap {
-		status := holder.Trusted()
-		if status == api.StatusRemote || status == api.StatusUnpinned {
-			continue
-		}
-		s.Holders, seen = s.Holders+1, seen|status
-		if status == api.StatusPinned {
-			s.Complete, s.Bytes = s.Complete+1, max(s.Bytes, holder.Bytes)
-		}
-	}
-	failing := seen&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0
+	reports := copies.In(info)
+	s := pinSummary{Complete: reports.Complete, Bytes: reports.Size}
+	s.Holders = reports.Count(func(h copies.Holder) bool { return h.Status != api.StatusUnpinned })
+	failing := reports.Any(func(h copies.Holder) bool { return h.Trusted().Match(api.StatusError | api.StatusUnexpectedlyUnpinned) })
 	switch {
 	case s.Holders == 0:
 		s.Status = badge{toneNeutral, "unknown"}
@@ -53,7 +45,7 @@ func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
 		s.Status = badge{toneWarn, "degraded"}
 	case info.Stuck(now):
 		s.Status = badge{toneBad, "stuck"}
-	case seen&api.StatusPinning != 0 || s.Complete > 0:
+	case reports.Fetching > 0 || s.Complete > 0:
 		s.Status = badge{toneInfo, "pinning"}
 	case failing:
 		s.Status = badge{toneBad, "failed"}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Explain reports which peers hold one of the caller's pins and, where the caller may know it, why
@@ -50,16 +51,13 @@ func (s *Service) explainView(namespace string, view api.Pin, full api.Explanati
 		info.PeerMap[p.Peer.String()] = p.Status
 	}
 	info, _, err := s.cluster.StatusAsSeenIn(namespace, info)
-	out, complete := api.Explanation{Pin: view, Peers: []api.PeerReason{}}, 0
+	out, reports := api.Explanation{Pin: view, Peers: []api.PeerReason{}}, copies.In(info)
 	for _, p := range holders {
-		status := info.PeerMap[p.Peer.String()]
-		if status.Trusted() == api.StatusPinned {
-			complete++
-		}
+		status := reports.Holder(p.Peer).PinInfoShort
 		out.Peers = append(out.Peers, api.PeerReason{Peer: p.Peer, PeerName: p.PeerName, Allocated: true, Chosen: true,
 			Why: "it holds the pin", Does: describe(status), Status: status})
 	}
-	out.Summary = fmt.Sprintf("complete on %d of %d holders", complete, len(holders))
+	out.Summary = fmt.Sprintf("complete on %d of %d holders", reports.Complete, len(holders))
 	return out, err
 }
 

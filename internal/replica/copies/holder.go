@@ -68,10 +68,13 @@ func (h Holder) Receiving() bool { return h.State() == Fetching && h.Blocks > 0 
 
 // GaveUp reports whether the peer stopped fetching because of a size limit or a full disk. A once
 // complete copy that lost blocks does not count: it may be the only one.
-func (h Holder) GaveUp() bool {
-	return h.State() == Failed && (h.ErrorCode == api.CodeTooLarge && h.Reason != api.ReasonIncomplete ||
-		h.ErrorCode == api.CodeNoSpace && h.NextAttempt == nil)
+func GaveUp(report api.PinInfoShort) bool {
+	return StateOf(report) == Failed && (report.ErrorCode == api.CodeTooLarge && report.Reason != api.ReasonIncomplete ||
+		report.ErrorCode == api.CodeNoSpace && report.NextAttempt == nil)
 }
+
+// GaveUp is the function GaveUp for this holder.
+func (h Holder) GaveUp() bool { return GaveUp(h.PinInfoShort) }
 
 // Problem returns what is wrong with the copy, or "".
 func (h Holder) Problem() string {

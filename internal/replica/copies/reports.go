@@ -14,6 +14,8 @@ import (
 type Reports struct {
 	// The number of holders in each State.
 	Complete, Unproven, Fetching, Waiting, Failed, Unreachable, Releasing int
+	// Remote is the number of listed peers that are not holders.
+	Remote int
 
 	Size          uint64 // bytes of the largest complete copy; 0 if there is none
 	Blocks, Bytes uint64 // the most that any holder reports, complete or not
@@ -26,7 +28,10 @@ func In(info api.GlobalPinInfo) Reports {
 	r := Reports{info: info}
 	for _, report := range info.PeerMap {
 		switch StateOf(report) {
-		case Absent, Remote:
+		case Absent:
+			continue
+		case Remote:
+			r.Remote++
 			continue
 		case Complete:
 			r.Complete++
@@ -66,8 +71,15 @@ func (r Reports) Holder(id peer.ID) Holder {
 	return Holder{name, r.info.PeerMap[name]}
 }
 
-// Trusted returns the status of one peer in the form that placement takes.
-func (r Reports) Trusted(id peer.ID) api.TrackerStatus { return r.Holder(id).Trusted() }
+// ForPlacement returns one peer's status for choosing the holders to keep. An unproven copy ranks with an
+// unreachable one: below the complete copies, and kept while there is none.
+func (r Reports) ForPlacement(id peer.ID) api.TrackerStatus {
+	holder := r.Holder(id)
+	if holder.State() == Unproven {
+		return api.StatusClusterError
+	}
+	return holder.Status
+}
 
 // Holders returns the holders in the order of their IDs as text.
 func (r Reports) Holders() []Holder {

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -359,17 +360,17 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 // statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
 // complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
 // that keeps only its own pins.
-func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]api.GlobalPinInfo {
-	infos := map[cid.Cid]api.GlobalPinInfo{}
+func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies.Reports {
+	infos := map[cid.Cid]copies.Reports{}
 	for _, pin := range pins {
 		if g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
 	for _, query := range []api.StatusQuery{{Local: true}, {}} {
-		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return isComplete(infos[pin.Cid.Cid]) })
+		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return infos[pin.Cid.Cid].HasCopy() })
 		for _, info := range g.deps.Cluster.StatusOf(ctx, pins, query) {
-			infos[info.Cid.Cid] = info
+			infos[info.Cid.Cid] = copies.In(info)
 		}
 	}
 	return infos
@@ -377,9 +378,9 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]api.Gl
 
 // addLocalCopies marks a pin complete if all its blocks are on this peer, even if it is not a
 // holder. Roots keeps such a copy (INV-SOURCE), so the pin needs nothing else from here.
-func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) {
+func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[cid.Cid]copies.Reports) {
 	for _, pin := range pins {
-		if isComplete(infos[pin.Cid.Cid]) {
+		if infos[pin.Cid.Cid].HasCopy() {
 			continue
 		}
 		if has, err := g.deps.Node.Has(ctx, []cid.Cid{pin.Cid.Cid}); err != nil || !has[0] {
@@ -392,6 +393,4 @@ func (g *Guard) addLocalCopies(ctx context.Context, pins []api.Pin, infos map[ci
 }
 
 // asComplete returns the status of a pin that needs no unpinned content from this peer.
-func asComplete() api.GlobalPinInfo {
-	return api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"": {Status: api.StatusPinned}}}
-}
+func asComplete() copies.Reports { return copies.Reports{Complete: 1} }

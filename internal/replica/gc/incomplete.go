@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin and 100 per root.
@@ -129,7 +130,7 @@ func (in *incomplete) toPoll(stalled bool) []cid.Cid {
 }
 
 // record applies the holders' statuses. It fails if too many pins are pending.
-func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[cid.Cid]api.GlobalPinInfo) error {
+func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[cid.Cid]copies.Reports) error {
 	for _, pin := range pins {
 		c := pin.Cid.Cid
 		e := in.pins[c]
@@ -137,7 +138,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 			continue
 		}
 		in.forget(c)
-		if isComplete(infos[c]) {
+		if infos[c].HasCopy() {
 			continue
 		}
 		if checker.update(e, pin, infos[c]); e.stalled {

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Pinset is this peer's copy of the pinset.
@@ -224,13 +225,6 @@ func (r *Roots) pins() iter.Seq2[api.Pin, error] {
 	}
 }
 
-// isGivenUp reports whether a peer stopped fetching a pin because it is too large for the peer or
-// its disk. A once complete copy that lost blocks does not count: it may be the only one.
-func isGivenUp(info api.PinInfoShort) bool {
-	return info.Status == api.StatusPinError && (info.ErrorCode == api.CodeTooLarge && info.Reason != api.ReasonIncomplete ||
-		info.ErrorCode == api.CodeNoSpace && info.NextAttempt == nil)
-}
-
 // givenUp returns the pins that this peer has given up. They are treated like other peers' pins.
 func givenUp(tracker Tracker) (map[cid.Cid]bool, error) {
 	abandoned := map[cid.Cid]bool{}
@@ -238,7 +232,7 @@ func givenUp(tracker Tracker) (map[cid.Cid]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !isGivenUp(info.PinInfoShort) {
+		if !copies.GaveUp(info.PinInfoShort) {
 			continue
 		}
 		// The content may have just been added, which only Status takes into account.
@@ -246,7 +240,7 @@ func givenUp(tracker Tracker) (map[cid.Cid]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		if isGivenUp(now) {
+		if copies.GaveUp(now) {
 			abandoned[info.Cid.Cid] = true
 		}
 	}

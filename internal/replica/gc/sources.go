@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // batchSize is the number of pins per query to the node or to other peers.
@@ -188,17 +189,9 @@ func nearlyFull(ctx context.Context, node Node) (bool, error) {
 // max-size) and whether all holders have given it up. A holder that does not respond counts as
 // having no copy.
 func progress(pin api.Pin, info api.GlobalPinInfo) (settled, refused bool) {
-	complete, abandoned := 0, 0
-	for _, status := range info.PeerMap {
-		switch {
-		case status.Trusted() == api.StatusPinned:
-			complete++
-		case !isGivenUp(status):
-		case status.ErrorCode == api.CodeTooLarge && pin.Exceeded(status.Bytes):
-			return true, true
-		default:
-			abandoned++
-		}
+	summary := copies.Of(pin, info)
+	if summary.Oversized() {
+		return true, true
 	}
-	return complete >= pin.Needed(), abandoned >= max(len(pin.Allocations), 1)
+	return summary.MinimumReached(), summary.AllGaveUp()
 }

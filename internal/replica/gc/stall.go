@@ -1,7 +1,6 @@
 package gc
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const (
@@ -63,7 +63,7 @@ func (a *absence) sample(views []api.PeerView) (lost map[peer.ID]bool, allUp tim
 
 // stallChecker decides whether incomplete pins have stalled, from one snapshot of the cluster.
 type stallChecker struct {
-	views map[string]api.PeerView // keyed like a PeerMap
+	views map[string]api.PeerView // by peer ID as text
 	lost  map[peer.ID]bool
 	allUp time.Duration
 	full  func() bool // a local pin waits for space that only GC can free
@@ -86,34 +86,25 @@ func newStallChecker(absent *absence, views []api.PeerView, tracker Tracker) *st
 	return j
 }
 
-// isComplete reports whether some peer has every block of a pin.
-func isComplete(info api.GlobalPinInfo) bool {
-	for _, status := range info.PeerMap {
-		if status.Trusted() == api.StatusPinned {
-			return true
-		}
-	}
-	return false
-}
-
 // update marks an incomplete pin as stalled if it has stalled on every holder.
-func (j *stallChecker) update(e *entry, pin api.Pin, info api.GlobalPinInfo) {
+func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	var working, unknown string
 	var blocks uint64
 	holders := 0
 	e.empty, e.failed = false, false
+	if (copies.Summary{Reports: reports, Pin: pin}).Oversized() {
+		e.stalled = true // no peer will complete it
+		return
+	}
 	searching, active := false, false
-	for _, name := range slices.Sorted(maps.Keys(info.PeerMap)) {
-		status, view := info.PeerMap[name], j.views[name]
-		if status.Status.Match(api.StatusRemote | api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError | api.StatusUnpinned) {
+	for _, holder := range reports.Holders() {
+		status, view := holder.PinInfoShort, j.views[holder.Peer]
+		if holder.State() == copies.Releasing {
 			continue
 		}
 		holders, blocks = holders+1, max(blocks, status.Blocks)
 		switch {
-		case status.ErrorCode == api.CodeTooLarge && isGivenUp(status) && pin.Exceeded(status.Bytes):
-			e.stalled = true // it exceeds its own max_size, so no peer will complete it
-			return
-		case status.Status == api.StatusClusterError:
+		case holder.State() == copies.Unreachable:
 			if !j.lost[view.Report.Peer] {
 				unknown = status.PeerName + " does not answer"
 			}

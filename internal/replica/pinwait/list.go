@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -102,10 +103,8 @@ func (l *List) poll(ctx context.Context) error {
 // checkExists returns an error if an awaited pin has been missing from the pinset for unreachableGrace,
 // because it expired or was removed. A peer that is behind may lack it for a moment.
 func (p *Pin) checkExists(status api.GlobalPinInfo, target api.TrackerStatus) error {
-	exists := target != api.StatusPinned || !status.Created.IsZero()
-	for _, peer := range status.PeerMap {
-		exists = exists || peer.Status != api.StatusUnpinned && peer.Status != api.StatusClusterError
-	}
+	exists := target != api.StatusPinned || !status.Created.IsZero() ||
+		copies.In(status).Any(func(h copies.Holder) bool { return h.Status != api.StatusUnpinned && h.State() != copies.Unreachable })
 	switch {
 	case exists:
 		p.missingSince = time.Time{}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -73,11 +74,8 @@ func One(ctx context.Context, pin Pin, target api.TrackerStatus, interval time.D
 
 func waitEnded(ctx context.Context, id api.Cid, target api.TrackerStatus, last api.GlobalPinInfo) error {
 	var now []string
-	for _, p := range last.PeerMap {
-		if p.Status == api.StatusRemote {
-			continue
-		}
-		now = append(now, p.PeerName+" "+p.Status.String())
+	for _, p := range copies.In(last).Holders() {
+		now = append(now, p.PeerName+" "+p.Trusted().String())
 	}
 	slices.Sort(now)
 	return api.Errorf(api.CodeUnavailable, "%s is not %s yet (%s): %w", id, target, strings.Join(now, ", "),
@@ -101,23 +99,20 @@ type waitState struct {
 func evaluateStatus(status api.GlobalPinInfo, target api.TrackerStatus, limit int) waitState {
 	var v waitState
 	involved, atTarget, broken, silent := 0, 0, 0, 0
-	for id, p := range status.PeerMap {
-		if p.Status == api.StatusRemote {
-			continue
-		}
+	for _, p := range copies.In(status).Holders() {
 		involved++
 		switch {
-		case p.Status.Match(target):
+		case p.Trusted().Match(target):
 			atTarget++
-		case p.Status == api.StatusClusterError:
+		case p.State() == copies.Unreachable, p.State() == copies.Unproven: // repair may replace either
 			silent++
 		case p.Status == api.StatusPinError || p.Status == api.StatusUnpinError:
 			broken++
 		default:
 			continue
 		}
-		if !p.Status.Match(target) {
-			v.reasons = append(v.reasons, fmt.Sprintf("%s (%s): %s: %s", p.PeerName, id, p.Status, p.Error))
+		if !p.Trusted().Match(target) {
+			v.reasons = append(v.reasons, fmt.Sprintf("%s (%s): %s: %s", p.PeerName, p.Peer, p.Trusted(), p.Problem()))
 		}
 	}
 	slices.Sort(v.reasons)

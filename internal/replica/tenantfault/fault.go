@@ -6,6 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Pinset reads the claims (pin requests) of all namespaces.
@@ -18,12 +19,8 @@ type Pinset interface {
 // cluster never had. If the claims cannot be read, the failure is the cluster's.
 func Pin(pinset Pinset, info api.GlobalPinInfo) bool {
 	claims, err := pinset.ClaimsOn(info.Cid.Cid)
-	for _, status := range info.PeerMap {
-		if status.Status != api.StatusRemote && !replica(claims, status) {
-			return false
-		}
-	}
-	return err == nil && neverComplete(claims)
+	return err == nil && neverComplete(claims) &&
+		!copies.In(info).Any(func(h copies.Holder) bool { return !replica(claims, h.PinInfoShort) })
 }
 
 // replica is Pin for one holder.
