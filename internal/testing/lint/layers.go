@@ -49,6 +49,7 @@ const (
 var layers = []layer{
 	{pkg: "api", why: "the shared types are at the bottom"},
 	{pkg: "state", may: storage, why: "the pinset is pure"},
+	{pkg: "internal/replica/copies", why: "the summary is pure"},
 	{pkg: "allocator", why: "placement is pure"},
 	{pkg: "config", may: []string{"internal/parse/listenaddr", "internal/parse/textfile"}, why: "settings are plain values"},
 
@@ -198,7 +199,7 @@ var confinements = []confinement{
 }
 
 // pure packages take the time, randomness and data as arguments.
-var pure = []string{"state", "allocator"}
+var pure = []string{"state", "allocator", "internal/replica/copies"}
 
 // impureImports are the standard packages, with their subpackages, that a pure package must not import.
 var impureImports = []string{"os", "net", "math/rand", "crypto/rand", "log", "os/exec", "syscall"}
