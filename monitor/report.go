@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // pollInterval is how often the leader checks timeouts, and a peer without a leader looks for one.
@@ -42,6 +43,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 			cancel()
 			last, due = leader, now
 		}
+		if !known && last != "" && !now.Before(due) {
+			worker.Report(ctx, api.ErrNoLeader)
+		}
 		if known && !busy && !now.Before(due) {
 			busy, due = true, now.Add(m.cfg.Interval)
 			var rctx context.Context
@@ -67,6 +71,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-leaderChanged:
 		case err := <-result:
 			busy = false
+			if !errors.Is(err, context.Canceled) { // abandoned for a new leader
+				worker.Report(ctx, err)
+			}
 			failing = m.logResult(err, failing, last)
 		case <-ctx.Done():
 			m.reportShutdown(ctx)

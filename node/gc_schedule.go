@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -119,9 +120,6 @@ func (l lastGC) next(before, after repoUsage, took, period time.Duration, err er
 // run starts GC whenever it is due, until ctx ends.
 func (c *gcScheduler) run(ctx context.Context) {
 	period := c.node.config.GCPeriod
-	if period < 0 {
-		return
-	}
 	var last lastGC
 	ended, pause := time.Now(), min(gcPollInterval, period)
 	for backoff.Sleep(ctx, pause+c.jitter(pause)) {
@@ -131,6 +129,7 @@ func (c *gcScheduler) run(ctx context.Context) {
 		case !last.due(now, c.node.config.GCWatermark, time.Since(ended), period, c.unpinned.Load()):
 			if !now.full() && now.used < now.capacity()/100*uint64(c.node.config.GCWatermark) {
 				c.setLastErr(nil) // below the watermark, an earlier failure no longer matters
+				worker.Report(ctx, nil)
 			}
 			continue
 		default:
@@ -147,6 +146,7 @@ func (c *gcScheduler) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+		worker.Report(ctx, err)
 		c.setLastErr(err)
 		if err != nil {
 			c.node.logger.Warn("periodic garbage collection failed", "error", err)

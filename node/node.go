@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
@@ -183,7 +184,9 @@ func (n *Node) Run(ctx context.Context) error {
 	o.space.Enforce()
 	var loops sync.WaitGroup
 	loops.Go(func() { n.roots.run(closing, n, o) })
-	loops.Go(func() { n.gc.run(closing) })
+	if n.config.GCPeriod >= 0 {
+		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
+	}
 	loops.Go(func() { n.peers.run(closing, o) })
 	loops.Go(func() { refreshPinFilter(closing, o.store, n.logger) })
 	n.peers.setSelfID(o.core.Identity)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -73,6 +74,7 @@ func (f *fetcher) run(ctx context.Context) error {
 				}
 			})
 		}
+		worker.Report(ctx, nil)
 		timer.Reset(wait)
 		f.reconciler.outcomes.reportQueued(f.reconciler.queued())
 		if len(started) >= busyThreshold {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // follower passes the reconciler the CIDs that may need work: those in the pinset's change feed
@@ -97,6 +98,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		if err := batch.flush(); err != nil {
 			return err
 		}
+		worker.Report(ctx, nil)
 		select {
 		case <-changed:
 		case <-ctx.Done():

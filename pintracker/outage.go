@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -36,6 +37,7 @@ func (o *nodeOutage) ongoing(ctx context.Context) bool {
 		return false
 	}
 	if _, err := o.node.RepoID(ctx); err != nil {
+		worker.Report(ctx, err)
 		return true
 	}
 	o.cause.Store(nil)
@@ -83,4 +85,14 @@ func (o *nodeOutage) causedAny(ctx context.Context, failed map[*op]error) bool {
 		}
 	}
 	return o.caused(ctx, failure)
+}
+
+// batchError returns the error of the first operation that the node failed, or nil.
+func batchError(ops []*op, failed map[*op]error) error {
+	for _, o := range ops {
+		if err := failed[o]; err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -91,6 +92,7 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 	failed := runBatch(ctx, ops, func(ctx context.Context, from, to int) error {
 		return p.node.Pin(ctx, pins[from:to])
 	})
+	worker.Report(ctx, batchError(ops, failed))
 	outage := p.outage.causedAny(ctx, failed)
 	var repaired []string
 	err := p.reconciler.finish(ops, func(o *op, rec record.Record, now int64) record.Record {

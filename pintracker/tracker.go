@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
@@ -163,17 +164,17 @@ func (t *Tracker) Run(ctx context.Context) error {
 	// The scrubber and the repository checks do not need the pinset, which may lag until there is a leader.
 	g.Go(func() error { return t.reconciler.syncLoop(gctx) })
 	g.Go(func() error { return t.scrubber.ResumeCheckPins(gctx, rest) })
-	g.Go(func() error { return t.scrubber.Run(gctx) })
+	g.Go(func() error { return worker.Essential("scrub", t.scrubber.Run).Run(gctx) })
 	g.Go(func() error { return t.repoCheck.watch(gctx) })
 	if index := t.follower.catchUp(gctx); gctx.Err() == nil {
 		t.follower.requestDiff()
 		g.Go(func() error { return t.follower.follow(gctx, index) })
 		g.Go(func() error { return t.follower.runDiffs(gctx) })
-		g.Go(func() error { return t.fetcher.run(gctx) })
+		g.Go(func() error { return worker.Essential("fetcher", t.fetcher.run).Run(gctx) })
 		g.Go(func() error { return t.fetcher.shallow.run(gctx) })
 		g.Go(func() error { return t.recounter.run(gctx) })
-		g.Go(func() error { return t.pinner.run(gctx) })
-		g.Go(func() error { return t.unpinner.run(gctx) })
+		g.Go(func() error { return worker.Essential("pinner", t.pinner.run).Run(gctx) })
+		g.Go(func() error { return worker.Essential("unpinner", t.unpinner.run).Run(gctx) })
 		g.Go(func() error { return t.orphans.run(gctx) })
 	}
 	err = g.Wait()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -60,6 +61,7 @@ func (u *unpinner) run(ctx context.Context) error {
 			}
 			continue
 		}
+		worker.Report(ctx, nil)
 		timer.Reset(wait)
 		select {
 		case <-u.wake:
@@ -111,6 +113,7 @@ func (u *unpinner) unpin(ctx context.Context, ops []*op) error {
 		return err
 	}
 	failed := runBatch(ctx, ops, func(ctx context.Context, from, to int) error { return u.unpinInNode(ctx, ops[from:to]) })
+	worker.Report(ctx, batchError(ops, failed))
 	outage := u.outage.causedAny(ctx, failed)
 	return u.reconciler.finish(ops, func(o *op, rec record.Record, now int64) record.Record {
 		switch err := failed[o]; {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -84,6 +85,7 @@ func (c *Agreement) MinVersion() (uint32, error) {
 func (c *Agreement) RaiseVersion(ctx context.Context) {
 	version, err := c.MinVersion()
 	if err != nil {
+		worker.Report(ctx, err)
 		c.deps.Logger.Error("cannot read the member list", "err", err)
 		return
 	}
@@ -91,6 +93,7 @@ func (c *Agreement) RaiseVersion(ctx context.Context) {
 		return
 	}
 	if _, err := c.Propose(ctx, state.RaiseVersionCommand{Version: version}); err != nil {
+		worker.Report(ctx, err)
 		c.deps.Logger.Log(ctx, FailureLevel(ctx, err, slog.LevelWarn), "cannot raise the command version", "version", version, "err", err)
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -38,6 +39,7 @@ func (h *Brought) FollowImports(ctx context.Context, logger *slog.Logger) error 
 		if err == nil && due {
 			due, err = f.dropComplete(ctx)
 		}
+		worker.Report(ctx, err)
 		switch {
 		case err != nil:
 			logger.Debug("cannot hand over the IPFS node's pins; will retry", "err", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -66,6 +67,7 @@ func (c *Health) Run(ctx context.Context) {
 			_, changes := c.deps.Term()
 			c.elections.observe(changes, time.Now())
 		}
+		worker.Report(ctx, nil)
 		wait := leaderCheckInterval
 		if _, known := c.deps.Log.Leader(); known && leaderChanged != nil {
 			if age, ever := c.deps.Monitor.Confirmed(); ever {

@@ -3,12 +3,14 @@ package membership
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -118,6 +120,7 @@ func (c *Seats) finishRemoval(ctx context.Context) bool {
 			continue
 		}
 		if err := c.deps.Raft.Remove(ctx, m.ID); err != nil {
+			worker.Report(ctx, fmt.Errorf("finish the removal of %s: %w", m.ID, err))
 			c.deps.Logger.Warn("cannot finish an interrupted peer removal", "peer", m.ID, "err", err)
 			return true
 		}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -30,6 +32,7 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 		step, done = c.deps.Raft.AddVoter, "promoted learner to voter"
 	}
 	if err := step(ctx, change.ID); err != nil {
+		worker.Report(ctx, fmt.Errorf("change the role of %s: %w", change.ID, err))
 		c.deps.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot change the set of voters",
 			"peer", change.ID, "voter", change.Voter, "why", change.Why, "err", err)
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Pacing and thresholds of the leader's rechecks.
@@ -57,6 +58,7 @@ func (p *Prover) Examine(ctx context.Context) {
 	e.publish()
 	for backoff.Sleep(ctx, examineInterval) {
 		e.next(ctx)
+		worker.Report(ctx, nil)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // challengeInterval is the mean time between this peer's challenges. Each costs both sides a few blocks.
@@ -20,7 +21,9 @@ const challengeInterval = time.Minute
 // Run periodically challenges other holders of this peer's pins until ctx is cancelled.
 func (p *Prover) Run(ctx context.Context) {
 	for backoff.Sleep(ctx, challengeInterval/2+rand.N(challengeInterval)) {
-		if err := p.round(ctx); err != nil && ctx.Err() == nil {
+		err := p.round(ctx)
+		worker.Report(ctx, err)
+		if err != nil && ctx.Err() == nil {
 			p.deps.Logger.Debug("storage proof round failed", "err", err)
 		}
 	}

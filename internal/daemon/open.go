@@ -197,7 +197,7 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	if err := d.allowPacks(!d.tracker.OldLayout()); err != nil { // must happen before the node runs
 		return err
 	}
-	g.Go(worker.Essential("disk-formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run))
+	g.Start("disk formats", diskformat.Upgrader{Pinset: d.state, Tracker: d.tracker, AllowPacks: d.allowPacks, Logger: d.logger}.Run)
 	return nil
 }
 

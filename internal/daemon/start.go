@@ -35,7 +35,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 		return err
 	}
 	g.AtStop("pinset", d.state.Close)
-	g.Go(worker.Essential("pinset-filter", d.state.Survey))
+	g.Start("pinset survey", d.state.Survey)
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
 	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 		if err != nil {
 			return err
 		}
-		g.Go(worker.Essential("address-hints", hints.Run))
+		g.Start("address hints", hints.Run)
 		g.Go(worker.Essential("address-book", d.addresses.Run))
 		g.Go(worker.Essential("prober", d.prober.Run))
 	}
@@ -112,7 +112,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 	}
 	g.Go(worker.Essential("peering", updater.Run))
 	g.Go(worker.Essential("declines", d.declines.Run))
-	g.Go(worker.Essential("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) }))
+	g.Start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
 	g.Go(worker.Essential("cancel-departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) }))
 	others := join.Others{Known: d.trust.Contacts, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}
 	g.Go(worker.Essential("membership-status", func(ctx context.Context) error { return d.membership.WatchStatus(ctx, d.state, others) }))

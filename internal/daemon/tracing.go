@@ -40,7 +40,7 @@ func (d *Daemon) openTracing(g *worker.Group) error {
 		},
 		Logger: d.loggerFor("tracing"),
 	})
-	g.Start("tracing", d.tracer.Run)
+	g.Go(worker.Essential("tracing", d.tracer.Run))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
@@ -115,6 +116,10 @@ var errNotChecked = errors.New("the IPFS node has not been contacted yet")
 // Run checks the node's health and runs its background tasks until ctx is cancelled. It retries an
 // unreachable or unusable node indefinitely.
 func (n *Node) Run(ctx context.Context) error {
+	return worker.Essential("external-node", n.run).Run(ctx)
+}
+
+func (n *Node) run(ctx context.Context) error {
 	defer n.operations.close()
 	closing, stop := context.WithCancel(ctx)
 	var loops sync.WaitGroup
@@ -123,6 +128,7 @@ func (n *Node) Run(ctx context.Context) error {
 	logged := api.Code("") // code of the last logged failure
 	for ctx.Err() == nil {
 		err := n.checkHealth(ctx)
+		worker.Report(ctx, err)
 		switch {
 		case ctx.Err() != nil:
 		case err == nil && logged != "":

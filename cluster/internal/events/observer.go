@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -88,7 +89,9 @@ func (o *Observer) Run(ctx context.Context) {
 		o.repairs[r.Reason] = &repairState{reported: r.Moved, moved: r.Moved, inherited: true}
 	}
 	for backoff.Sleep(ctx, observeInterval) {
-		if err := o.round(ctx); err != nil {
+		err := o.round(ctx)
+		worker.Report(ctx, err)
+		if err != nil {
 			o.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot record the cluster's events; will retry", "err", err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -26,6 +26,7 @@ type lastCopies struct {
 	mu        sync.Mutex
 	lost      []peer.ID // the lost peers at the last count
 	nextCount time.Time
+	err       error // of the last count
 	pins      int
 	examples  []api.Cid
 	holders   []peer.ID // lost peers that may have the pins, sorted by ID
@@ -38,6 +39,7 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 		return
 	}
 	start := time.Now()
+	l.err = nil
 	pins, examples, at := 0, []api.Cid(nil), map[peer.ID]bool{}
 	if len(of) > 0 {
 		for pin, err := range r.Statuses.LastCopies(ctx, of) {
@@ -45,7 +47,7 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 				if ctx.Err() == nil {
 					r.Logger.Error("cannot count the pins whose last copy is on a lost peer", "err", err)
 				}
-				l.lost, l.nextCount = of, time.Now().Add(lastCopyInterval)
+				l.lost, l.nextCount, l.err = of, time.Now().Add(lastCopyInterval), err
 				return // keep the previous count
 			}
 			if pins++; len(examples) < relocate.MaxExamples {
@@ -112,7 +114,10 @@ func (r *Repairer) LastCopyConditions() []api.Condition {
 // WatchLastCopies updates the alert for pins whose only complete copies are on lost peers, until ctx ends.
 func (r *Repairer) WatchLastCopies(ctx context.Context) {
 	defer r.lastCopies.forget()
-	backoff.Every(ctx, time.Second, func() { r.CountLastCopies(ctx) })
+	worker.Every(ctx, time.Second, func(ctx context.Context) error {
+		r.CountLastCopies(ctx)
+		return r.lastCopies.err
+	})
 }
 
 func (l *lastCopies) forget() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Cluster stores and removes API tokens through the Raft log, as the caller in the context.
@@ -114,9 +115,14 @@ func (s *Service) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ticker.C:
-			if s.deps.CheckClock == nil || s.deps.CheckClock() == nil {
+			var err error
+			if s.deps.CheckClock != nil {
+				err = s.deps.CheckClock()
+			}
+			if err == nil {
 				s.store.sweep()
 			}
+			worker.Report(ctx, err)
 		case <-ctx.Done():
 			close(s.stopping)
 			s.adding.Lock()

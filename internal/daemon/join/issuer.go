@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Issuer registers the credentials with which the cluster admits new peers.
@@ -111,8 +112,10 @@ func (i Issuer) KeepCredential(ctx context.Context, secret Secret) error {
 	for retry := backoff.New(minBackoff, maxBackoff); ; {
 		err := i.Cluster.CreateToken(ctx, api.TokenRequest{Hash: hash, ExpiresAt: never, Reusable: true})
 		if err == nil || api.CodeOf(err) == api.CodeConflict { // already registered
+			worker.Report(ctx, nil)
 			break
 		}
+		worker.Report(ctx, err)
 		if !retry.Wait(ctx) {
 			return nil
 		}

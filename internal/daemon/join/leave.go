@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -146,11 +147,15 @@ func (m *Membership) CancelDeparture(ctx context.Context, drainer Drainer) error
 	back := func() bool {
 		m.drainMu.Lock()
 		defer m.drainMu.Unlock()
-		if m.returning && (m.Outside() != nil || m.stay(ctx, drainer) != nil) {
-			return false
+		var err error
+		if outside := m.Outside(); m.returning && outside != nil {
+			err = outside
+		} else if m.returning {
+			err = m.stay(ctx, drainer)
 		}
-		m.returning = false
-		return true
+		worker.Report(ctx, err)
+		m.returning = err != nil
+		return err == nil
 	}
 	for retry := backoff.New(leavePoll, leaveRetry); !back() && retry.Wait(ctx); {
 		if m.dismissed.Load() {

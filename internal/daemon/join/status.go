@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Others holds the functions with which a peer asks the members whether it is still one of them.
@@ -35,6 +37,7 @@ func (m *Membership) WatchStatus(ctx context.Context, pinset Pinset, others Othe
 	for backoff.Sleep(ctx, statusInterval) {
 		if others.HasLeader() {
 			m.setOutside(nil)
+			worker.Report(ctx, nil)
 			every = statusInterval
 			continue
 		}
@@ -44,6 +47,9 @@ func (m *Membership) WatchStatus(ctx context.Context, pinset Pinset, others Othe
 		why, answered := m.queryStatus(ctx, pinset, others)
 		if answered {
 			m.setOutside(why)
+			worker.Report(ctx, nil)
+		} else {
+			worker.Report(ctx, errors.New("this peer has no leader, and no other peer has said whether it is still a member"))
 		}
 		if every = min(2*every, maxStatusInterval); why == nil {
 			every = statusInterval

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -70,8 +71,9 @@ func (s *Service) Run(ctx context.Context) error {
 	for len(s.deps.View()) == 0 && backoff.Sleep(ctx, firstViewPoll) {
 	}
 	s.inheritHistory(ctx)
-	backoff.Every(ctx, sampleInterval, func() {
+	worker.Every(ctx, sampleInterval, func(context.Context) error {
 		s.history.record(s.deps.Wall(), s.deps.Pinset.Stats().Pins, s.deps.View())
+		return nil
 	})
 	loops.Wait()
 	return nil

@@ -9,6 +9,8 @@ import (
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // warningInterval is the shortest time between two warnings about the collector.
@@ -20,6 +22,7 @@ type exporter struct {
 	otlp   sdktrace.SpanExporter
 	client *http.Client
 	logger *slog.Logger
+	report func(error) // receives the outcome of each export
 
 	// The SDK does not call ExportSpans concurrently.
 	warned  time.Time // time of the last warning
@@ -48,12 +51,13 @@ func newExporter(ctx context.Context, cfg Config, logger *slog.Logger) (*exporte
 	if err != nil {
 		return nil, fmt.Errorf("create the trace exporter: %w", err)
 	}
-	return &exporter{otlp: otlp, client: client, logger: logger}, nil
+	return &exporter{otlp: otlp, client: client, logger: logger, report: func(err error) { worker.Report(ctx, err) }}, nil
 }
 
 // ExportSpans implements sdktrace.SpanExporter. It always returns nil.
 func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
 	err := e.otlp.ExportSpans(ctx, spans)
+	e.report(err)
 	if err != nil {
 		e.dropped += len(spans)
 	}

@@ -2,10 +2,12 @@ package webhook
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -69,6 +71,7 @@ func (d *Dispatcher) propose(ctx context.Context, command state.WebhookProgressC
 		if err == nil {
 			return
 		}
+		worker.Report(ctx, fmt.Errorf("commit the progress of webhooks: %w", err))
 		level := slog.LevelWarn
 		if code := api.CodeOf(err); code == api.CodeNoLeader || code == api.CodeUnavailable || code == api.CodeUnknownOutcome {
 			level = slog.LevelDebug // leadership is ending

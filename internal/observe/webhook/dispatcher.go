@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -106,7 +107,9 @@ func (d *Dispatcher) Lead(ctx context.Context) {
 	t.workers.Go(func() { d.follow(ctx, position) })
 	for round := 0; ; round++ {
 		pause := commitInterval
-		if err := t.reconcile(ctx); err != nil {
+		err := t.reconcile(ctx)
+		worker.Report(ctx, err)
+		if err != nil {
 			d.deps.Logger.Error("cannot read the webhooks; will retry", "err", err)
 			pause = readRetry
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // pollInterval is the longest time between two checks of the membership.
@@ -68,11 +69,14 @@ func (u Updater) Run(ctx context.Context) error {
 		delete(nodes, u.Self)
 		if last == nil || !maps.EqualFunc(nodes, last, sameNode) {
 			u.SetPeers(nodes.list())
-			if err := nodes.save(u.Dir); err != nil {
+			if err = nodes.save(u.Dir); err != nil {
 				u.Logger.Warn("cannot save the IPFS nodes of the members", "err", err)
 			}
 			last = maps.Clone(nodes)
+		} else if err != nil {
+			err = nodes.save(u.Dir)
 		}
+		worker.Report(ctx, err)
 		select {
 		case <-changed:
 		case <-ticker.C:

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // AddressBook copies the members' addresses into the peerstore, so that Raft and RPC can dial by
@@ -142,6 +143,7 @@ func (b *AddressBook) Run(ctx context.Context) error {
 				}
 			})
 		}
+		worker.Report(ctx, nil)
 		if !backoff.Sleep(ctx, addressInterval) {
 			return nil
 		}

@@ -17,6 +17,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Prober detects members whose process has exited. Their machine refuses connections, unlike that
@@ -130,6 +131,7 @@ func (p *Prober) Run(ctx context.Context) error {
 				probes.Go(func() { p.probe(ctx, id, s, connected) })
 			}
 		}
+		worker.Report(ctx, nil)
 		if !all || p.rest == nil || !p.rest(ctx, watched) {
 			backoff.Sleep(ctx, probeInterval)
 		}

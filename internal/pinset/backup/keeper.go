@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Source is the pinset that is backed up.
@@ -91,11 +92,14 @@ func (k *Keeper) Run(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			err = k.Backup(ctx, k.Wall())
+			if err = k.Backup(ctx, k.Wall()); err == nil {
+				worker.Report(ctx, nil)
+			}
 		}
 		if err != nil && ctx.Err() == nil {
 			wait = min(k.config.Interval, retryAfter)
 			k.failed(err)
+			worker.Report(ctx, err)
 			k.logger.Error("pinset backup failed", "folder", k.config.Dir, "err", err, "next_try", wait)
 		}
 		k.setStarted(time.Time{})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // ErrDiverged means that this peer's pinset differs from the cluster's, and that the peer must
@@ -125,30 +126,33 @@ func (c *Checker) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer cancel()
-	background.Go(func() {
-		c.repeat(ctx, "cannot compute the pinset digest; divergence is not detected", c.deps.Replica.ComputeDigest)
-	})
 	offered := map[peer.ID]uint64{}
 	background.Go(func() {
-		c.repeat(ctx, "cannot take a snapshot for a resyncing peer", func(context.Context) error { return c.offerSnapshot(offered) })
+		worker.Run(ctx,
+			c.periodic("pinset-digest", "cannot compute the pinset digest; divergence is not detected", c.deps.Replica.ComputeDigest),
+			c.periodic("resync-snapshots", "cannot take a snapshot for a resyncing peer", func(context.Context) error { return c.offerSnapshot(offered) }),
+		)
 	})
 	for {
 		if err := c.Compare(ctx); err != nil && !errors.Is(err, ctx.Err()) {
 			return err
 		}
+		worker.Report(ctx, nil)
 		if !backoff.Sleep(ctx, compareInterval) {
 			return nil
 		}
 	}
 }
 
-// repeat calls step until ctx ends, and logs its errors with their consequence.
-func (c *Checker) repeat(ctx context.Context, consequence string, step func(context.Context) error) {
-	backoff.Every(ctx, compareInterval, func() {
+// periodic returns a worker that repeats step, and pauses after a failure because a step can be expensive.
+func (c *Checker) periodic(name, consequence string, step func(context.Context) error) worker.Worker {
+	return worker.Periodic(name, compareInterval, func(ctx context.Context) error {
 		if err := step(ctx); err != nil && ctx.Err() == nil {
+			worker.Report(ctx, err)
 			c.deps.Logger.Warn(consequence, "err", err, "next_try", retryInterval)
 			backoff.Sleep(ctx, retryInterval)
 		}
+		return nil
 	})
 }
 

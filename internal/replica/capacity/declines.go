@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -91,7 +92,7 @@ func (d *Declines) Run(ctx context.Context) error {
 		case info := <-d.queue:
 			_ = d.decline(ctx, info) // already logged
 		case <-ticker.C:
-			d.check(ctx)
+			worker.Report(ctx, d.check(ctx))
 		case <-ctx.Done():
 			return nil
 		}
@@ -100,17 +101,17 @@ func (d *Declines) Run(ctx context.Context) error {
 
 // check goes through the pins that do not fit on this peer: it may abandon a partly fetched one,
 // retries abandoned ones that fit now, and asks the leader again to reallocate the rest.
-func (d *Declines) check(ctx context.Context) {
+func (d *Declines) check(ctx context.Context) error {
 	free, err := d.deps.Free(ctx)
 	if err != nil {
-		return // a failing node has its own alert
+		return err // not logged: a failing node has its own alert
 	}
 	var partial, idle []api.PinInfo // partial: partly fetched and waiting for space; idle: abandoned, with no attempt scheduled
 	for info, err := range d.deps.Failed() {
 		switch {
 		case err != nil:
 			d.logger.Warn("cannot list the pins that do not fit on this peer", "err", err)
-			return
+			return err
 		case !cannotHold(info.PinInfoShort):
 		case info.NextAttempt == nil:
 			idle = append(idle, info)
@@ -130,6 +131,7 @@ func (d *Declines) check(ctx context.Context) {
 		_ = d.declineAbandoned(ctx, *given)
 	}
 	d.resend(ctx, idle)
+	return err
 }
 
 // resend asks the leader again to reallocate the abandoned pins, a limited number per check so as
@@ -189,6 +191,7 @@ func (d *Declines) decline(ctx context.Context, info api.PinInfo) error {
 	defer cancel()
 	err := d.deps.Decline(bounded, api.DeclineRequest{Cid: info.Cid, Peer: d.deps.Self, Reason: info.Error, Bytes: info.Bytes})
 	if err != nil && !noPeerFits(err) { // if no peer has space, the pin's status shows that instead
+		worker.Report(ctx, fmt.Errorf("decline %s: %w", info.Cid, err))
 		d.logger.Warn("cannot reallocate a pin that does not fit on this peer", "cid", info.Cid, "err", err)
 	}
 	return err

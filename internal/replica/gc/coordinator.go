@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -61,9 +62,9 @@ func (c *Coordinator) Init(deps CoordinatorDeps) {
 // Run keeps track of which unpinned content incomplete pins may still need, until ctx is done.
 func (c *Coordinator) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
-	running.Go(func() error { return c.guard.Run(ctx) })
+	running.Go(func() error { return worker.Essential("gc-guard", c.guard.Run).Run(ctx) })
 	if c.unpins != nil {
-		running.Go(func() error { return c.unpins.Run(ctx) })
+		running.Go(func() error { return worker.Essential("unpin-guard", c.unpins.Run).Run(ctx) })
 	}
 	return running.Wait()
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
@@ -116,13 +116,12 @@ func InitReserve(r *reserve.Reserve, dir string, logger *slog.Logger) {
 
 // Run checks the disks until ctx is done.
 func (m *Monitor) Run(ctx context.Context) error {
-	for {
+	worker.Every(ctx, checkInterval, func(ctx context.Context) error {
 		found := m.check(ctx)
 		m.alerts.Store(&found)
-		if !backoff.Sleep(ctx, checkInterval) {
-			return nil
-		}
-	}
+		return nil // what it finds are alerts
+	})
+	return nil
 }
 
 // Conditions returns the alerts from the last check.

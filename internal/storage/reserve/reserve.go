@@ -16,7 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -63,6 +63,7 @@ type Reserve struct {
 	unsupported bool          // the file system cannot preallocate
 	createdSize uint64        // size that this process allocated, or 0
 	retryAt     time.Time     // earliest time to create the file
+	resizeErr   error         // of the last attempt
 	delay       time.Duration // current backoff delay, doubled after each failure
 }
 
@@ -125,27 +126,23 @@ func InMemory(dir string) bool {
 // Run calls Check every second until ctx is done. It leaves the file in place, because the disk may
 // be full at the next start.
 func (r *Reserve) Run(ctx context.Context) error {
-	for {
-		r.Check()
-		if !backoff.Sleep(ctx, interval) {
-			return nil
-		}
-	}
+	worker.Every(ctx, interval, func(context.Context) error { return r.Check() })
+	return nil
 }
 
 // Check creates the reserve if there is space for it, or releases it if the disk is full. Call it
 // at startup before anything is written.
-func (r *Reserve) Check() {
+func (r *Reserve) Check() error {
 	if r == nil {
-		return
+		return nil
 	}
 	free, total, err := r.diskSpace(filepath.Dir(r.path))
 	if err != nil {
-		return // other users of the disk report this error
+		return err // other users of the disk log this error
 	}
 	if free < lowSpace {
 		r.Release()
-		return
+		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,26 +153,27 @@ func (r *Reserve) Check() {
 	if has > size+size/8 { // the setting was lowered; the file system's rounding could not explain this much excess
 		if err := Drop(r.path); err != nil {
 			r.logger.Warn("cannot shrink the disk reserve", "err", err)
-			return
+			return err
 		}
 		free, has, margin = free+has, 0, lowSpace // the freed space was already reserved, so recreate the file without the usual margin
 	}
 	if has < size && !r.unsupported {
 		if free < size-has+margin || time.Now().Before(r.retryAt) || !r.resizeLocked(size, has) {
-			return
+			return r.resizeErr
 		}
 	}
 	if r.full && free >= createMargin(total) {
 		r.full = false
 		r.logger.Info("the disk has free space again; the disk reserve is restored", "size", humanize.IBytes(allocated(r.path)))
 	}
+	return nil
 }
 
 // resizeLocked recreates the file with the given size and reports whether that worked. If not, it
 // tries to restore the previous size. r.mu must be held.
 func (r *Reserve) resizeLocked(size, had uint64) bool {
 	err := r.allocateLocked(size)
-	if err == nil {
+	if r.resizeErr = err; err == nil {
 		r.createdSize = size
 		return true
 	}

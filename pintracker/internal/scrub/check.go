@@ -2,6 +2,7 @@ package scrub
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // check verifies that a pinned CID is complete, and marks it lost if not. The first from blocks
@@ -91,6 +93,7 @@ func (s *Scrubber) checkWithRetry(ctx context.Context, key string, from uint64, 
 			from += uint64(blocks)
 			return pace(ctx, blocks, bytes)
 		})
+		worker.Report(ctx, cmp.Or(nodeErr, err))
 		if nodeErr == nil || ctx.Err() != nil {
 			s.failing.Store(0)
 			return lost, err
