@@ -79,7 +79,7 @@ func (d *Daemon) Log() *consensus.Log { return d.log }
 
 // REST returns the REST API without authentication. It refuses API tokens, whose holders must not
 // get full access. It is valid once Ready is closed.
-func (d *Daemon) REST() http.Handler { return httpserver.RefuseAPITokens(d.rest) }
+func (d *Daemon) REST() http.Handler { return httpserver.Embedded(d.rest) }
 
 // Listening returns the listen addresses by setting name. It is valid once Ready is closed.
 func (d *Daemon) Listening() map[string][]string {

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Path is the prefix of all the dashboard's URLs.
@@ -24,7 +25,7 @@ type Sessions interface {
 	// Login checks a user's password, or an API token if user is empty, and starts a session.
 	Login(w http.ResponseWriter, r *http.Request, user, secret string) *api.Error
 	Logout(w http.ResponseWriter, r *http.Request)
-	// Admit calls next with the caller in the request's context (api.CallerOf), or else deny.
+	// Admit calls next with the caller in the request's context (caller.Of), or else deny.
 	Admit(w http.ResponseWriter, r *http.Request, next http.Handler, deny func(http.ResponseWriter, *api.Error))
 }
 
@@ -140,8 +141,8 @@ func (d *dashboard) public(pattern string, serve handler) {
 func (d *dashboard) protected(pattern string, serve handler) {
 	admitted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := d.newRequest(w, r)
-		v.r = r.WithContext(withAdmission(r.Context(), admission{r.RemoteAddr, &v.warnings}))
-		v.admitted, v.caller = true, api.CallerOf(r.Context())
+		v.r = r.WithContext(withBrowser(r.Context(), browserRequest{r.RemoteAddr, &v.warnings}))
+		v.admitted, v.caller = true, caller.Of(r.Context())
 		v.run(serve)
 	})
 	d.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {

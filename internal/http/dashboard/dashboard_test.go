@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -84,8 +86,24 @@ func TestNothingIsServedWithoutAdmission(t *testing.T) {
 			}
 		}
 	}
-	if _, err := (transport{}).RoundTrip(httptest.NewRequest("GET", "/peers", nil)); err == nil || len(f.calls) > 0 {
-		t.Errorf("a request without a caller returns %v; the API got %q", err, f.calls)
+	if len(f.calls) > 0 {
+		t.Errorf("the API got %q", f.calls)
+	}
+}
+
+func TestAPIRefusesACallWithoutCaller(t *testing.T) {
+	server, err := httpserver.Open(httpserver.API{Deny: httpserver.DenyREST}, httpserver.Shared{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server.SetHandler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the handler was called") }))
+	response, err := transport{handler: server}.RoundTrip(httptest.NewRequest("GET", "/peers", nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusUnauthorized {
+		t.Errorf("status %d", response.StatusCode)
 	}
 }
 

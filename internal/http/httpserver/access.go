@@ -10,13 +10,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // checkAccess is middleware that checks the Host, the Origin and the credentials of a
 // request before anything else is parsed. It also serves POST /token.
 func (a API) checkAccess(authenticator *auth.Authenticator, next http.Handler) http.Handler {
 	if a.Anonymous {
-		return next
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			next.ServeHTTP(w, r.WithContext(api.WithCaller(r.Context(), auth.Unauthenticated(r))))
+		})
 	}
 	g := &guard{api: a, auth: authenticator, next: next}
 	if a.Pages != nil {
@@ -190,14 +193,15 @@ func (g gate) CheckNamespace(ctx context.Context, name string) error {
 
 func (g gate) Identified(caller api.Caller) { g.entry.identify(caller) }
 
-// RefuseAPITokens is middleware for a REST handler that checks no credentials. Without it, a request
-// with an API token would get full access.
-func RefuseAPITokens(next http.Handler) http.Handler {
+// Embedded is middleware for the REST handler of a program that embeds a peer. It checks no
+// credentials: a request acts as the peer itself unless the program has set a caller. It refuses API
+// tokens, whose holders must not get full access.
+func Embedded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if auth.MentionsAPIToken(r) {
 			DenyREST(w, api.Errorf(api.CodeUnauthorized, "the embedded handler does not check API tokens; use an address of restapi.listen"))
 			return
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, r.WithContext(caller.OrSelf(r.Context())))
 	})
 }

@@ -425,8 +425,8 @@ func TestAccessLog(t *testing.T) {
 	}
 }
 
-func TestRefuseAPITokens(t *testing.T) {
-	handler := RefuseAPITokens(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+func TestEmbeddedRefusesAPITokens(t *testing.T) {
+	handler := Embedded(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	_, secret, _ := auth.NewToken()
 	for credential, want := range map[string]int{secret: http.StatusUnauthorized, "the program's own": http.StatusOK} {
 		if got := serveOne(handler, bearerRequest("GET", "/", credential)).Code; got != want {

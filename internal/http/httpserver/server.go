@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
@@ -170,6 +171,11 @@ func (s *Server) listen() error {
 
 // ServeHTTP serves a request that has passed the middleware or comes from this process.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// The handlers are also libraries, and as such would give a missing caller every right.
+	if _, err := caller.Require(r.Context()); err != nil {
+		s.api.Deny(w, api.AsError(err))
+		return
+	}
 	unavailable, handler := s.shared.Unavailable(), s.handler.Load()
 	switch {
 	case handler != nil && (unavailable == nil || s.api.AlwaysServe != nil && s.api.AlwaysServe(r)):
@@ -293,6 +299,7 @@ func ServeAdmin(ctx context.Context, l net.Listener, handler http.Handler) error
 	timeouts := Timeouts{}.orDefaults()
 	ll := newLimitListener(l, Limits{Connections: adminConnections, PerAddress: adminConnections}, timeouts.Idle, func(net.Conn) {})
 	server := &http.Server{Handler: timeouts.wrap(nil, handler), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout,
+		BaseContext: func(net.Listener) context.Context { return caller.Self(context.Background()) }, // only the peer's owner can connect
 		ConnContext: withConn, ConnState: trackState, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()

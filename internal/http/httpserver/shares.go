@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
@@ -47,8 +48,8 @@ func (s *Server) limitShares(next http.Handler) http.Handler {
 
 // admit takes what a request needs to start.
 func (s *Server) admit(ctx context.Context, request *share.Request, r *http.Request) error {
-	if caller := api.CallerOf(ctx); !s.api.Anonymous && !auth.IsUnauthenticated(caller) {
-		if err := request.Identify(caller.In()); err != nil {
+	if by := caller.Of(ctx); !auth.IsUnauthenticated(by) {
+		if err := request.Identify(by.In()); err != nil {
 			return err
 		}
 	}
