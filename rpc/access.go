@@ -91,6 +91,7 @@ var accessRules = map[string]rule{
 	"Relay.Uploads":             {roles: members, doc: "lists the resumable uploads that the peer stores"},
 	"Relay.History":             {roles: members, doc: "returns the samples for the charts of the overview"},
 	"Relay.Logout":              {roles: members, doc: "ends a session of the dashboard"},
+	"Workers.List":              {roles: members, doc: "lists the peer's background workers"},
 	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},
 	"Node.DrainWarnings":        {roles: members, doc: "lists what a drain would leave behind on the peer's IPFS node"},

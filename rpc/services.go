@@ -118,6 +118,8 @@ type Services struct {
 	Follows Follows // may be nil
 	Reads   Reads   // may be nil
 	Relay   Relay   // may be nil
+	// Workers lists this peer's background workers. It may be nil.
+	Workers func() api.PeerWorkers
 }
 
 // Reply carries a result or a coded error.

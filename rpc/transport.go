@@ -134,6 +134,7 @@ func (s Services) objects() map[string]any {
 		serviceNode:    &nodeService{handler: s.Node},
 		serviceTracing: &tracingService{handler: s.Tracing},
 		serviceFollows: &followsService{handler: s.Follows},
+		serviceWorkers: &workersService{list: s.Workers},
 		serviceRelay:   &relayService{handler: s.Relay},
 		serviceReads:   &readsService{handler: s.Reads},
 	}

@@ -59,6 +59,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Node:       nodeMetrics(d.node),
 		Repair:     &telemetry.Repair{LostPeers: repairs.LostPeers, LostReplicas: repairs.LostReplicas, Moved: repairs.Moved, Failed: repairs.Failed},
 		Drain:      &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
+		Workers:    d.workers.List(),
 		Moves:      moveMetrics(d.cluster),
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 	}

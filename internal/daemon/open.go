@@ -352,6 +352,7 @@ func (d *Daemon) openCluster() (err error) {
 		Follows: d.followLeader,
 		Reads:   reads,
 		Relay:   relayHandler{d},
+		Workers: d.localWorkers,
 	}, d.roleOf)
 	return err
 }

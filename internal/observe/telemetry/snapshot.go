@@ -20,6 +20,7 @@ type Snapshot struct {
 	Drain      *Drain
 	Moves      *Moves
 	Webhooks   *Webhooks
+	Workers    []api.Worker
 	Alerts     []string // names; duplicates are ignored
 
 	// TenantAlerts is like Alerts, for those that only tenants cause.

@@ -118,7 +118,7 @@ func Every(ctx context.Context, interval time.Duration, round func(context.Conte
 // does nothing outside a worker, or once ctx is cancelled: an interrupted round has no outcome.
 func Report(ctx context.Context, err error) {
 	if s := scopeOf(ctx); s.entry != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		s.entry.record(s.registry.wall(), err)
+		s.entry.record(s.registry.wall().UTC(), err)
 	}
 }
 

@@ -1,0 +1,25 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Workers returns the background workers of a peer. A peer of an earlier version returns CodeUnsupported.
+func (c *Client) Workers(ctx context.Context, to peer.ID) (api.PeerWorkers, error) {
+	return call[Nothing, api.PeerWorkers](ctx, c, to, serviceWorkers, "List", Nothing{})
+}
+
+const serviceWorkers = "Workers"
+
+type workersService struct{ list func() api.PeerWorkers }
+
+func (s *workersService) List(_ context.Context, _ Nothing, out *Reply[api.PeerWorkers]) error {
+	if s.list == nil {
+		return out.set(api.PeerWorkers{}, api.Errorf(api.CodeUnsupported, "this peer does not list its workers"))
+	}
+	return out.set(s.list(), nil)
+}
