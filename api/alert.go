@@ -1,10 +1,11 @@
 package api
 
 import (
-	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 )
 
 // Alert is a problem that needs an operator's attention. It disappears when its cause does. The
@@ -26,7 +27,24 @@ type Alert struct {
 	Subject  string     `json:"subject,omitempty"`   // CID or file concerned, if a peer can have several alerts of this kind
 	// Tenant marks an alert that only namespaces other than the default one cause. The cluster stays healthy.
 	Tenant bool `json:"tenant,omitempty"`
+
+	Cause  AlertCause `json:"cause,omitempty"`  // which of several causes applies, in the alerts ping and ipfs
+	Count  uint64     `json:"count,omitempty"`  // how many pins, blocks or other things are affected, if they are counted
+	Cids   CidList    `json:"cids,omitempty"`   // the CIDs concerned, or the first few
+	Detail string     `json:"detail,omitempty"` // the message without the remedy
+	Remedy string     `json:"remedy,omitempty"` // what the operator should do
 }
+
+// AlertCause tells apart the causes of one kind of alert. That of a ping alert is an Absence. Values may be
+// added but never renamed.
+type AlertCause string
+
+// Causes of the ipfs alert.
+const (
+	CauseNodeNotOpen     AlertCause = "not_open"    // the node is starting or stopping
+	CauseNodeUnreachable AlertCause = "unreachable" // an external node does not respond
+	CauseNodeFailed      AlertCause = "failed"      // any other failure
+)
 
 // AlertRecord is an active or past alert in a peer's alert history.
 type AlertRecord struct {
@@ -36,10 +54,7 @@ type AlertRecord struct {
 
 // RaisedByLeader reports whether the named alert concerns the cluster rather than one peer, and so
 // is raised by the current leader.
-func RaisedByLeader(name string) bool {
-	return slices.Contains([]string{AlertExpiryWaits, AlertReplicas, AlertPlacement, AlertLastCopy, AlertStuck, AlertElections, AlertUnpins, AlertFollow,
-		AlertMaintenance}, name)
-}
+func RaisedByLeader(name string) bool { return catalog.Of(name).Leader }
 
 // Condition is a current problem that a peer has detected locally. A PeerReport lists only the
 // conditions that hold when it is sent.
@@ -50,8 +65,13 @@ type Condition struct {
 	// Since is when the condition began. The component that reports a condition may leave it zero; the
 	// cluster then fills it in.
 	Since time.Time
-	// Tenant is as in Alert.
-	Tenant bool `json:",omitempty"`
+	// The remaining fields are as in Alert. Older versions neither set nor relay those after Tenant.
+	Tenant bool       `json:",omitempty"`
+	Cause  AlertCause `json:",omitempty"`
+	Count  uint64     `json:",omitempty"`
+	Cids   CidList    `json:",omitempty"`
+	Detail string     `json:",omitempty"`
+	Remedy string     `json:",omitempty"`
 }
 
 // SubjectTenants is the subject of the alerts stuck and follow if they are about tenants; see Alert.Tenant.

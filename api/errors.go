@@ -99,6 +99,8 @@ type Error struct {
 	// Reason is why a pin failed, if that is more specific than Code. It is not sent with the error;
 	// pin statuses report it.
 	Reason PinReason `json:"-"`
+	// Limit is the size limit that a pin exceeded, if any. Like Reason, it is not sent with the error.
+	Limit SizeLimit `json:"-"`
 	// Confirm is the token with which to retry a request that failed with CodeUnconfirmed.
 	Confirm string `json:"confirm,omitempty"`
 }
@@ -112,6 +114,12 @@ func Errorf(code Code, format string, args ...any) *Error {
 // Because sets e.Reason and returns e.
 func (e *Error) Because(reason PinReason) *Error {
 	e.Reason = reason
+	return e
+}
+
+// Exceeding sets e.Limit and returns e.
+func (e *Error) Exceeding(limit SizeLimit) *Error {
+	e.Limit = limit
 	return e
 }
 
@@ -146,6 +154,10 @@ var (
 // ErrNodeAway is wrapped by errors that occur because a peer's external IPFS node is not
 // responding, or lost its repository while running. None of the node's content is available.
 var ErrNodeAway = errors.New("cannot be used")
+
+// ErrNodeNotOpen is wrapped by the errors of an IPFS node that is starting or stopping. Leaders of older
+// versions recognize it by its text.
+var ErrNodeNotOpen = errors.New("the IPFS node is not open")
 
 // CodeOf returns the code of the first Error in err's chain. Without one, it returns
 // CodeUnavailable for a context error, "" for nil, and CodeInternal otherwise.

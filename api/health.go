@@ -1,9 +1,10 @@
 package api
 
 import (
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 )
 
 // Readiness reports whether a peer can accept writes. A peer that is not ready may still serve reads.
@@ -21,6 +22,12 @@ type Reason struct {
 	Message string    `json:"message"` // description of the problem and how to fix it
 	Since   time.Time `json:"since,omitzero"`
 	Tenant  bool      `json:"-"` // as in Condition, so that the types convert
+
+	Cause  AlertCause `json:"cause,omitempty"`  // which of several causes applies, in the alerts ping and ipfs
+	Count  uint64     `json:"count,omitempty"`  // how many pins, blocks or other things are affected, if they are counted
+	Cids   CidList    `json:"cids,omitempty"`   // the CIDs concerned, or the first few
+	Detail string     `json:"detail,omitempty"` // the message without the remedy
+	Remedy string     `json:"remedy,omitempty"` // what the operator should do
 }
 
 // NotReady returns the readiness of a peer whose writes are blocked by the given conditions. With
@@ -47,9 +54,7 @@ func (r Readiness) Err() error {
 }
 
 // StopsWrites reports whether the named alert prevents a peer from accepting writes.
-func StopsWrites(alert string) bool {
-	return slices.Contains([]string{AlertStarting, AlertNoLeader, AlertNotMember, AlertIPFS, AlertFolder}, alert)
-}
+func StopsWrites(alert string) bool { return catalog.Of(alert).StopsWrites }
 
 // Absence is the evidence that a peer is down.
 type Absence string
@@ -63,11 +68,19 @@ const (
 
 // Text returns a human-readable description that includes the fix.
 func (a Absence) Text() string {
+	if a == AbsenceRefused || a == AbsenceStopped {
+		return a.Detail() + "; start it"
+	}
+	return a.Detail() + "; start it or check its network"
+}
+
+// Detail is Text without the fix.
+func (a Absence) Detail() string {
 	switch a {
 	case AbsenceRefused:
-		return "its process is not running (connection refused); start it"
+		return "its process is not running (connection refused)"
 	case AbsenceStopped:
-		return "it was stopped and has not restarted; start it"
+		return "it was stopped and has not restarted"
 	}
-	return "it is not reporting to the leader; start it or check its network"
+	return "it is not reporting to the leader"
 }

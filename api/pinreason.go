@@ -25,6 +25,15 @@ const (
 	ReasonInternal    PinReason = "internal"     // any other failure; see the error message
 )
 
+// SizeLimit says which limit a pin with ReasonTooLarge exceeds.
+type SizeLimit uint8
+
+// Size limits. The values are stored and sent to other peers; 0 means none or unknown.
+const (
+	LimitOfPin  SizeLimit = 1 // the pin's max-size
+	LimitOfPeer SizeLimit = 2 // the peer's size limit per pin
+)
+
 // PinReasons returns all pin failure reasons.
 func PinReasons() []PinReason {
 	return []PinReason{ReasonNoProviders, ReasonNoProgress, ReasonIncomplete, ReasonBadBlock, ReasonUndecodable, ReasonTooLarge,

@@ -49,6 +49,9 @@ type RepairSource struct {
 	// SecondsLeft is the estimated time remaining at the current rate; nil if nothing is left or
 	// nothing is moving.
 	SecondsLeft *float64 `json:"seconds_left,omitempty"`
+	// BelowMinimum is the number of pins below their minimum that no peer can take. If there are any, the
+	// first entry of Blocked is about them.
+	BelowMinimum uint64 `json:"below_minimum,omitempty"`
 	// Blocked explains why pins are waiting other than for the rate limit, and how to fix it.
 	Blocked []string `json:"blocked,omitempty"`
 }

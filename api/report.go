@@ -31,6 +31,8 @@ type PeerReport struct {
 	Wall          time.Time // the peer's wall clock; zero from older versions
 	// ClockAgreed reports that Wall is close to the time on which the peers last agreed.
 	ClockAgreed bool `json:",omitempty" codec:",omitempty"`
+	// NodeCause classifies NodeError. It is empty from older versions.
+	NodeCause AlertCause `json:",omitempty"`
 	// Backup is the state of the peer's scheduled backups, or nil if they are disabled.
 	Backup *BackupReport
 	// Conditions lists the peer's other current problems.

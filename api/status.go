@@ -162,6 +162,8 @@ type PinInfoShort struct {
 	CompletedFor []string `json:"-" codec:",omitempty"`
 	// Recounting reports that Bytes is from an earlier release and may be too high. The peer is measuring it again.
 	Recounting bool `json:"-" codec:",omitempty"`
+	// Limit is the limit that was exceeded, if Reason is ReasonTooLarge. It is 0 from older versions.
+	Limit SizeLimit `json:"-" codec:",omitempty"`
 }
 
 // Trusted returns the status as repair sees it: a replica that failed a storage proof counts as

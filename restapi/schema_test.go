@@ -97,6 +97,9 @@ func (s *shapes) fields(typ reflect.Type) []field {
 		case name == "-" || name == "":
 			continue
 		}
+		if f.Type == reflect.TypeFor[api.CidList]() {
+			f.Type = reflect.TypeFor[[]api.Cid]()
+		}
 		optional := strings.HasPrefix(options, "omit")
 		out = append(out, field{name: name, means: s.comment(typ.Name(), f.Name), typ: f.Type, optional: optional,
 			null: slices.Contains(nullable, typ.Name()+"."+f.Name) || f.Type.Kind() == reflect.Pointer && !optional})
