@@ -110,4 +110,4 @@ lint: ## go vet, staticcheck and the project's own rules
 	go test -count 1 ./internal/testing/lint
 
 references: ## regenerate the reference pages from the code
-	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./cluster-ctl ./cluster-service ./config ./restapi/... ./rpc ./state ./internal/observe/telemetry
+	UPDATE_REFERENCES=1 go test -count 1 -run '^TestPage' ./cluster-ctl ./cluster-service ./config ./restapi/... ./rpc ./state ./internal/observe/telemetry ./internal/observe/alerts/catalog

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // Reason explains why one peer was or was not chosen.
@@ -187,7 +188,7 @@ func (s *placement) notEnoughPeersError() error {
 		text += fmt.Sprintf("; its size is %s; the emptiest other peer has %s free", s.Size(), humanize.IBytes(free))
 	}
 	return api.Errorf(api.CodeNotEnoughPeers,
-		"%s. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", text)
+		"%w. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)", alerts.Cause{Detail: text})
 }
 
 func joinLimited(texts []string, separator string) string {

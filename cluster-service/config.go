@@ -71,8 +71,10 @@ func (p program) settingsToShow(c *cli.Context) (admin.Settings, error) {
 		return admin.Settings{}, err
 	}
 	warnings, err := p.checkVariables()
-	if err != nil {
-		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		for _, problem := range joined.Unwrap() {
+			warnings = append(warnings, problem.Error())
+		}
 	}
 	return admin.Settings{Lines: settings.Lines(), Warnings: append(warnings, settings.Warnings()...)}, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/ipfs/go-cid"
@@ -94,10 +93,7 @@ func (p *proxy) repoGC(ctx context.Context, c *call, a *response) error {
 	var failed []error
 	stream, silent, quiet := c.flag("stream-errors", false), c.flag("silent", false), c.flag("quiet", false)
 	report := func(peer, text string) error {
-		if !strings.HasPrefix(text, "peer "+peer) {
-			text = "peer " + peer + ": " + text
-		}
-		err := errors.New(text)
+		err := errors.New("peer " + peer + ": " + text)
 		failed = append(failed, err)
 		if !stream {
 			return nil

@@ -267,7 +267,7 @@ func (f *fetch) requestQuota() (int, error) {
 		if f.sizeLimit == f.maxSize {
 			return 0, f.errMaxSize()
 		}
-		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.sizeLimit))
+		return 0, api.Errorf(api.CodeTooLarge, "pin exceeds this peer's size limit of %s (pins.max_size)", api.Bytes(f.sizeLimit)).Exceeding(api.LimitOfPeer)
 	}
 	return max(int(min((f.sizeLimit-size)/usualBlockSize, fetchWindow))+1-len(f.pending), 0), nil
 }
@@ -282,7 +282,7 @@ func (f *fetch) checkMaxSize() error {
 }
 
 func (f *fetch) errMaxSize() error {
-	return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", api.Bytes(f.maxSize))
+	return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", api.Bytes(f.maxSize)).Exceeding(api.LimitOfPin)
 }
 
 // request requests as many missing blocks as the rate and size limits allow. A block that is

@@ -28,7 +28,7 @@ type fetchRoots struct {
 // blocks of the RPC commands block/put, dag/put and dag/import.
 func (n *Node) Lease(context.Context) (release func(), err error) {
 	if n.ops.current() == nil {
-		return nil, api.Errorf(api.CodeUnavailable, "start an add: the IPFS node is not open")
+		return nil, api.Errorf(api.CodeUnavailable, "start an add: %w", api.ErrNodeNotOpen)
 	}
 	return n.recentWrites.Begin(), nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -55,11 +56,12 @@ func (c *gcScheduler) conditions() []api.Condition {
 	defer c.mu.Unlock()
 	switch {
 	case c.tableErr != nil:
-		return []api.Condition{{Name: api.AlertGC, Message: fmt.Sprintf(
-			"a table in this peer's block database is unreadable (%v), so garbage collection fails and the disk will fill up: "+
-				"check the disk, then drain the peer and rebuild the database (see docs/operations/recovery.md)", c.tableErr)}}
+		return alerts.Raise(api.Condition{Name: api.AlertGC, Detail: fmt.Sprintf(
+			"a table in this peer's block database is unreadable (%v), so garbage collection fails and the disk will fill up", c.tableErr),
+			Remedy: "Check the disk, then drain the peer and rebuild the database (see docs/operations/recovery.md)."})
 	case c.lastErr != nil:
-		return []api.Condition{{Name: api.AlertGC, Message: "garbage collection failed, so disk space is not reclaimed: " + c.lastErr.Error()}}
+		return alerts.Raise(api.Condition{Name: api.AlertGC, Cids: api.NewCidList(alerts.CauseOf(c.lastErr).Cid),
+			Detail: "garbage collection failed, so disk space is not reclaimed: " + c.lastErr.Error()})
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
@@ -181,7 +182,7 @@ func (m *missingRoot) await(ctx context.Context) error {
 
 func (m *missingRoot) conditions() []api.Condition {
 	if err := m.err(); err != nil {
-		return []api.Condition{{Name: api.AlertDamage, Subject: "mfs", Message: err.Error()}}
+		return alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: "mfs", Cids: api.NewCidList(api.NewCid(m.cid)), Message: err.Error()})
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (t *opTracker) begin(parent context.Context, what string) (*openNode, conte
 	defer t.mu.Unlock()
 	o := t.open
 	if o == nil {
-		return nil, nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", what)
+		return nil, nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, api.ErrNodeNotOpen)
 	}
 	id := t.next
 	t.next++

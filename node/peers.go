@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
@@ -325,8 +326,7 @@ func (l *offlineDetector) conditions(connected []peer.ID, members map[peer.ID]pe
 	if time.Since(l.since) < offlineAfter {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertNoPublicPeers,
-		Message: "this peer is public, but its IPFS node has no connection outside the cluster: " +
-			"the public network cannot find its content, and it cannot fetch from there. Allow outgoing connections and DNS, " +
-			"set ipfs.bootstrap or ipfs.peering to nodes that are running, or set ipfs.public to false"}}
+	return alerts.Raise(api.Condition{Name: api.AlertNoPublicPeers,
+		Detail: "this peer is public, but its IPFS node has no connection outside the cluster: " +
+			"the public network cannot find its content, and it cannot fetch from there"})
 }

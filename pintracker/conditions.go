@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -24,26 +25,27 @@ func (t *Tracker) Conditions() []api.Condition {
 	var out []api.Condition
 	add := func(alert string, kind int, filter api.TrackerStatus, state string) {
 		if count := n[kind]; count > 0 {
-			message := fmt.Sprintf("%d %s %s", count, english.PluralWord(int(count), "pin is", "pins are"), state) + t.examples(filter, kind)
-			out = append(out, api.Condition{Name: alert, Message: message})
+			cids, examples := t.examples(filter, kind)
+			detail := fmt.Sprintf("%d %s %s", count, english.PluralWord(int(count), "pin is", "pins are"), state) + examples
+			out = append(out, alerts.Raise(api.Condition{Name: alert, Count: uint64(count), Cids: cids, Detail: detail})...)
 		}
 	}
 	add(api.AlertPinsLost, record.KindLost, unfinished,
 		"incomplete on this peer; the missing blocks are being fetched from other replicas")
 	add(api.AlertPinsUnmended, record.KindUnrepaired, unfinished,
-		"incomplete on this peer, and no other peer has supplied the missing blocks yet: "+
-			"bring back a peer that has them, add the content again, or unpin it")
+		"incomplete on this peer, and no other peer has supplied the missing blocks yet")
 	add(api.AlertPinsUnusable, record.KindUnusable, api.StatusPinError,
-		"for content that cannot be pinned, so retries cannot succeed: unpin it, or pin single blocks with mode direct")
+		"for content that cannot be pinned, so retries cannot succeed")
 	return append(out, t.reconciler.repairs.conditions()...)
 }
 
 // examples lists pins of the given kind from the first page of records that match filter.
-func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
+func (t *Tracker) examples(filter api.TrackerStatus, kind int) (api.CidList, string) {
 	page, err := t.reconciler.store.Page(filter, "", store.PageSize)
 	if err != nil {
-		return "" // Run reports store errors
+		return "", "" // Run reports store errors
 	}
+	var cids []api.Cid
 	var out []string
 	for _, e := range page {
 		c, err := keyToCID(e.Cid)
@@ -53,12 +55,13 @@ func (t *Tracker) examples(filter api.TrackerStatus, kind int) string {
 		if len(out) == maxExamples {
 			break
 		}
+		cids = append(cids, api.NewCid(c))
 		out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.ErrorMessage()))
 	}
 	if len(out) == 0 {
-		return ""
+		return "", ""
 	}
-	return ". Examples: " + strings.Join(out, ", ")
+	return api.NewCidList(cids...), ". Examples: " + strings.Join(out, ", ")
 }
 
 // repairAge is how long an alert is still shown for a repaired pin. A repair can finish before the
@@ -89,7 +92,7 @@ func (r *recentRepairs) conditions() []api.Condition {
 	if err != nil || time.Since(r.at) >= repairAge {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertPinsLost, Subject: "repaired", Message: fmt.Sprintf(
-		"%s on this peer %s found incomplete and repaired from other replicas, most recently %s; check the disk if this happens again",
-		english.Plural(r.count, "pin", ""), english.PluralWord(r.count, "was", "were"), last)}}
+	return alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "repaired", Count: uint64(r.count), Cids: api.NewCidList(api.NewCid(last)),
+		Detail: fmt.Sprintf("%s on this peer %s found incomplete and repaired from other replicas, most recently %s",
+			english.Plural(r.count, "pin", ""), english.PluralWord(r.count, "was", "were"), last)})
 }

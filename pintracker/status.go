@@ -191,7 +191,10 @@ func (r *reconciler) addProgress(key string, rec *record.Record) {
 		rec.Reason = api.ReasonNoProviders // provisional; the attempt continues
 	}
 	if o.fetch != nil && o.fetch.inStage(stageWaiting) {
-		rec.ErrText = strings.TrimPrefix(rec.ErrText+"; waiting for other pins to be fetched (pins.concurrent)", "; ")
+		if rec.ErrText != "" {
+			rec.ErrText += "; "
+		}
+		rec.ErrText += "waiting for other pins to be fetched (pins.concurrent)"
 	}
 }
 

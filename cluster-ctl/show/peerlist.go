@@ -51,9 +51,7 @@ func PeerTable(s *Screen, ids []api.ID, wide bool) error {
 			id.Term = 0 // the leader's term is not unusual
 		}
 		lines = append(lines, joinSet(", ", details...))
-		for _, note := range peerNoteList(id) {
-			lines = append(lines, strings.Replace(note, "reach 1 other peers", "reach 1 other peer", 1))
-		}
+		lines = append(lines, peerNoteList(id, "peer")...)
 		return append(lines, labelled("in maintenance until ", optionalTime(id.MaintenanceUntil)))
 	}
 	return List(s, Values(ids...), Listing[api.ID]{Columns: columns, Notes: notes, Fields: peerFields()})

@@ -103,9 +103,11 @@ func shortDuration(seconds float64) string {
 }
 
 // peerNotes describes anything unusual about a peer.
-func peerNotes(id api.ID) string { return strings.Join(peerNoteList(id), "; ") }
+func peerNotes(id api.ID) string { return strings.Join(peerNoteList(id, "peers"), "; ") }
 
-func peerNoteList(id api.ID) []string {
+// peerNoteList returns the notes one by one. onePeer is the noun after the number 1: piped output has a
+// fixed layout, and always says "peers".
+func peerNoteList(id api.ID, onePeer string) []string {
 	var out []string
 	add := func(holds bool, format string, args ...any) {
 		if holds {
@@ -123,7 +125,8 @@ func peerNoteList(id api.ID) []string {
 	}
 	add(id.Wish != "", "requested role: %s", Name(string(id.Wish)))
 	if unseen := countUnreachable(id); id.Error == "" {
-		add(unseen > 0, "cannot reach %d other peers", unseen)
+		add(unseen == 1, "cannot reach 1 other %s", onePeer)
+		add(unseen > 1, "cannot reach %d other peers", unseen)
 	}
 	add(len(id.Alerts) > 0, "ALERTS: %s", strings.Join(id.Alerts, ", "))
 	return out

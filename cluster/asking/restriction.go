@@ -3,10 +3,10 @@ package asking
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/version/oldtext"
 )
 
 // restriction holds the limits of some of the claims (pin requests) on a CID. Peers report on one
@@ -71,7 +71,7 @@ func (r restriction) apply(short api.PinInfoShort) api.PinInfoShort {
 		short = short.AtDepth(r.mode)
 	}
 	// The peer's message names the shared pin's size limit, which may come from another claim.
-	overPlaced := short.Reason == api.ReasonTooLarge && strings.Contains(short.Error, "max-size")
+	overPlaced := oldtext.Limit(short) == api.LimitOfPin
 	completed := func(ref string) bool { return slices.Contains(short.CompletedFor, ref) }
 	switch {
 	case short.Status == api.StatusPinned && slices.ContainsFunc(r.pending, completed): // the holder keeps it under any limit

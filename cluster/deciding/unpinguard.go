@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // Guard configures how many pins one user may unpin before further unpins need confirmation. See
@@ -288,10 +289,10 @@ func (u *Unpins) Conditions() []api.Condition {
 		if a.By.In() != api.DefaultNamespace {
 			flag = "--namespace " + a.By.In() + " "
 		}
-		found = append(found, api.Condition{Name: api.AlertUnpins, Subject: user, Tenant: a.By.In() != api.DefaultNamespace, Since: a.Asked, Message: fmt.Sprintf(
-			"%s. %d further requests were rejected. If this is intended, allow them with '%s'. "+
-				"If not, stop that client: 'cluster-ctl %schanges' lists the removed pins, and their blocks remain until the next GC",
-			u.describe(a), a.Refused, confirmCommand(a), flag)})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertUnpins, Subject: user, Tenant: a.By.In() != api.DefaultNamespace, Since: a.Asked,
+			Count: uint64(a.Refused), Detail: fmt.Sprintf("%s. %d further requests were rejected", u.describe(a), a.Refused),
+			Remedy: fmt.Sprintf("If this is intended, allow them with '%s'. "+
+				"If not, stop that client: 'cluster-ctl %schanges' lists the removed pins, and their blocks remain until the next GC.", confirmCommand(a), flag)})...)
 	}
 	return found
 }

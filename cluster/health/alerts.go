@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/version/oldtext"
 )
 
 // Alerts returns the active alerts, newest first. Alerts about other peers come from the leader's
@@ -37,14 +39,18 @@ func (c *Health) Alerts() []api.Alert {
 
 // applyLocalState replaces the last reported health of this peer with its current health.
 func (c *Health) applyLocalState(view *api.PeerView) {
-	nodeErr := c.nodeError(context.Background())
+	nodeErr, cause := c.nodeError(context.Background())
 	if nodeErr != "" && (view.Report.NodeError == "" || view.Since.IsZero()) {
 		view.Since = c.deps.Wall()
 	}
-	view.Report.NodeError, view.Report.Backup, view.Report.Conditions = nodeErr, c.localBackup(), c.conditions.current(c.deps.Wall())
+	view.Report.NodeError, view.Report.NodeCause = nodeErr, cause
+	view.Report.Backup, view.Report.Conditions = c.localBackup(), c.conditions.current(c.deps.Wall())
 }
 
-const nodeErrorPrefix = "the peer's IPFS node is not working: "
+// nodeCondition returns the alert about an IPFS node that is not working.
+func nodeCondition(why string, cause api.AlertCause, since time.Time) []api.Condition {
+	return alerts.Raise(api.Condition{Name: api.AlertIPFS, Cause: cause, Since: since, Detail: "the peer's IPFS node is not working: " + why})
+}
 
 func (c *Health) localBackup() *api.BackupReport {
 	if c.deps.Backup == nil {
@@ -58,42 +64,52 @@ func (c *Health) localBackup() *api.BackupReport {
 func (c *Health) alertsOf(view api.PeerView, seen time.Time) []api.Alert {
 	var out []api.Alert
 	report := view.Report
-	add := func(name string, since time.Time, message string, lastGood *time.Time) {
-		alert := api.Alert{Name: name, Peer: report.Peer, PeerName: report.Name, TriggeredAt: since.UTC(), Expire: since.UnixNano(),
-			Message: message, LastGood: lastGood}
+	for _, one := range c.conditionsOf(view) {
+		if one.Tenant {
+			const prefix = "of tenants only: "
+			one.Message, one.Detail = prefix+one.Message, prefix+one.Detail
+		}
+		alert := api.Alert{Name: one.Name, Peer: report.Peer, PeerName: report.Name, TriggeredAt: one.Since.UTC(), Expire: one.Since.UnixNano(),
+			Message: one.Message, Subject: one.Subject, Tenant: one.Tenant,
+			Cause: one.Cause, Count: one.Count, Cids: one.Cids, Detail: one.Detail, Remedy: one.Remedy}
 		if report.Version != "" { // the peer has reported at least once
 			alert.ReceivedAt = seen.Add(-view.Silent).UnixNano()
 		}
+		if one.Name == api.AlertBackup && report.Backup != nil && !report.Backup.LastGood.IsZero() {
+			alert.LastGood = &report.Backup.LastGood
+		}
 		out = append(out, alert)
 	}
+	return out
+}
+
+// conditionsOf returns what the leader has noticed about a peer, and what the peer has reported.
+func (c *Health) conditionsOf(view api.PeerView) (out []api.Condition) {
+	report := view.Report
 	if view.State == api.PeerDown {
-		add(api.AlertPing, view.Since, "the peer is down: "+view.Absence().Text()+
-			". If it is permanently lost, remove it with 'cluster-ctl peers rm' and join a replacement", nil)
+		out = alerts.Raise(api.Condition{Name: api.AlertPing, Since: view.Since, Cause: api.AlertCause(view.Absence()),
+			Detail: "the peer is down: " + view.Absence().Detail()})
 	}
 	if !view.Twin.IsZero() {
-		add(api.AlertTwin, view.Twin, "duplicate identity: two processes are using this peer's key, or were in the last ten minutes, "+
-			"because its data directory or machine was copied. They can vote twice, which can lose committed writes. "+
-			"Stop the copy now, move its data directory away and join it as a new peer", nil)
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertTwin, Since: view.Twin,
+			Detail: "duplicate identity: two processes are using this peer's key, or were in the last ten minutes, " +
+				"because its data directory or machine was copied. They can vote twice, which can lose committed writes"})...)
 	}
 	if report.Peer != c.cfg.Self && (view.State == api.PeerDown || view.State == api.PeerUnknown) {
 		return out // its last report is stale; a missing leader is a separate alert
 	}
 	if report.NodeError != "" {
-		add(api.AlertIPFS, view.Since, nodeErrorPrefix+report.NodeError, nil)
+		out = append(out, nodeCondition(report.NodeError, oldtext.NodeCause(report), view.Since)...)
 	}
 	if backup := report.Backup; backup != nil && backup.Error != "" {
-		var lastGood *time.Time
-		if !backup.LastGood.IsZero() {
-			lastGood = &backup.LastGood
-		}
-		add(api.AlertBackup, backup.Since, "pinset backups are failing: "+backup.Error, lastGood)
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertBackup, Since: backup.Since, Detail: "pinset backups are failing: " + backup.Error})...)
 	}
-	for _, condition := range report.Conditions {
-		if condition.Tenant {
-			condition.Message = "of tenants only: " + condition.Message
+	for _, one := range report.Conditions {
+		if one.Detail == "" { // from or through a peer of an older release
+			one.Cids = oldtext.Cids(one)
+			one = alerts.Raise(one)[0]
 		}
-		add(condition.Name, condition.Since, condition.Message, nil)
-		out[len(out)-1].Subject, out[len(out)-1].Tenant = condition.Subject, condition.Tenant
+		out = append(out, one)
 	}
 	return out
 }
@@ -146,7 +162,8 @@ func (c *conditions) current(wall time.Time) []api.Condition {
 	if more := len(found) - maxConditions; more > 0 {
 		found = found[:maxConditions]
 		last := &found[maxConditions-1]
-		last.Message = fmt.Sprintf("%s (and %d more alerts not listed)", last.Message, more)
+		note := fmt.Sprintf(" (and %d more alerts not listed)", more)
+		last.Message, last.Detail = last.Message+note, cmp.Or(last.Detail, last.Message)+note
 	}
 	return found
 }

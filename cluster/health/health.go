@@ -113,13 +113,13 @@ func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 	}
 	free, err := c.deps.Node.Free(ctx)
 	if err != nil {
-		report.NodeError, report.NodeAway = err.Error(), errors.Is(err, api.ErrNodeAway)
+		report.NodeError, report.NodeCause, report.NodeAway = err.Error(), nodeCause(err), errors.Is(err, api.ErrNodeAway)
 		return report
 	}
 	report.FreeBytes = free
 	report.RepoBytes, err = c.deps.Node.RepoSize(ctx)
 	if err != nil {
-		report.NodeError = err.Error()
+		report.NodeError, report.NodeCause = err.Error(), nodeCause(err)
 	}
 	return report
 }
@@ -127,18 +127,14 @@ func (c *Health) LocalReport(ctx context.Context) api.PeerReport {
 // Readiness reports whether this peer can accept writes: the leader has answered it recently, its
 // IPFS node works, and no active condition blocks writes.
 func (c *Health) Readiness(ctx context.Context) api.Readiness {
-	var reasons []api.Condition
-	if why := c.noLeaderMessage(); why != "" {
-		_, since := c.leaderLoss.lostFor()
-		reasons = append(reasons, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
-	}
+	reasons := c.noLeader()
 	for _, condition := range c.conditions.current(c.deps.Wall()) {
 		if api.StopsWrites(condition.Name) && condition.Name != api.AlertNoLeader {
 			reasons = append(reasons, condition)
 		}
 	}
-	if why := c.nodeError(ctx); why != "" {
-		reasons = append(reasons, api.Condition{Name: api.AlertIPFS, Message: nodeErrorPrefix + why})
+	if why, cause := c.nodeError(ctx); why != "" {
+		reasons = append(reasons, nodeCondition(why, cause, time.Time{})...)
 	}
 	return api.NotReady(reasons...)
 }
@@ -147,7 +143,7 @@ func (c *Health) Readiness(ctx context.Context) api.Readiness {
 const nodeCheckTimeout = 2 * time.Second
 
 // nodeError returns why the IPFS node is not working, or "" if it works.
-func (c *Health) nodeError(ctx context.Context) string {
+func (c *Health) nodeError(ctx context.Context) (string, api.AlertCause) {
 	ctx, cancel := context.WithTimeout(ctx, nodeCheckTimeout)
 	defer cancel()
 	_, err := c.deps.Node.Free(ctx)
@@ -155,7 +151,17 @@ func (c *Health) nodeError(ctx context.Context) string {
 		_, err = c.deps.Node.RepoSize(ctx)
 	}
 	if err != nil {
-		return err.Error()
+		return err.Error(), nodeCause(err)
 	}
-	return ""
+	return "", ""
+}
+
+func nodeCause(err error) api.AlertCause {
+	switch {
+	case errors.Is(err, api.ErrNodeAway):
+		return api.CauseNodeUnreachable
+	case errors.Is(err, api.ErrNodeNotOpen):
+		return api.CauseNodeNotOpen
+	}
+	return api.CauseNodeFailed
 }

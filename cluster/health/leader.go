@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -62,7 +63,7 @@ func (c *Health) Run(ctx context.Context) {
 			leaderChanged = c.deps.LeaderChanged()
 		}
 		replaying := len(c.deps.Log.Members()) == 0
-		c.leaderLoss.observe(replaying || c.noLeaderMessage() == "", c.deps.Wall())
+		c.leaderLoss.observe(replaying || c.noLeader() == nil, c.deps.Wall())
 		if c.deps.Term != nil {
 			_, changes := c.deps.Term()
 			c.elections.observe(changes, time.Now())
@@ -82,23 +83,26 @@ func (c *Health) Run(ctx context.Context) {
 	}
 }
 
-// noLeaderMessage explains why this peer has no responsive leader and how to fix it. It returns ""
-// if there is one.
-func (c *Health) noLeaderMessage() string {
+// noLeader returns an alert if this peer has no responsive leader.
+func (c *Health) noLeader() []api.Condition {
 	leader, known := c.deps.Log.Leader()
 	if known && leader == c.cfg.Self {
-		return ""
+		return nil
 	}
+	raise := func(detail, remedy string) []api.Condition {
+		_, since := c.leaderLoss.lostFor()
+		return alerts.Raise(api.Condition{Name: api.AlertNoLeader, Since: since, Detail: detail, Remedy: remedy})
+	}
+	const checkLeader = "Check the network between the two peers and the leader's load."
 	age, ever := c.deps.Monitor.Confirmed()
 	switch {
 	case known && ever && age < maxLeaderSilence:
-		return ""
+		return nil
 	case known && ever:
-		return fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail. "+
-			"Check the network between the two peers and the leader's load",
-			c.deps.Peers.Called(leader), age.Round(time.Second))
+		return raise(fmt.Sprintf("the leader %s has not answered this peer for %s, so writes through this peer fail",
+			c.deps.Peers.Called(leader), age.Round(time.Second)), checkLeader)
 	case known:
-		return fmt.Sprintf("the leader %s has not answered this peer yet", c.deps.Peers.Called(leader))
+		return raise(fmt.Sprintf("the leader %s has not answered this peer yet", c.deps.Peers.Called(leader)), checkLeader)
 	}
 	voters := 0
 	var unreachable []string
@@ -115,17 +119,15 @@ func (c *Health) noLeaderMessage() string {
 	if len(unreachable) > 0 {
 		text += ". Unreachable from this peer: " + strings.Join(unreachable, ", ")
 	}
-	return text + ". Start the missing peers or repair the network. If they are permanently lost, see docs/operations/recovery.md"
+	return raise(text, "")
 }
 
 // ownConditions returns the conditions that this package detects: no leader, frequent elections and clock
 // skew.
 func (c *Health) ownConditions() []api.Condition {
 	var found []api.Condition
-	if lostFor, since := c.leaderLoss.lostFor(); lostFor >= noLeaderGrace {
-		if why := c.noLeaderMessage(); why != "" {
-			found = append(found, api.Condition{Name: api.AlertNoLeader, Message: why, Since: since})
-		}
+	if lostFor, _ := c.leaderLoss.lostFor(); lostFor >= noLeaderGrace {
+		found = c.noLeader()
 	}
 	if leader, known := c.deps.Log.Leader(); known && leader == c.cfg.Self { // only the leader raises this alert
 		found = append(found, c.elections.condition()...)
@@ -166,9 +168,6 @@ func (e *elections) condition() (found []api.Condition) {
 	if len(e.at) < electionAlertThreshold {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertElections, Message: fmt.Sprintf(
-		"the leader changed %d times in %s, pausing writes for about a second each time. "+
-			"Unless peers are being restarted, one of them is overloaded or has a slow disk. "+
-			"Give it more resources, or set raft.heartbeat_timeout to 1s or more on all peers",
-		len(e.at), electionWindow)}}
+	return alerts.Raise(api.Condition{Name: api.AlertElections, Count: uint64(len(e.at)), Detail: fmt.Sprintf(
+		"the leader changed %d times in %s, pausing writes for about a second each time", len(e.at), electionWindow)})
 }

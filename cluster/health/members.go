@@ -88,7 +88,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 	if c.deps.Term != nil {
 		id.Term, id.LeaderChanges = c.deps.Term()
 	}
-	if id.IPFS.Error = c.nodeError(ctx); id.IPFS.Error == "" {
+	if id.IPFS.Error, _ = c.nodeError(ctx); id.IPFS.Error == "" {
 		if free, err := c.deps.Node.Free(ctx); err == nil {
 			id.FreeBytes = &free
 		}

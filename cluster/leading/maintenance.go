@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -93,8 +94,8 @@ func (c *Duties) maintenanceConditions() []api.Condition {
 	var out []api.Condition
 	for _, m := range all {
 		if m.Note != "" {
-			out = append(out, api.Condition{Name: api.AlertMaintenance, Subject: m.Peer.String(),
-				Message: fmt.Sprintf("maintenance of %s until %s: %s", c.deps.Peers.Called(m.Peer), m.Until.Format(time.RFC3339), m.Note)})
+			out = append(out, alerts.Raise(api.Condition{Name: api.AlertMaintenance, Subject: m.Peer.String(),
+				Message: fmt.Sprintf("maintenance of %s until %s: %s", c.deps.Peers.Called(m.Peer), m.Until.Format(time.RFC3339), m.Note)})...)
 		}
 	}
 	return out

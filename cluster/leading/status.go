@@ -105,9 +105,12 @@ func (c *Duties) Repair() (api.Repair, error) {
 	if pins, first := c.policy.Violations(); pins > 0 {
 		violations = []string{fmt.Sprintf("pins for which too few peers have the required tags: %d. First: %s", pins, first)}
 	}
+	lost := sourceOf(api.RepairLost, &c.repair.LostTotals, &repairs.LostReplicas, size, nil)
+	lost.Blocked, lost.BelowMinimum = c.repair.LostBlocked()
+	topUp := sourceOf(api.RepairShort, &c.repair.ShortTotals, &short, size, nil)
+	topUp.Blocked, topUp.BelowMinimum = c.repair.ShortBlocked()
 	out.Sources = []api.RepairSource{
-		sourceOf(api.RepairLost, &c.repair.LostTotals, &repairs.LostReplicas, size, c.repair.LostBlocked()),
-		sourceOf(api.RepairShort, &c.repair.ShortTotals, &short, size, c.repair.ShortBlocked()),
+		lost, topUp,
 		sourceOf(api.RepairDoubt, &c.repair.UnprovenTotals, &unproven, size, unprovenNotes),
 		sourceOf(api.RepairDrain, &c.drain.Totals, &drains.PinsLeft, size, c.drain.Blocked()),
 		sourceOf(api.RepairWishes, &c.policy.ConstraintTotals, nil, size, violations),
@@ -150,13 +153,7 @@ func sourceOf(reason api.RepairReason, totals *mover.Totals, left *uint64, size 
 
 // Conditions returns the alerts that this peer raises as leader.
 func (c *Duties) Conditions() []api.Condition {
-	var placement []api.Condition
-	if pins, first := c.policy.Violations(); pins > 0 {
-		placement = append(placement, api.Condition{Name: api.AlertPlacement, Message: fmt.Sprintf(
-			"pins on peers that violate their require or avoid tags, because too few peers satisfy them: %d. "+
-				"Tag or add peers, or pin these again with other constraints; they then move automatically. First: %s", pins, first)})
-	}
-	return slices.Concat(placement, c.repair.ShortageConditions(), c.maintenanceConditions(),
+	return slices.Concat(c.policy.Conditions(), c.repair.ShortageConditions(), c.maintenanceConditions(),
 		c.repair.StuckConditions(), c.repair.LastCopyConditions())
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // clockTolerance is the allowed clock skew. Reports are up to 2.5 s old, and NTP does far better.
@@ -133,20 +134,19 @@ func (c *Clock) Conditions() []api.Condition {
 	doubt := c.agreed.read(&c.deps).doubt // this runs for every report, so an idle peer too has an agreement to continue from
 	var found []api.Condition
 	if wait := c.expiryPaused.Load(); wait != nil {
-		found = append(found, api.Condition{Name: api.AlertExpiryWaits, Message: *wait})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertExpiryWaits, Message: *wait})...)
 	}
 	own, others := c.deps.skews()
 	switch off, jump := own-median(append(others, own)), c.jump(); {
 	case api.CodeOf(doubt) == api.CodeConflict:
-		found = append(found, api.Condition{Name: api.AlertClock, Message: doubt.Error()})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertClock, Message: doubt.Error()})...)
 	case off.Abs() > clockTolerance:
-		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
-			"this peer's clock is %s the median of the %d peers' clocks; synchronize it with NTP", describeOffset(off), 1+len(others))})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertClock, Detail: fmt.Sprintf(
+			"this peer's clock is %s the median of the %d peers' clocks", describeOffset(off), 1+len(others))})...)
 	case len(others) == 0 && jump.Abs() > clockTolerance && c.deps.Raft.IsLeader():
-		found = append(found, api.Condition{Name: api.AlertClock, Message: fmt.Sprintf(
-			"this peer's clock has jumped: it is %s the time expected from its uptime, and there is no other peer to compare with. "+
-				"If the clock is now correct, or the machine was suspended, restart the peer; otherwise synchronize it with NTP",
-			describeOffset(jump))})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertClock, Detail: fmt.Sprintf(
+			"this peer's clock has jumped: it is %s the time expected from its uptime, and there is no other peer to compare with", describeOffset(jump)),
+			Remedy: "If the clock is now correct, or the machine was suspended, restart the peer; otherwise synchronize it with NTP."})...)
 	}
 	return found
 }

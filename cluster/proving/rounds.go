@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -111,10 +112,8 @@ func (p *Prover) Conditions() []api.Condition {
 	var out []api.Condition
 	for _, one := range p.failed.all {
 		subject := api.Doubt{Peer: one.peer, Cid: one.cid}.Subject()
-		out = append(out, api.Condition{Name: api.AlertUnproven, Subject: subject, Message: fmt.Sprintf(
-			"%s reports %s as pinned but failed a storage proof: %s. "+
-				"The peer is checking and repairing the pin; check its disk if this alert persists or recurs",
-			p.deps.Peers.Called(one.peer), one.cid, one.why)})
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertUnproven, Subject: subject, Cids: api.NewCidList(one.cid), Detail: fmt.Sprintf(
+			"%s reports %s as pinned but failed a storage proof: %s", p.deps.Peers.Called(one.peer), one.cid, one.why)})...)
 	}
 	return out
 }

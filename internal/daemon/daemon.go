@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/overview"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
@@ -215,7 +216,7 @@ func (d *Daemon) Readiness(ctx context.Context) api.Readiness {
 	if now := d.stage.Load(); now != nil {
 		stage = *now
 	}
-	out := api.NotReady(api.Condition{Name: api.AlertStarting, Message: "this peer is starting: " + stage + "; try again shortly"})
+	out := api.NotReady(alerts.Raise(api.Condition{Name: api.AlertStarting, Detail: "this peer is starting: " + stage})...)
 	out.Stage = stage
 	return out
 }

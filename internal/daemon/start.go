@@ -134,11 +134,11 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 		updatesFile, alertsFile = filepath.Join(d.opts.Dir, datadir.ReplacingFile), filepath.Join(d.opts.Dir, datadir.AlertsFile)
 	}
 	d.alerts = alertlog.Open(alertsFile, alertlog.Deps{
-		Self:   d.ID(),
-		Alerts: d.cluster.Alerts,
-		Opened: d.node.Ready(),
-		Wall:   d.seams.Wall,
-		Logger: d.loggerFor("alerts"),
+		Self:    d.ID(),
+		Alerts:  d.cluster.Alerts,
+		Ongoing: d.Pinset().Ongoing,
+		Wall:    d.seams.Wall,
+		Logger:  d.loggerFor("alerts"),
 	})
 	g.Go(worker.Essential("alerts", d.alerts.Run))
 	d.startOverview(g)

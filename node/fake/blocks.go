@@ -49,7 +49,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 	err = n.fetch(ctx, w, holders, func(blocks, bytes uint64) error {
 		progress(blocks, bytes)
 		if pin.MaxSize > 0 && bytes > uint64(pin.MaxSize) {
-			return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", pin.MaxSize)
+			return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", pin.MaxSize).Exceeding(api.LimitOfPin)
 		}
 		return nil
 	}, more)

@@ -17,6 +17,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
@@ -124,7 +125,7 @@ func (n *Node) begin(parent context.Context, name string, c cid.Cid) (context.Co
 	n.mu.Lock()
 	if !n.open {
 		n.mu.Unlock()
-		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", name)
+		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", name, api.ErrNodeNotOpen)
 	}
 	n.ops++
 	op := Op{Name: name, N: n.ops, Cid: c}
@@ -223,7 +224,8 @@ func (n *Node) Announcing(context.Context) *contract.Announcing { return nil }
 func (n *Node) Conditions() []api.Condition {
 	var out []api.Condition
 	for _, c := range n.Damaged() {
-		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: "block " + c.String() + " is corrupt"})
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: c.String(), Count: 1, Cids: api.NewCidList(api.NewCid(c)),
+			Detail: "block " + c.String() + " is corrupt"})...)
 	}
 	return out
 }

@@ -50,7 +50,7 @@ func (n *Node) fetchLimited(ctx context.Context, pin api.Pin, holders []peer.Add
 	} else if pinned {
 		return n.fetch(ctx, pin, holders, progress, more)
 	}
-	tooLarge := error(api.Errorf(api.CodeTooLarge, "fetch %s: pin exceeds its max-size of %s", pin.Cid, pin.MaxSize))
+	tooLarge := error(api.Errorf(api.CodeTooLarge, "fetch %s: pin exceeds its max-size of %s", pin.Cid, pin.MaxSize).Exceeding(api.LimitOfPin))
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	err = n.fetch(bounded, pin, holders, func(blocks, bytes uint64) {

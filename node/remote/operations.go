@@ -30,7 +30,7 @@ func (o *operations) begin(parent context.Context, what string) (context.Context
 		if o.notOpen != nil {
 			return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, o.notOpen)
 		}
-		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: the IPFS node is not open", what)
+		return nil, nil, api.Errorf(api.CodeUnavailable, "%s: %w", what, api.ErrNodeNotOpen)
 	}
 	ctx, cancel := context.WithCancelCause(parent)
 	id := o.next

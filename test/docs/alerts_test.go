@@ -43,13 +43,13 @@ func TestAlertsAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(page), "| alert | meaning | action |\n")
+	_, table, found := strings.Cut(string(page), "| alert | meaning | action | severity | end delay |\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	if !found {
 		t.Fatal("the page has no table of alerts")
 	}
 	var written []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(table, -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [^|]+ \\| [^|]+ \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(table, -1) {
 		written = append(written, row[1])
 	}
 	slices.Sort(coded)

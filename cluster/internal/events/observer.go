@@ -3,13 +3,15 @@ package events
 import (
 	"context"
 	"log/slog"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -17,16 +19,10 @@ import (
 
 const (
 	observeInterval = 500 * time.Millisecond
-	// settleTime is how long a new leader waits before it ends an alert or a repair that it has not seen
-	// itself. By then every peer has reported to it or is down.
-	settleTime = 10 * time.Second
-	// leaderAlertTime is how long one of the leader's own alerts must be absent to end without proof that its
-	// cause is gone. Some are raised only after a scan of the pinset, or after a holder's attempt has failed.
-	leaderAlertTime = 90 * time.Second
-	// resolveInterval is the least time between two searches for that proof.
+	// settleTime is how long a new leader waits before it ends a repair that it has not seen itself.
+	settleTime = catalog.ReportDelay
+	// resolveInterval is the least time between two searches for proof that an alert's cause is gone.
 	resolveInterval = 2 * time.Second
-	// nodeStartTime is how long an IPFS node may take to open before that is recorded as an alert.
-	nodeStartTime = 10 * time.Second
 	// repairPause is how long no pin must have moved before a repair counts as finished.
 	repairPause = 3 * time.Second
 )
@@ -57,22 +53,10 @@ type Observer struct {
 	// Resolved reports whether the cause of one of the leader's alerts is known to be gone.
 	Resolved func(ctx context.Context, alert string) bool
 
-	elected time.Time
-	active  map[alertID]time.Time // the alerts at the last look, and when each appeared
-	absent  map[alertID]absence   // the recorded alerts that were not active at the last look
-	repairs map[api.RepairReason]*repairState
-}
-
-// alertID identifies an alert for as long as it is active.
-type alertID struct {
-	peer           peer.ID
-	alert, subject string
-}
-
-// absence is what the observer remembers of a recorded alert that is no longer active.
-type absence struct {
-	since, nextCheck time.Time
-	wasActive        bool // this leader has seen the alert
+	elected  time.Time
+	tracker  alerts.Tracker
+	searched map[string]time.Time // when Resolved last returned, by alert
+	repairs  map[api.RepairReason]*repairState
 }
 
 // repairState is what the observer remembers of the moves for one reason.
@@ -165,73 +149,47 @@ func (o *Observer) peerEvents(members []api.Member, recorded []api.Event) (event
 	return events
 }
 
-// alertEvents returns the events that bring the recorded alerts up to date. The alerts that a leader raises
-// about the entire cluster name no peer, so that they continue under the next leader.
+// alertEvents returns the events that bring the recorded alerts up to date.
 func (o *Observer) alertEvents(ctx context.Context, recorded []api.Event) (events []api.Event) {
-	known, active, absent := map[alertID]bool{}, map[alertID]time.Time{}, map[alertID]absence{}
-	for _, event := range recorded {
-		known[alertID{event.Peer, event.Alert, event.Subject}] = true
+	ofFormerLeader := func(a api.Alert) bool { return a.Peer != o.Self && api.RaisedByLeader(a.Name) }
+	open, starts := alerts.Recorded(recorded)
+	changes := o.tracker.Update(slices.DeleteFunc(slices.Clone(o.Alerts()), ofFormerLeader), open, func(gone alerts.Absence) alerts.Evidence {
+		if o.resolved(ctx, gone) {
+			return alerts.Resolved
+		}
+		return alerts.NoEvidence
+	})
+	for _, alert := range changes.Started {
+		key := alerts.KeyOf(alert)
+		if key.Peer == "" {
+			alert.PeerName = ""
+		}
+		events = append(events, api.Event{Type: api.EventAlertStarted, Peer: key.Peer, PeerName: alert.PeerName, Alert: key.Name,
+			Subject: key.Subject, Message: shorten(alert.Message)})
 	}
-	for _, alert := range o.Alerts() {
-		if api.RaisedByLeader(alert.Name) {
-			if alert.Peer != o.Self {
-				continue // from a former leader's last report
-			}
-			alert.Peer, alert.PeerName = "", ""
-		}
-		id := alertID{alert.Peer, alert.Name, shorten(alert.Subject)}
-		since, seen := o.active[id]
-		if !seen {
-			since = time.Now()
-		}
-		if active[id] = since; !known[id] && (!nodeNotOpen(alert) || time.Since(since) >= nodeStartTime) {
-			events = append(events, api.Event{Type: api.EventAlertStarted, Peer: id.peer, PeerName: alert.PeerName, Alert: id.alert,
-				Subject: id.subject, Message: shorten(alert.Message)})
-		}
-		known[id] = true
+	for _, gone := range changes.Ended {
+		event := starts[gone.Key]
+		event.Type, event.Message = api.EventAlertEnded, ""
+		events = append(events, event)
 	}
-	for _, event := range recorded {
-		id := alertID{event.Peer, event.Alert, event.Subject}
-		if _, still := active[id]; still {
-			continue
-		}
-		gone, before := o.absent[id]
-		if !before {
-			gone.since = time.Now()
-			_, gone.wasActive = o.active[id]
-		}
-		if o.hasEnded(ctx, id.alert, id.subject, &gone) {
-			event.Type, event.Message = api.EventAlertEnded, ""
-			events = append(events, event)
-		}
-		absent[id] = gone
-	}
-	o.active, o.absent = active, absent
 	return events
 }
 
-// nodeNotOpen reports whether an alert is one that every peer has while it starts or stops. Reports carry only
-// the text of the node's error.
-func nodeNotOpen(alert api.Alert) bool {
-	return alert.Name == api.AlertIPFS && strings.Contains(alert.Message, "the IPFS node is not open")
-}
-
-// hasEnded reports whether a recorded alert that is not active is over, rather than not yet evaluated.
-func (o *Observer) hasEnded(ctx context.Context, alert, subject string, gone *absence) bool {
-	switch {
-	case gone.wasActive && alert != api.AlertStuck: // stuck also disappears while a holder starts again
+// resolved reports whether this leader knows that the cause of an absent alert is gone.
+func (o *Observer) resolved(ctx context.Context, gone alerts.Absence) bool {
+	switch kind := catalog.Of(gone.Name); {
+	case gone.Seen && !kind.Intermittent:
 		return true
-	case !api.RaisedByLeader(alert), alert == api.AlertElections, alert == api.AlertUnpins, alert == api.AlertMaintenance: // these need no scan
-		return time.Since(o.elected) >= settleTime
-	case time.Since(gone.since) >= leaderAlertTime:
-		return true
-	case subject == api.SubjectTenants: // Resolved disregards the tenants' pins
+	case !kind.Scanned, gone.Subject == api.SubjectTenants: // Resolved disregards the tenants' pins
 		return false
-	case time.Since(o.elected) < resolveInterval, time.Now().Before(gone.nextCheck):
+	case time.Since(o.elected) < resolveInterval, time.Since(o.searched[gone.Name]) < resolveInterval:
 		return false
 	}
-	resolved := o.Resolved(ctx, alert)
-	gone.nextCheck = time.Now().Add(resolveInterval)
+	if o.searched == nil {
+		o.searched = map[string]time.Time{}
+	}
+	resolved := o.Resolved(ctx, gone.Name)
+	o.searched[gone.Name] = time.Now()
 	return resolved
 }
 

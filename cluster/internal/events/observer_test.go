@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 )
 
 // alertWorld is a new leader with the alerts that it sees and those that are recorded as started.
@@ -68,7 +70,7 @@ func TestStuckAlertSurvivesRetries(t *testing.T) {
 			w.expect(t, 15*time.Second, "")
 			w.alerts = nil
 		}
-		w.expect(t, leaderAlertTime+time.Second, api.EventAlertEnded)
+		w.expect(t, catalog.ScanDelay+time.Second, api.EventAlertEnded)
 	})
 }
 
@@ -86,7 +88,7 @@ func TestInheritedAlertEndsOnceResolved(t *testing.T) {
 func TestStartingNodeIsNoAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newAlertWorld()
-		starting := []api.Alert{{Name: api.AlertIPFS, Peer: "a", Message: "free space: the IPFS node is not open"}}
+		starting := []api.Alert{{Name: api.AlertIPFS, Peer: "a", Cause: api.CauseNodeNotOpen}}
 		for range 3 {
 			w.alerts = starting
 			w.expect(t, 8*time.Second, "")
@@ -94,8 +96,8 @@ func TestStartingNodeIsNoAlert(t *testing.T) {
 			w.expect(t, time.Second, "")
 		}
 		w.alerts = starting
-		w.expect(t, nodeStartTime+time.Second, api.EventAlertStarted)
-		w.alerts = []api.Alert{{Name: api.AlertIPFS, Peer: "b", Message: "the repository is gone"}}
+		w.expect(t, alerts.NodeStartDelay+time.Second, api.EventAlertStarted)
+		w.alerts = []api.Alert{{Name: api.AlertIPFS, Peer: "b", Cause: api.CauseNodeFailed}}
 		w.expect(t, observeInterval, api.EventAlertStarted)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 const (
@@ -68,7 +69,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 				}
 				if len(decision.Unmet) > 0 {
 					if unmet.pins++; unmet.pins == 1 {
-						unmet.first = fmt.Sprintf("%s on %s", pin.Cid, s.Peers.Called(decision.Unmet[0]))
+						unmet.cid, unmet.first = pin.Cid, fmt.Sprintf("%s on %s", pin.Cid, s.Peers.Called(decision.Unmet[0]))
 					}
 				}
 				if slices.ContainsFunc(decision.Misplaced, func(id peer.ID) bool { return resting[id] }) {
@@ -102,7 +103,18 @@ func (s *constraintSource) addHolders(ctx context.Context, pin api.Pin, spend fu
 // violations counts the pins of one scan whose constraints no available peer satisfies.
 type violations struct {
 	pins  int
+	cid   api.Cid // of the first
 	first string
+}
+
+// Conditions returns the alert about pins that violate their constraints, if any.
+func (e *Enforcer) Conditions() []api.Condition {
+	v := e.violations.Load()
+	if v == nil || v.pins == 0 {
+		return nil
+	}
+	return alerts.Raise(api.Condition{Name: api.AlertPlacement, Count: uint64(v.pins), Cids: api.NewCidList(v.cid), Detail: fmt.Sprintf(
+		"pins on peers that violate their require or avoid tags, because too few peers satisfy them: %d. First: %s", v.pins, v.first)})
 }
 
 // Violations returns how many pins violate their constraints, and describes the first.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -91,10 +92,8 @@ func (r *Repairer) LastCopyConditions() []api.Condition {
 	if l.pins == 0 {
 		return nil
 	}
-	var examples, holders []string
-	for _, id := range l.examples {
-		examples = append(examples, id.String())
-	}
+	var holders []string
+	examples := api.NewCidList(l.examples...)
 	members := r.Peers.Members()
 	for _, id := range l.holders[:min(len(l.holders), relocate.MaxExamples)] {
 		name := r.Peers.Called(id)
@@ -103,12 +102,10 @@ func (r *Repairer) LastCopyConditions() []api.Condition {
 		}
 		holders = append(holders, name)
 	}
-	return []api.Condition{{Name: api.AlertLastCopy, Message: fmt.Sprintf(
-		"pins with no complete copy on a live peer: %d (%s%s). Their data was on %s%s. "+
-			"Start that peer with its data directory, on another machine if necessary, and leave it running until others have them; "+
-			"if it cannot run, see docs/operations/recovery.md. If the data is permanently lost, add the content again or unpin them",
-		l.pins, strings.Join(examples, ", "), relocate.AndMore(l.pins-len(examples)),
-		strings.Join(holders, "; "), relocate.AndMore(len(l.holders)-len(holders)))}}
+	return alerts.Raise(api.Condition{Name: api.AlertLastCopy, Count: uint64(l.pins), Cids: examples, Detail: fmt.Sprintf(
+		"pins with no complete copy on a live peer: %d (%s%s). Their data was on %s%s",
+		l.pins, examples, relocate.AndMore(l.pins-len(l.examples)),
+		strings.Join(holders, "; "), relocate.AndMore(len(l.holders)-len(holders)))})
 }
 
 // WatchLastCopies updates the alert for pins whose only complete copies are on lost peers, until ctx ends.

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -98,18 +99,12 @@ func (r *Repairer) Lost() (count int, replicas uint64) {
 }
 
 // ShortageConditions returns the alert about pins that cannot get their minimum replicas, if any.
-func (r *Repairer) ShortageConditions() []api.Condition {
-	if worst := r.shortages.worst(); worst.pins > 0 {
-		return []api.Condition{{Name: api.AlertReplicas, Message: fmt.Sprintf(
-			"pins with fewer live copies than their minimum that no other peer can take: %d. "+
-				"Restart the peers that are down, free space on full ones, or add peers; copies are then made automatically. First: %s",
-			worst.pins, worst.first)}}
-	}
-	return nil
-}
+func (r *Repairer) ShortageConditions() []api.Condition { return r.shortages.worst().conditions() }
 
-// ShortBlocked describes the under-replicated pins that no peer can take.
-func (r *Repairer) ShortBlocked() []string { return r.shortages.describe(tooFewReplicas) }
+// ShortBlocked describes the under-replicated pins that no peer can take, and counts them.
+func (r *Repairer) ShortBlocked() (notes []string, belowMinimum uint64) {
+	return r.shortages.describe(tooFewReplicas)
+}
 
 // CountUnderReplicated counts the pins that could get more replicas on the current peers.
 func (r *Repairer) CountUnderReplicated() (pins uint64, err error) {
@@ -133,9 +128,10 @@ func countUsable(candidates []allocator.Candidate) (usable int) {
 	return usable
 }
 
-// LostBlocked describes what delays the repair of the lost peers' pins.
-func (r *Repairer) LostBlocked() []string {
-	out := r.shortages.describe(lostPeers)
+// LostBlocked describes what delays the repair of the lost peers' pins, and counts those below their
+// minimum that no peer can take.
+func (r *Repairer) LostBlocked() (notes []string, belowMinimum uint64) {
+	out, belowMinimum := r.shortages.describe(lostPeers)
 	pins := r.State.Stats().Peers
 	for _, view := range r.Monitor.View() {
 		id := view.Report.Peer
@@ -154,7 +150,7 @@ func (r *Repairer) LostBlocked() []string {
 	for _, condition := range r.LastCopyConditions() {
 		out = append(out, condition.Message)
 	}
-	return out
+	return out, belowMinimum
 }
 
 func describeLoss(view api.PeerView) string {
@@ -168,15 +164,25 @@ func describeLoss(view api.PeerView) string {
 type shortage struct {
 	mu    sync.Mutex
 	pins  int
-	first string // why the first pin could not be placed
+	first api.Cid
+	why   string // why the first pin could not be placed
 }
 
-func (s *shortage) add(why string) {
+func (s *shortage) add(c api.Cid, why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.pins++; s.pins == 1 {
-		s.first = why
+		s.first, s.why = c, why
 	}
+}
+
+// conditions returns the alert about the pins of a finished round, if there are any.
+func (s *shortage) conditions() []api.Condition {
+	if s.pins == 0 {
+		return nil
+	}
+	return alerts.Raise(api.Condition{Name: api.AlertReplicas, Count: uint64(s.pins), Cids: api.NewCidList(s.first), Detail: fmt.Sprintf(
+		"pins with fewer live copies than their minimum that no other peer can take: %d. First: %s", s.pins, s.why)})
 }
 
 // shortages holds, for each kind of repair, the pins that its last round left below their minimum.
@@ -214,12 +220,11 @@ func (s *shortages) worst() *shortage {
 }
 
 // describe returns a message about the pins that one kind of repair left below their minimum, if any.
-func (s *shortages) describe(reason string) []string {
+func (s *shortages) describe(reason string) (notes []string, pins uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if one := s.last[reason]; one != nil && one.pins > 0 {
-		return []string{fmt.Sprintf("pins with fewer live copies than their minimum that no other peer can take: %d. "+
-			"Restart the peers that are down, free space on full ones, or add peers. First: %s", one.pins, one.first)}
+		return []string{one.conditions()[0].Message}, uint64(one.pins)
 	}
-	return nil
+	return nil, 0
 }

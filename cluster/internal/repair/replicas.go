@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -192,9 +193,9 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
 			if errors.Is(err, api.ErrNotEnoughPeers) {
-				short.add(err.Error())
+				short.add(task.Pin.Cid, alerts.CauseOf(err).Detail)
 			} else if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
-				short.add(fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
+				short.add(pin.Cid, fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
 			}
 			return err
 		},

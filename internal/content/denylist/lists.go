@@ -20,6 +20,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
@@ -235,5 +236,6 @@ func (l *Lists) Conditions() []api.Condition {
 	default:
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Message: message}}
+	return alerts.Raise(api.Condition{Name: api.AlertSettings, Subject: "ipfs.gateway_denylists", Detail: message,
+		Remedy: "Correct the files; they are read again automatically."})
 }

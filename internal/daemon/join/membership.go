@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -63,7 +64,7 @@ func (m *Membership) Outside() *api.Error { return m.outside.Load() }
 // Conditions returns an alert if this peer is no longer a member of its cluster.
 func (m *Membership) Conditions() []api.Condition {
 	if why := m.outside.Load(); why != nil {
-		return []api.Condition{{Name: api.AlertNotMember, Message: why.Message}}
+		return alerts.Raise(api.Condition{Name: api.AlertNotMember, Message: why.Message})
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // Access compares this peer's restrictions with those that the other members report.
@@ -48,15 +49,15 @@ func (a Access) Conditions() (found []api.Condition) {
 		name = cmp.Or(name, "another peer")
 		if public && r.Private {
 			public = false
-			found = append(found, api.Condition{Name: api.AlertExposed, Subject: "ipfs.public",
-				Message: "this peer serves the cluster's content to the public IPFS network, although " + name + " is private. " +
-					"Set ipfs.public to false here and restart, or set ipfs.allow_mixed if that is intended"})
+			found = append(found, alerts.Raise(api.Condition{Name: api.AlertExposed, Subject: "ipfs.public",
+				Detail: "this peer serves the cluster's content to the public IPFS network, although " + name + " is private",
+				Remedy: "Set ipfs.public to false here and restart, or set ipfs.allow_mixed if that is intended."})...)
 		}
 		if openGateway && r.GatewayAuth {
 			openGateway = false
-			found = append(found, api.Condition{Name: api.AlertExposed, Subject: "ipfs.gateway_auth",
-				Message: "this peer's gateway serves the cluster's content to anyone, although that of " + name + " requires credentials. " +
-					"Set ipfs.gateway_auth to true here and restart, or to false if that is intended"})
+			found = append(found, alerts.Raise(api.Condition{Name: api.AlertExposed, Subject: "ipfs.gateway_auth",
+				Detail: "this peer's gateway serves the cluster's content to anyone, although that of " + name + " requires credentials",
+				Remedy: "Set ipfs.gateway_auth to true here and restart, or to false if that is intended."})...)
 		}
 	})
 	return found

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 )
 
@@ -99,8 +100,8 @@ func (s *Settings) Conditions() []api.Condition {
 	if s.err == nil {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertSettings, Message: fmt.Sprintf(
-		"cannot reload the settings; the previous ones stay in use: %v. Correct them and reload again (SIGHUP)", s.err)}}
+	return alerts.Raise(api.Condition{Name: api.AlertSettings, Detail: fmt.Sprintf(
+		"cannot reload the settings; the previous ones stay in use: %v", s.err)})
 }
 
 // Access builds the authentication rules of the HTTP APIs from the settings. Access tokens are

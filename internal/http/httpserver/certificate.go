@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
@@ -138,25 +139,27 @@ func (c *Certificate) unchanged() bool {
 }
 
 func (c *Certificate) logValidity(now time.Time) {
-	if text := c.validityWarning(now); text != "" {
-		c.logger.Warn(text)
+	for _, alert := range c.validity(now) {
+		c.logger.Warn(alert.Message)
 	}
 }
 
-// validityWarning returns a warning if the certificate is not valid now or expires soon, and "" otherwise.
-func (c *Certificate) validityWarning(now time.Time) string {
-	end := c.current.Leaf.NotAfter
-	const todo = "renew it and replace the files: they are reloaded within a minute, or immediately on SIGHUP"
+// validity returns an alert if the certificate is not valid now or expires soon.
+func (c *Certificate) validity(now time.Time) []api.Condition {
+	start, end := c.current.Leaf.NotBefore.UTC(), c.current.Leaf.NotAfter.UTC()
+	alert := api.Condition{Name: api.AlertCertificate, Detail: "the TLS certificate in " + c.certFile}
 	switch {
 	case now.After(end):
-		return fmt.Sprintf("the TLS certificate in %s expired on %s and clients reject it; %s", c.certFile, end.UTC().Format(time.RFC3339), todo)
-	case now.Before(c.current.Leaf.NotBefore):
-		return fmt.Sprintf("the TLS certificate in %s is not valid before %s and clients reject it; check this machine's clock", c.certFile,
-			c.current.Leaf.NotBefore.UTC().Format(time.RFC3339))
+		alert.Detail += " expired on " + end.Format(time.RFC3339) + " and clients reject it"
+	case now.Before(start):
+		alert.Detail += " is not valid before " + start.Format(time.RFC3339) + " and clients reject it"
+		alert.Remedy = "Check this machine's clock."
 	case now.Add(certExpiryWarning).After(end):
-		return fmt.Sprintf("the TLS certificate in %s expires on %s; %s", c.certFile, end.UTC().Format(time.RFC3339), todo)
+		alert.Detail += " expires on " + end.Format(time.RFC3339)
+	default:
+		return nil
 	}
-	return ""
+	return alerts.Raise(alert)
 }
 
 // Conditions returns an alert if the certificate is not valid or expires soon, and one if its files
@@ -170,14 +173,11 @@ func (c *Certificate) Conditions() []api.Condition {
 	}
 	var found []api.Condition
 	if c.loadErr != nil {
-		found = append(found, api.Condition{Name: api.AlertCertificate, Subject: c.certFile,
-			Message: fmt.Sprintf("cannot load the renewed TLS certificate; keeping the previous one, which is valid until %s: %v",
-				c.current.Leaf.NotAfter.UTC().Format(time.RFC3339), c.loadErr)})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertCertificate, Subject: c.certFile,
+			Detail: fmt.Sprintf("cannot load the renewed TLS certificate; keeping the previous one, which is valid until %s: %v",
+				c.current.Leaf.NotAfter.UTC().Format(time.RFC3339), c.loadErr)})...)
 	}
-	if text := c.validityWarning(now); text != "" {
-		found = append(found, api.Condition{Name: api.AlertCertificate, Message: text})
-	}
-	return found
+	return append(found, c.validity(now)...)
 }
 
 // tlsConfig returns the listeners' TLS configuration. A client certificate is optional,

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
@@ -284,10 +285,9 @@ func (s *Server) Conditions() []api.Condition {
 	if refused == 0 {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertConnections, Subject: s.api.Name, Message: fmt.Sprintf(
-		"%s rejected %d connections in the last minute: the limit is %d in total and %d per address. "+
-			"Find out which clients open them; if the load is legitimate, raise the open file limit (systemd LimitNOFILE, ulimit -n)",
-		s.api.Name, refused, capacity, s.listeners[0].limits.PerAddress)}}
+	return alerts.Raise(api.Condition{Name: api.AlertConnections, Subject: s.api.Name, Count: uint64(refused), Detail: fmt.Sprintf(
+		"%s rejected %d connections in the last minute: the limit is %d in total and %d per address",
+		s.api.Name, refused, capacity, s.listeners[0].limits.PerAddress)})
 }
 
 // adminConnections is the connection limit of the admin socket.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -38,9 +37,7 @@ func (s *Service) statusScope(ctx context.Context, c api.Cid) (string, error) {
 	if err != nil || namespace != api.AllNamespaces {
 		return namespace, err
 	}
-	text := c.String()
-	names := func(alert api.Alert) bool { return alert.Subject == text || strings.Contains(alert.Message, text) }
-	if slices.ContainsFunc(s.cluster.Alerts(), names) {
+	if slices.ContainsFunc(s.cluster.Alerts(), func(alert api.Alert) bool { return alert.Cids.Contains(c) }) {
 		return namespace, nil
 	}
 	return s.readScope(ctx)

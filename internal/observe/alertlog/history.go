@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -21,22 +22,17 @@ import (
 const (
 	// pollInterval is how often alerts are polled. Shorter alerts may be missed.
 	pollInterval = 2 * time.Second
-	// resolveDelay is how long an alert must be absent to count as ended. Alerts can vanish briefly
-	// during a leader change or a restart.
-	resolveDelay = 30 * time.Second
-	// startupGrace is the longest that Run waits for the IPFS node to start before it records alerts.
-	startupGrace = 10 * time.Second
 	// maxRecords limits the history; the oldest records are dropped.
 	maxRecords = 1000
 )
 
 // Deps holds the dependencies of a History.
 type Deps struct {
-	Self   peer.ID
-	Alerts func() []api.Alert // the active alerts of all peers
-	Opened <-chan struct{}    // closed when the IPFS node has started; nil if it already has
-	Wall   func() time.Time   // defaults to time.Now
-	Logger *slog.Logger
+	Self    peer.ID
+	Alerts  func() []api.Alert          // the active alerts of all peers
+	Ongoing func() ([]api.Event, error) // the events that leaders have recorded and not ended; optional
+	Wall    func() time.Time            // defaults to time.Now
+	Logger  *slog.Logger
 }
 
 // History records alerts. Every peer receives all peers' alerts, so each history covers the entire
@@ -45,13 +41,10 @@ type History struct {
 	path string // empty for an in-memory history
 	deps Deps
 
-	mu      sync.Mutex
-	records []*record // oldest first
-}
-
-type record struct {
-	api.AlertRecord
-	absentSince time.Time // when the alert was first absent; zero while it is active
+	mu       sync.Mutex
+	records  []api.AlertRecord // oldest first
+	tracker  alerts.Tracker
+	recorded map[alerts.Key]bool // the open alerts that a leader has started too: true until it ends them
 }
 
 // Open loads the history from path. A missing or corrupt file gives an empty history, and an empty
@@ -73,25 +66,12 @@ func Open(path string, deps Deps) *History {
 		deps.Logger.Warn("cannot read the alert history; starting an empty one", "file", path, "err", err)
 		return h
 	}
-	for _, r := range stored {
-		h.records = append(h.records, &record{AlertRecord: r})
-	}
+	h.records = stored
 	return h
 }
 
-// Run records alerts until ctx is cancelled. It first waits up to startupGrace for the IPFS node,
-// so that a normal start raises no alert.
+// Run records alerts until ctx is cancelled.
 func (h *History) Run(ctx context.Context) error {
-	if h.deps.Opened != nil {
-		late := time.NewTimer(startupGrace)
-		defer late.Stop()
-		select {
-		case <-h.deps.Opened:
-		case <-late.C:
-		case <-ctx.Done():
-			return nil
-		}
-	}
 	backoff.Every(ctx, pollInterval, h.poll)
 	return nil
 }
@@ -102,63 +82,82 @@ func (h *History) Records() []api.AlertRecord {
 	defer h.mu.Unlock()
 	out := make([]api.AlertRecord, 0, len(h.records))
 	for _, r := range slices.Backward(h.records) {
-		out = append(out, r.AlertRecord)
+		out = append(out, r)
 	}
 	return out
 }
 
 // poll updates the records from the active alerts, and saves them if an alert began or ended.
 func (h *History) poll() {
-	now, alerts := h.deps.Wall().UTC(), h.deps.Alerts()
+	now, raised := h.deps.Wall().UTC(), slices.Clone(h.deps.Alerts())
+	slices.Reverse(raised) // oldest first, like the records
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	changed := false
-	open := map[string]*record{}
-	for _, r := range h.records {
-		if r.EndedAt == nil {
-			open[alertKey(r.Alert)] = r
+	var open []alerts.Key
+	records := map[alerts.Key]*api.AlertRecord{}
+	for i := range h.records {
+		if r := &h.records[i]; r.EndedAt == nil {
+			key := alerts.KeyOf(r.Alert)
+			open, records[key] = append(open, key), r
 		}
 	}
-	noLeader := false // without a leader, other peers' alerts are unknown
-	for _, alert := range slices.Backward(alerts) {
-		noLeader = noLeader || alert.Name == api.AlertNoLeader && alert.Peer == h.deps.Self
-		r := open[alertKey(alert)]
-		if r == nil {
-			r = &record{}
-			h.records = append(h.records, r)
-			h.logOwn(slog.LevelWarn, "alert", alert)
-			changed = true
-		} else {
+	for _, alert := range raised {
+		if r := records[alerts.KeyOf(alert)]; r != nil {
 			alert.TriggeredAt, alert.Expire = r.TriggeredAt, r.Expire
-			delete(open, alertKey(alert))
-		}
-		r.Alert, r.absentSince = alert, time.Time{}
-	}
-	for _, r := range open {
-		switch {
-		case noLeader && r.Peer != h.deps.Self:
-		case r.absentSince.IsZero():
-			r.absentSince = now
-		case now.Sub(r.absentSince) >= resolveDelay:
-			ended := r.absentSince
-			r.EndedAt = &ended
-			h.logOwn(slog.LevelInfo, "alert resolved", r.Alert)
-			changed = true
+			r.Alert = alert
 		}
 	}
-	if changed {
+	h.readLeader(open)
+	changes := h.tracker.Update(raised, open, h.evidence(raised))
+	for _, gone := range changes.Ended {
+		delete(h.recorded, gone.Key)
+		records[gone.Key].EndedAt = new(now.Add(-time.Since(gone.Since)))
+		h.logOwn(slog.LevelInfo, "alert resolved", records[gone.Key].Alert)
+	}
+	for _, alert := range changes.Started {
+		h.records = append(h.records, api.AlertRecord{Alert: alert})
+		h.logOwn(slog.LevelWarn, "alert", alert)
+	}
+	if len(changes.Started)+len(changes.Ended) > 0 {
 		h.records = h.records[max(0, len(h.records)-maxRecords):]
 		h.save()
 	}
 }
 
-// alertKey identifies an alert. An alert raised by the leader keeps its key across leader changes.
-func alertKey(a api.Alert) string {
-	by := string(a.Peer)
-	if api.RaisedByLeader(a.Name) {
-		by = ""
+// readLeader notes which of the open alerts a leader has started or ended. The caller holds h.mu.
+func (h *History) readLeader(open []alerts.Key) {
+	if h.deps.Ongoing == nil || len(open) == 0 {
+		return
 	}
-	return a.Name + "\x00" + by + "\x00" + a.Subject
+	events, err := h.deps.Ongoing()
+	if err != nil {
+		return // the pinset is being closed or replaced
+	}
+	_, starts := alerts.Recorded(events)
+	recorded := map[alerts.Key]bool{}
+	for _, key := range open {
+		_, ongoing := starts[key]
+		if _, started := h.recorded[key]; started || ongoing {
+			recorded[key] = ongoing
+		}
+	}
+	h.recorded = recorded
+}
+
+// evidence returns what this peer knows about absent alerts. It follows the leader's events, so that both
+// histories agree. Without a leader it can see only its own alerts. The caller holds h.mu.
+func (h *History) evidence(raised []api.Alert) func(alerts.Absence) alerts.Evidence {
+	noLeader := slices.ContainsFunc(raised, func(a api.Alert) bool { return a.Name == api.AlertNoLeader && a.Peer == h.deps.Self })
+	return func(gone alerts.Absence) alerts.Evidence {
+		switch ongoing, started := h.recorded[gone.Key]; {
+		case noLeader && gone.Peer == h.deps.Self:
+		case noLeader, ongoing:
+			return alerts.Hidden
+		case started:
+			return alerts.Resolved
+		}
+		return alerts.NoEvidence
+	}
 }
 
 // logOwn logs an alert if it is this peer's. Other peers log their own.
@@ -173,11 +172,7 @@ func (h *History) save() {
 	if h.path == "" {
 		return
 	}
-	stored := make([]api.AlertRecord, 0, len(h.records))
-	for _, r := range h.records {
-		stored = append(stored, r.AlertRecord)
-	}
-	data, err := json.Marshal(stored)
+	data, err := json.Marshal(h.records)
 	if err == nil {
 		err = atomicfile.ReplacePrivate(h.path, data)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,8 +31,9 @@ func decode(text string) peer.ID {
 
 // scene is a History with controllable alerts.
 type scene struct {
-	alerts []api.Alert
-	path   string
+	alerts  []api.Alert
+	ongoing []api.Event
+	path    string
 	*History
 }
 
@@ -42,7 +44,8 @@ func newScene(t *testing.T) *scene {
 }
 
 func (s *scene) restart() {
-	s.History = Open(s.path, Deps{Self: self, Alerts: func() []api.Alert { return s.alerts }, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	s.History = Open(s.path, Deps{Self: self, Alerts: func() []api.Alert { return s.alerts }, Wall: time.Now,
+		Ongoing: func() ([]api.Event, error) { return s.ongoing, nil }, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func alert(name string, of peer.ID) api.Alert {
@@ -92,7 +95,7 @@ func TestHistory(t *testing.T) {
 		s.expect(t, "replicas open, ping for 3m0s")
 		s.restart()
 		s.expect(t, "replicas open, ping for 3m0s")
-		s.advance(time.Minute, alert(api.AlertPing, other))
+		s.advance(2*time.Minute, alert(api.AlertPing, other))
 		s.expect(t, "ping open, replicas for 2m0s, ping for 3m0s")
 	})
 }
@@ -101,24 +104,22 @@ func TestHistory(t *testing.T) {
 func TestHistoryBeginsWithTheNode(t *testing.T) {
 	for _, opensAfter := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			opened, end := make(chan struct{}), time.Now().Add(opensAfter)
+			end := time.Now().Add(opensAfter)
 			broken := func() []api.Alert {
 				if time.Now().Before(end) {
-					return []api.Alert{alert(api.AlertIPFS, self)}
+					return []api.Alert{{Name: api.AlertIPFS, Peer: self, Cause: api.CauseNodeNotOpen}}
 				}
 				return nil
 			}
-			h := Open("", Deps{Self: self, Alerts: broken, Opened: opened, Logger: slog.New(slog.DiscardHandler)})
+			h := Open("", Deps{Self: self, Alerts: broken, Logger: slog.New(slog.DiscardHandler)})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			time.AfterFunc(opensAfter, func() { close(opened) })
 			if err := h.Run(ctx); err != nil {
 				t.Fatal(err)
 			}
 			if told := len(h.Records()) > 0; told != (opensAfter == time.Hour) {
 				t.Errorf("of a node that opens after %s there is an alert: %v", opensAfter, told)
 			}
-			time.Sleep(opensAfter) // until it has opened
 		})
 	}
 }
@@ -130,6 +131,40 @@ func TestHistoryWithoutLeader(t *testing.T) {
 		s.advance(time.Minute, alert(api.AlertDiskLow, self), alert(api.AlertPing, other))
 		s.advance(time.Hour, alert(api.AlertNoLeader, self))
 		s.expect(t, "no_leader open, disk_low for 1m0s, ping open")
+	})
+}
+
+// An alert that a leader has recorded ends when the leader ends it, whatever its delay.
+func TestHistoryFollowsTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.ongoing = []api.Event{{Alert: api.AlertPing, Peer: other}, {Alert: api.AlertStuck}, {Alert: api.AlertDiskLow, Peer: self}}
+		s.advance(time.Minute, alert(api.AlertStuck, other), alert(api.AlertPing, other), alert(api.AlertDiskLow, self))
+		s.restart()
+		s.advance(5 * time.Minute)
+		s.expect(t, "stuck open, ping open, disk_low open")
+		s.ongoing = s.ongoing[2:]
+		s.advance(pollInterval, alert(api.AlertStuck, other)) // the view lags behind the log
+		s.advance(pollInterval)
+		s.expect(t, "stuck for 6m0s, ping for 6m0s, disk_low open")
+		s.advance(time.Minute, alert(api.AlertNoLeader, self))
+		s.expect(t, "no_leader open, stuck for 6m0s, ping for 6m0s, disk_low for 6m0s")
+	})
+}
+
+func TestHistoryOfAnOlderRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		const record = `{"name":%q,"peer":%q,"value":"","expire":1,"valid":false,"weight":0,"partitionable":false,"received_at":0,` +
+			`"triggered_at":"1999-12-31T23:00:00Z","message":"old","ended_at":%s}`
+		file := fmt.Appendf(nil, "["+record+","+record+"]", "gc", self, `"1999-12-31T23:30:00Z"`, "ping", other, "null")
+		if err := os.WriteFile(s.path, file, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.restart()
+		s.advance(time.Minute, alert(api.AlertPing, other))
+		s.advance(time.Minute)
+		s.expect(t, "ping for 1h1m0s, gc for 30m0s")
 	})
 }
 

@@ -3,7 +3,6 @@ package overview
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -22,16 +21,16 @@ func (s *snapshot) activities() []api.Activity {
 	if left := s.Replicas.Pinning + s.Replicas.Queued; left > 0 {
 		out = append(out, api.Activity{Kind: api.ActivityFetch, Summary: "Fetching " + count(left, "replica", "replicas") + "."})
 	}
-	for i := range out {
-		out[i].Waiting = slices.DeleteFunc(slices.Clone(out[i].Waiting), s.isAlertMessage)
-	}
 	return append(out, s.maintenanceWindows()...)
 }
 
-func (s *snapshot) isAlertMessage(text string) bool {
-	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool {
-		return a.Message == text || a.Name == api.AlertReplicas && strings.HasPrefix(text, shortagePrefix)
-	})
+// waiting returns why the moves of a source wait, without what the replicas alert already says.
+func (s *snapshot) waiting(source api.RepairSource) []string {
+	alerted := slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Name == api.AlertReplicas })
+	if alerted && source.BelowMinimum > 0 && len(source.Blocked) > 0 {
+		return source.Blocked[1:]
+	}
+	return source.Blocked
 }
 
 // source returns the leader's progress with one kind of move. It is zero if that is unknown.
@@ -57,14 +56,14 @@ func (s *snapshot) moves(kind api.ActivityKind, reason api.RepairReason, doing s
 	if source.SecondsLeft != nil && len(source.Blocked) == 0 {
 		doing += fmt.Sprintf(", about %s", time.Duration(*source.SecondsLeft)*time.Second)
 	}
-	return api.Activity{Kind: kind, Summary: doing + ".", Waiting: source.Blocked}
+	return api.Activity{Kind: kind, Summary: doing + ".", Waiting: s.waiting(source)}
 }
 
 func (s *snapshot) repairs() (out []api.Activity) {
 	lost := s.source(api.RepairLost)
 	holderLost := slices.ContainsFunc(s.Peers, func(p api.PeerOverview) bool { return p.State.Lost() && p.Replicas.Allocated > 0 })
 	if !hasWork(lost) && holderLost && s.hasLeader {
-		out = append(out, api.Activity{Kind: api.ActivityRepair, Waiting: lost.Blocked, Summary: "Waiting for the lost peers to return before replacing their replicas."})
+		out = append(out, api.Activity{Kind: api.ActivityRepair, Waiting: s.waiting(lost), Summary: "Waiting for the lost peers to return before replacing their replicas."})
 	}
 	for _, repair := range []struct {
 		reason api.RepairReason

@@ -31,17 +31,16 @@ func TestAlertOfFormerLeader(t *testing.T) {
 func TestReplicasProblemIsShort(t *testing.T) {
 	const count = "pins with fewer live copies than their minimum that no other peer can take: 2. "
 	const advice = "Restart the peers that are down, free space on full ones, or add peers"
-	first := "First: pin X needs at least 3 peers, but 2 can hold it; " + peer.ID("c").String() +
-		" is down. Lower the replication factors, or add or repair peers ('cluster-ctl peers ls' lists them)"
+	first := "First: pin X needs at least 3 peers, but 2 can hold it; " + peer.ID("c").String() + " is down"
 	run(t, func(w *world) {
-		w.alerts = []api.Alert{{Name: api.AlertReplicas, Peer: "b", Message: count + advice + "; copies are then made automatically. " + first}}
-		w.repair.Sources = []api.RepairSource{{Reason: api.RepairLost, PinsLeft: new(uint64(2)), Blocked: []string{count + advice + ". " + first, "other"}}}
+		w.alerts = []api.Alert{{Name: api.AlertReplicas, Peer: "b", Detail: count + first, Remedy: advice, Message: count + first + ". " + advice}}
+		w.repair.Sources = []api.RepairSource{{Reason: api.RepairLost, PinsLeft: new(uint64(2)), BelowMinimum: 2, Blocked: []string{count + advice + ". " + first, "other"}}}
 	}, func(t *testing.T, _ *world, s *Service) {
 		got, err := s.CheckHealth(api.WithCaller(t.Context(), api.Caller{Token: "1", Scopes: api.NewScopes(api.ScopeAdmin)}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := count + "First: pin X needs at least 3 peers, but 2 can hold it; c is down"; got.Problems[0].Message != want {
+		if want := count + "First: pin X needs at least 3 peers, but 2 can hold it; c is down"; got.Problems[0].Message != want || got.Problems[0].Remedy != advice {
 			t.Errorf("the message is %q", got.Problems[0].Message)
 		}
 		if waiting := got.Activities[0].Waiting; len(waiting) != 1 || waiting[0] != "other" {

@@ -2,9 +2,6 @@ package overview
 
 import (
 	"context"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"io"
 	"iter"
 	"net/http"
@@ -177,24 +174,6 @@ func TestVerdicts(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestEveryAlertHasARemedy(t *testing.T) {
-	found := 0
-	file, err := parser.ParseFile(token.NewFileSet(), "../../../api/alert.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for node := range ast.Preorder(file) {
-		if spec, ok := node.(*ast.ValueSpec); ok && strings.HasPrefix(spec.Names[0].Name, "Alert") {
-			if found++; alertKinds[strings.Trim(spec.Values[0].(*ast.BasicLit).Value, `"`)].remedy == "" {
-				t.Errorf("api.%s is missing from alertKinds", spec.Names[0].Name)
-			}
-		}
-	}
-	if found != len(alertKinds) {
-		t.Errorf("there are %d alerts and %d kinds", found, len(alertKinds))
 	}
 }
 

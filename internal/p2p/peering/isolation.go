@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // isolationDelay is how long an IPFS node must fail to reach all other members' nodes before an
@@ -35,10 +36,10 @@ func duplicateNode(self peer.ID, views []api.PeerView) []api.Condition {
 	}
 	for _, view := range views {
 		if r := view.Report; r.Peer != self && view.State == api.PeerUp && r.IPFS == views[own].Report.IPFS {
-			return []api.Condition{{Name: api.AlertIsolated, Message: fmt.Sprintf(
+			return alerts.Raise(api.Condition{Name: api.AlertIsolated, Detail: fmt.Sprintf(
 				"this peer's IPFS node has the same ID (%s) as the node of peer %s (%s), because one repository is a copy of the other, "+
-					"so they cannot connect. Stop the peer with the copy, and give it a new key "+
-					"('ipfs --repo-dir COPY key rotate --oldkey old') or an empty repository", r.IPFS, r.Name, r.Peer)}}
+					"so they cannot connect", r.IPFS, r.Name, r.Peer),
+				Remedy: "Stop the peer with the copy, and give it a new key ('ipfs --repo-dir COPY key rotate --oldkey old') or an empty repository."})
 		}
 	}
 	return nil
@@ -79,7 +80,6 @@ func (i *Isolation) check(views []api.PeerView) []api.Condition {
 	if time.Since(i.since) < isolationDelay {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertIsolated, Message: fmt.Sprintf(
-		"this peer's IPFS node reaches none of the nodes of the %d other peers that are up, so it cannot fetch from them. "+
-			"Open the IPFS swarm port (ipfs.swarm, 4001) between the machines; check ipfs.announce, the node's address filters and the clock", up)}}
+	return alerts.Raise(api.Condition{Name: api.AlertIsolated, Detail: fmt.Sprintf(
+		"this peer's IPFS node reaches none of the nodes of the %d other peers that are up, so it cannot fetch from them", up)})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/ring"
 )
 
@@ -53,9 +54,8 @@ func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round 
 		case l.link.cutAt.IsZero():
 			l.link.cutAt = time.Now()
 		case time.Since(l.link.cutAt) >= cutAfter && len(cut) < maxLinkAlerts:
-			cut = append(cut, api.Condition{Name: api.AlertLink, Subject: id.String(),
-				Message: "this peer cannot reach " + cmp.Or(l.member.Name, id.String()) + ", which is up, so it cannot write or read there. " +
-					"Open the cluster port (cluster.listen, 9096) between the machines, and check cluster.announce"})
+			cut = append(cut, alerts.Raise(api.Condition{Name: api.AlertLink, Subject: id.String(),
+				Detail: "this peer cannot reach " + cmp.Or(l.member.Name, id.String()) + ", which is up, so it cannot write or read there"})...)
 		}
 	}
 	b.mu.Lock()

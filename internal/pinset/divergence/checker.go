@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -216,9 +217,11 @@ func (c *Checker) Compare(ctx context.Context) error {
 }
 
 const disputeMessage = "this peer's pinset differs from that of %s, and no majority of the voters agrees on either. Nothing is replaced, " +
-	"and this peer neither unpins nor collects garbage. Start or upgrade the other voters. If there are none, save each pinset with " +
+	"and this peer neither unpins nor collects garbage"
+
+const disputeRemedy = "Start or upgrade the other voters. If there are none, save each pinset with " +
 	"'cluster-service state export', remove one side with 'cluster-ctl peers rm', let it join again, " +
-	"and add its pins with 'cluster-service state import'"
+	"and add its pins with 'cluster-service state import'."
 
 // isAhead reports whether the pinset contains a log index that the cluster's log has not reached.
 // Such a pinset skips the entries up to that index, and has no digest to compare until then.
@@ -273,7 +276,7 @@ func (c *Checker) setDispute(message string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if message != "" && c.dispute == "" {
-		c.deps.Logger.Error(message)
+		c.deps.Logger.Error(message, "remedy", disputeRemedy)
 	}
 	c.dispute = message
 }
@@ -299,5 +302,5 @@ func (c *Checker) Conditions() []api.Condition {
 	if c.dispute == "" {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertDiverged, Message: c.dispute}}
+	return alerts.Raise(api.Condition{Name: api.AlertDiverged, Detail: c.dispute, Remedy: disputeRemedy})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
@@ -257,25 +258,26 @@ func (r *Rescue) Conditions() []api.Condition {
 	names, _ := r.savedFiles() // after an error, the next report lists them
 	var found []api.Condition
 	for _, name := range names {
-		found = append(found, api.Condition{Name: api.AlertDiverged, Subject: r.path(name), Message: r.describe(name, name == m.Saved)})
+		detail, remedy := r.describe(name, name == m.Saved)
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertDiverged, Subject: r.path(name), Detail: detail, Remedy: remedy})...)
 	}
 	return found
 }
 
-func (r *Rescue) describe(name string, replacing bool) string {
+func (r *Rescue) describe(name string, replacing bool) (detail, remedy string) {
 	text := "this peer's pinset diverged from the cluster's, " +
 		"for example because a peer was started from an old copy of its data directory. It was saved to " + r.path(name)
 	if replacing {
-		return text + " and is being replaced; until then the peer serves no requests. It needs a leader among the other voters. " +
-			"Afterwards 'cluster-service state import' of that file restores the pins that the cluster lacks"
+		return text + " and is being replaced; until then the peer serves no requests. It needs a leader among the other voters",
+			"Afterwards 'cluster-service state import' of that file restores the pins that the cluster lacks."
 	}
-	text += " and was replaced. "
+	text += " and was replaced"
 	missing := r.path(missingName(name))
 	if _, err := r.fs.Stat(missing); err != nil {
-		return text + "To restore pins or their options from it, run 'cluster-service state import " + r.path(name) +
-			"' on this peer. Remove the file to end this alert"
+		return text, "To restore pins or their options from it, run 'cluster-service state import " + r.path(name) +
+			"' on this peer. Remove the file to end this alert."
 	}
-	return text + "The cluster lacks some of its pins, and this peer keeps the content that it had of them: " +
-		"run 'cluster-service state import " + missing +
-		"' on this peer to restore them (this also restores pins that were removed in the meantime). Then remove both files to end this alert"
+	return text + ". The cluster lacks some of its pins, and this peer keeps the content that it had of them",
+		"To restore them, run 'cluster-service state import " + missing +
+			"' on this peer (this also restores pins that were removed in the meantime). Then remove both files to end this alert."
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -192,7 +193,8 @@ func (g *Guard) Conditions() []api.Condition {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if d := g.deferral; d.last.Sub(d.first) >= alertAfter && time.Since(d.last) <= retryWithin {
-		return []api.Condition{{Name: api.AlertGC, Message: "garbage collection has been deferred for more than an hour: " + d.why.Error()}}
+		return alerts.Raise(api.Condition{Name: api.AlertGC, Cids: api.NewCidList(alerts.CauseOf(d.why).Cid),
+			Message: "garbage collection has been deferred for more than an hour: " + d.why.Error()})
 	}
 	return nil
 }

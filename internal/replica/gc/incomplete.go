@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -190,12 +191,13 @@ func (in *incomplete) explain(outcome string) error {
 	if others := len(in.pins) - in.stalled - 1; others > 0 {
 		which += fmt.Sprintf(" and %d more", others)
 	}
+	cause := alerts.Cause{Cid: api.NewCid(example), Detail: outcome + " because " + which + " may still need unpinned blocks"}
 	if oldest.failed {
-		return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks when it is retried; "+
-			"retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", outcome, which, example)
+		return api.Errorf(api.CodeUnavailable, "%w when it is retried; "+
+			"retry it now with 'cluster-ctl recover %s' and run the GC again when that attempt has ended, or unpin it", cause, example)
 	}
-	return api.Errorf(api.CodeUnavailable, "%s because %s may still need unpinned blocks; "+
-		"run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", outcome, which, example)
+	return api.Errorf(api.CodeUnavailable, "%w; "+
+		"run the GC again when 'cluster-ctl status %s' shows it as pinned or failed, or unpin it", cause, example)
 }
 
 // floors holds the log indexes after which an incomplete pin may depend on unpinned content.

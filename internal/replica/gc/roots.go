@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -96,7 +97,8 @@ func CheckCaughtUp(ctx context.Context, cluster Cluster, tracker Tracker, now ti
 			return err
 		}
 		if info.AttemptCount == 0 && now.Sub(info.Timestamp) > maxQueueAge {
-			return api.Errorf(api.CodeUnavailable, "pin %s has been queued on this peer without a fetch attempt since %s", info.Cid, info.Timestamp.Format(time.RFC3339))
+			return api.Errorf(api.CodeUnavailable, "%w", alerts.Cause{Cid: info.Cid,
+				Detail: fmt.Sprintf("pin %s has been queued on this peer without a fetch attempt since %s", info.Cid, info.Timestamp.Format(time.RFC3339))})
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // Corruption reports corrupt Raft snapshots and a pinset that had to be rebuilt. The peer keeps
@@ -24,16 +25,15 @@ func (d Corruption) Conditions() []api.Condition {
 	var found []api.Condition
 	if d.Pinset != "" {
 		if _, err := d.FS.Stat(d.Pinset); !oserror.IsNotExist(err) {
-			found = append(found, api.Condition{Name: api.AlertPinset, Message: fmt.Sprintf(
-				"the pinset on this peer's disk was corrupt and was rebuilt from the snapshots and the Raft log at startup: "+
-					"check the disk, and replace it if this recurs. The corrupt copy is in %s; remove it to clear this alert", d.Pinset)})
+			found = append(found, alerts.Raise(api.Condition{Name: api.AlertPinset,
+				Detail: "the pinset on this peer's disk was corrupt and was rebuilt from the snapshots and the Raft log at startup. " +
+					"The corrupt copy is in " + d.Pinset})...)
 		}
 	}
 	snapshots := d.Snapshots()
 	for _, path := range slices.Sorted(maps.Keys(snapshots)) {
-		found = append(found, api.Condition{Name: api.AlertSnapshot, Subject: path, Message: fmt.Sprintf(
-			"a snapshot on this peer's disk is corrupt and is not used: check the disk, and replace it if this recurs. "+
-				"It is removed once two newer snapshots exist: %v", snapshots[path])})
+		found = append(found, alerts.Raise(api.Condition{Name: api.AlertSnapshot, Subject: path, Detail: fmt.Sprintf(
+			"a snapshot on this peer's disk is corrupt and is not used: %v", snapshots[path])})...)
 	}
 	return found
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -142,7 +143,7 @@ func (m *Monitor) check(ctx context.Context) []api.Condition {
 func (m *Monitor) checkDataDir() []api.Condition {
 	if err := m.write(m.dir); err != nil {
 		return alert(api.AlertFolder, fmt.Sprintf(
-			"the data directory is not writable: %v; the peer will stop at its next write. Repair the disk or free some space", err))
+			"the data directory is not writable: %v; the peer will stop at its next write", err))
 	}
 	if full := m.reserve.Conditions(); len(full) > 0 {
 		return full
@@ -153,7 +154,7 @@ func (m *Monitor) checkDataDir() []api.Condition {
 		return alert(api.AlertFolder, "cannot read the free space of the data directory's disk: "+err.Error())
 	case free < dataDirHeadroom/2:
 		return alert(api.AlertFolder, fmt.Sprintf("the disk of %s is full: %s free for the Raft log and the pinset, plus %s reserved; "+
-			"the peer stops when these are used up. Free some space or use a larger disk",
+			"the peer stops when these are used up",
 			m.dir, humanize.IBytes(free), humanize.IBytes(m.reserve.Held())))
 	}
 	return nil
@@ -173,12 +174,11 @@ func (m *Monitor) checkBlockSpace(ctx context.Context) []api.Condition {
 	if m.storageMax == 0 {
 		low = min(low, lowBytes)
 	}
-	const fix = ". Unpin unneeded content and run 'cluster-ctl ipfs gc', raise the limit, use a larger disk, or add a peer"
 	switch {
 	case free == 0:
-		return alert(api.AlertDiskFull, "no space left for blocks: "+cause+"; pins and uploads go to other peers that have space"+fix)
+		return alert(api.AlertDiskFull, "no space left for blocks: "+cause+"; pins and uploads go to other peers that have space")
 	case free < low:
-		return alert(api.AlertDiskLow, fmt.Sprintf("only %s left for blocks: %s%s", humanize.IBytes(free), cause, fix))
+		return alert(api.AlertDiskLow, fmt.Sprintf("only %s left for blocks: %s", humanize.IBytes(free), cause))
 	}
 	return nil
 }
@@ -203,7 +203,8 @@ func (m *Monitor) checkClosedNode() []api.Condition {
 	default:
 		return nil
 	}
-	return alert(api.AlertDiskFull, "the IPFS node cannot open because its disk is full: "+cause+". It opens automatically once there is space")
+	return alerts.Raise(api.Condition{Name: api.AlertDiskFull, Detail: "the IPFS node cannot open because its disk is full: " + cause,
+		Remedy: "Free some space on that disk. It opens automatically once there is space."})
 }
 
 func noInodesMessage(dir string) string {
@@ -257,6 +258,6 @@ func tryWrite(dir string) error {
 	return errors.Join(err, f.Close(), os.Remove(path))
 }
 
-func alert(name, message string) []api.Condition {
-	return []api.Condition{{Name: name, Message: message}}
+func alert(name, detail string) []api.Condition {
+	return alerts.Raise(api.Condition{Name: name, Detail: detail})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -294,13 +295,13 @@ func (r *Reserve) Conditions() []api.Condition {
 	if free, total, err := r.diskSpace(dir); err == nil {
 		left = humanize.IBytes(free)
 		if free >= createMargin(total) && time.Now().Before(r.retryAt) {
-			return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf(
+			return alerts.Raise(api.Condition{Name: api.AlertFolder, Detail: fmt.Sprintf(
 				"a write under %s ran out of space although %s is free: the user's quota or the disk's inodes may be used up. "+
-					"The peer is running on its disk reserve and stops when that is gone. "+
-					"Raise the limit and restart the peer; without a restart this alert may stay for a day", dir, left)}}
+					"The peer is running on its disk reserve and stops when that is gone", dir, left),
+				Remedy: "Raise the limit and restart the peer; without a restart this alert may stay for a day."})
 		}
 	}
-	return []api.Condition{{Name: api.AlertFolder, Message: fmt.Sprintf(
-		"the disk of %s is full. The peer is running on its disk reserve (%s left) and stops when that is gone. "+
-			"Delete or move other files on that disk, or unpin content and run 'cluster-ctl ipfs gc'", dir, left)}}
+	return alerts.Raise(api.Condition{Name: api.AlertFolder, Detail: fmt.Sprintf(
+		"the disk of %s is full. The peer is running on its disk reserve (%s left) and stops when that is gone", dir, left),
+		Remedy: "Delete or move other files on that disk, or unpin content and run 'cluster-ctl ipfs gc'."})
 }

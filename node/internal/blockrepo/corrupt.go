@@ -21,6 +21,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -130,7 +131,7 @@ func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan str
 // have been unavailable for a while, or was invisible to an older release that ran in between.
 func (d *CorruptBlocks) dropReappeared(ctx context.Context) error {
 	for block, why := range d.reasons {
-		if !strings.HasPrefix(why, reasonLost) {
+		if !meansLost(why) {
 			continue
 		}
 		has, err := d.store.Has(ctx, block)
@@ -145,12 +146,14 @@ func (d *CorruptBlocks) dropReappeared(ctx context.Context) error {
 	return nil
 }
 
-// Reasons for lost blocks. They are stored in the records and matched by prefix, so they must not
+// Reasons for lost blocks. They are the stored values of the records, so they must not
 // change. reasonLost alone means that no pin is known to need the block.
 const (
 	reasonLost       = "it is gone"
 	reasonLostNeeded = reasonLost + ", and a pin needs it"
 )
+
+func meansLost(reason string) bool { return reason == reasonLost || reason == reasonLostNeeded }
 
 func recordKey(block ds.Key) ds.Key { return corruptPrefix.ChildString(block.BaseNamespace()) }
 
@@ -275,7 +278,7 @@ func (d *CorruptBlocks) RecordMissing(ctx context.Context, block ds.Key) error {
 func (d *CorruptBlocks) isLost(block ds.Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return strings.HasPrefix(d.reasons[block], reasonLost)
+	return meansLost(d.reasons[block])
 }
 
 // SetOnline sets the function that reports whether other nodes can be reached. Until then the
@@ -351,29 +354,28 @@ func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
 	defer d.mu.Unlock()
 	var out []api.Condition
 	for _, c := range all[:min(len(all), maxBlockAlerts)] {
-		out = append(out, api.Condition{Name: api.AlertDamage, Subject: c.String(), Message: fmt.Sprintf(
-			"block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+
-				"if nothing needs it, garbage collected ('cluster-ctl ipfs gc'); check the machine's disk and memory",
-			c, d.reasons[Key(c)])})
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: c.String(), Count: 1, Cids: api.NewCidList(api.NewCid(c)),
+			Detail: fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+
+				"if nothing needs it, garbage collected ('cluster-ctl ipfs gc')", c, d.reasons[Key(c)])})...)
 	}
 	if more := len(all) - maxBlockAlerts; more > 0 {
-		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk; check the disk, and replace the peer if this continues", more)
+		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk", more)
 		if d.overflowed {
-			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk; replace the disk or the peer", maxCorruptBlocks)
+			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk", maxCorruptBlocks)
 		}
-		out = append(out, api.Condition{Name: api.AlertDamage, Message: text})
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Count: uint64(more), Detail: text})...)
 	}
 	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAlertTTL {
 		c, _ := pack.CidOf(r.block)
-		out = append(out, api.Condition{Name: api.AlertDamage, Subject: "repaired", Message: fmt.Sprintf(
-			"%s on this peer's disk %s repaired or removed by GC, most recently %s (%s); check the machine's disk and memory",
-			english.Plural(r.count, "corrupt block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: "repaired", Count: uint64(r.count), Cids: api.NewCidList(api.NewCid(c)),
+			Detail: fmt.Sprintf("%s on this peer's disk %s repaired or removed by GC, most recently %s (%s)",
+				english.Plural(r.count, "corrupt block", ""), english.PluralWord(r.count, "was", "were"), c, r.why)})...)
 	}
 	if d.readErr != nil && now.Sub(d.readErrAt) < readErrorAlertTTL {
-		out = append(out, api.Condition{Name: api.AlertRead, Message: fmt.Sprintf(
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertRead, Detail: fmt.Sprintf(
 			"a block could not be read from this peer's disk at %s: %v; "+
 				"requests for such blocks and garbage collection fail until the cause is fixed",
-			d.readErrAt.UTC().Format(time.RFC3339), d.readErr)})
+			d.readErrAt.UTC().Format(time.RFC3339), d.readErr)})...)
 	}
 	return out
 }

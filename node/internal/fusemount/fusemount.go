@@ -23,6 +23,7 @@ import (
 	kubowritable "github.com/ipfs/kubo/fuse/writable"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
 // retryInterval is the delay between attempts to mount in the configured directory.
@@ -143,7 +144,7 @@ func (m *Mounts) Conditions() []api.Condition {
 	if failed == nil {
 		return nil
 	}
-	return []api.Condition{{Name: api.AlertMount, Message: "cannot mount the directory set in ipfs.mount: " + (*failed).Error()}}
+	return alerts.Raise(api.Condition{Name: api.AlertMount, Detail: "cannot mount the directory set in ipfs.mount: " + (*failed).Error()})
 }
 
 func (m *Mounts) mount(dir string) (api.Mounts, error) {

@@ -37,6 +37,7 @@ const (
 	fieldKeepsLane
 	fieldCompletedFor
 	fieldDistinct
+	fieldLimit
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -82,6 +83,7 @@ func (r *Record) Encode(to []byte) []byte {
 	number(fieldKeepsLane, protowire.EncodeBool(r.KeepsLane))
 	text(fieldCompletedFor, r.Claims.completedFor)
 	number(fieldDistinct, protowire.EncodeBool(r.Distinct))
+	number(fieldLimit, uint64(r.Limit))
 	return to
 }
 
@@ -196,6 +198,8 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.Claims.Newest = int64(v)
 	case fieldShared:
 		r.Claims.Shared = v != 0
+	case fieldLimit:
+		r.Limit = api.SizeLimit(v)
 	case fieldDistinct:
 		r.Distinct = v != 0
 	case fieldKeepsLane:

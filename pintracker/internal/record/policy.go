@@ -1,6 +1,7 @@
 package record
 
 import (
+	"errors"
 	"math/rand/v2"
 	"time"
 
@@ -149,13 +150,23 @@ func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
 	return rec
 }
 
+// limitOf returns the first size limit that an error in err's chain names, or 0.
+func limitOf(err error) api.SizeLimit {
+	for e := (*api.Error)(nil); errors.As(err, &e); err = e.Err {
+		if e.Limit != 0 {
+			return e.Limit
+		}
+	}
+	return 0
+}
+
 // Failed returns the record after a failed attempt to pin or unpin. Retries use exponential
 // backoff. After DeadAfter failures, or at once for invalid content, the delay is DeadDelay. A pin
 // that is too large is not retried automatically.
 func (p *Policy) Failed(rec Record, status api.TrackerStatus, err error, now int64) Record {
 	rec.Status, rec.Since = status, now
 	rec.Attempts++
-	rec.Code, rec.ErrText = api.CodeOf(err), err.Error()
+	rec.Code, rec.ErrText, rec.Limit = api.CodeOf(err), err.Error(), limitOf(err)
 	rec.Class = Retry
 	if status == api.StatusUnpinError {
 		rec.Class = Unpin

@@ -26,6 +26,7 @@ type Record struct {
 	Code        api.Code // error code of the last failure
 	ErrText     string
 	Reason      api.PinReason // why the pin or unpin has not succeeded; empty if nothing failed
+	Limit       api.SizeLimit // which limit was exceeded, while Code is too_large; 0 in records of earlier releases
 	Blocks      uint64        // blocks of the pin stored locally so far
 	Bytes       uint64
 	Distinct    bool   // Blocks and Bytes count a repeated raw block once; false in records of earlier releases
@@ -153,6 +154,9 @@ func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
 	if r.Status.Match(api.StatusError) && r.Class != Idle {
 		next := time.Unix(0, r.Due).UTC()
 		info.NextAttempt = &next
+	}
+	if r.Code == api.CodeTooLarge {
+		info.Limit = r.Limit
 	}
 	if r.LastBlock != 0 {
 		last := time.Unix(0, r.LastBlock).UTC()
