@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -20,12 +21,12 @@ func stateCommand(p program) *cli.Command {
 		Usage: "Export, import and check the pinset",
 		Description: "These commands use the peer if it is running, and its data directory otherwise.\n\n" +
 			"An export has one pin per line and is compatible with ipfs-cluster-service in both directions, " +
-			"unless it has namespaces or API tokens.",
+			"unless it has namespaces, API tokens, follows or publications.",
 		Subcommands: []*cli.Command{{
 			Name:  "export",
 			Usage: "Export the pinset as one JSON object per line",
 			Description: "The export is a consistent snapshot. A file is written atomically, and compressed if its name ends in .gz.\n\n" +
-				"It includes namespaces with their quotas and usage, and the hashes of API tokens.\n\n" +
+				"It includes namespaces with their quotas and usage, follows, publications, and the hashes of API tokens.\n\n" +
 				"Example:\n  cluster-service state export --out pins.json.gz",
 			Flags: []cli.Flag{dirFlag(), setFlag(),
 				&cli.StringFlag{Name: "out", Aliases: []string{"file", "f"}, Value: "-", Usage: "write to `FILE` (-: standard output)"},
@@ -59,7 +60,7 @@ func (p program) openPinset(c *cli.Context) (admin.Pinset, error) {
 		return nil, err
 	}
 	return admin.OpenPinset(c.Context, loaded,
-		admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion})
+		admin.Replication{Min: settings.ReplicationMin, Max: settings.ReplicationMax, HoldVersion: settings.HoldVersion, RecordKinds: daemon.RecordKinds()})
 }
 
 // withPinset returns an action that opens the pinset and calls do.
@@ -115,8 +116,11 @@ func (o pinsetRun) export(c *cli.Context) error {
 		fmt.Fprintln(o.err, "note:", note)
 	}
 	tenants := ""
+	if w.Records > 0 {
+		tenants = fmt.Sprintf(", %d records", w.Records)
+	}
 	if w.Namespaces+w.Tokens > 0 {
-		tenants = fmt.Sprintf(", %d namespaces and %d tokens", w.Namespaces, w.Tokens)
+		tenants += fmt.Sprintf(", %d namespaces and %d tokens", w.Namespaces, w.Tokens)
 	}
 	fmt.Fprintf(o.err, "exported %d pins%s at index %d\n", w.Pins, tenants, index)
 	return nil

@@ -19,7 +19,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 func stateImportCommand(p program) *cli.Command {
@@ -40,7 +42,7 @@ func stateImportCommand(p program) *cli.Command {
 			"right after 'init'.\n\nExample:\n  cluster-service state import pins.json.gz",
 		Flags: []cli.Flag{dirFlag(), setFlag(),
 			&cli.BoolFlag{Name: "merge", Usage: "keep existing pins that are not in the file (the default)"},
-			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove the pins that are not in the file, even protected ones, from the namespaces it covers"},
+			&cli.BoolFlag{Name: "replace", Usage: "after the import, remove the pins, follows and publications that are not in the file, even protected ones, from the namespaces it covers"},
 			&cli.StringFlag{Name: "namespace", Usage: "import only into the namespace `NAME`"},
 			&cli.StringFlag{Name: "from-namespace", Usage: "with --namespace, take the pins that the file has for the namespace `NAME`"},
 			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the file's API tokens that the cluster lacks, even though they may have been revoked"},
@@ -93,7 +95,7 @@ func (p program) stateImport(c *cli.Context) (err error) {
 			return err
 		}
 	}
-	if len(i.others) > 0 && !c.Bool("yes") {
+	if len(i.others)+len(i.otherRecords) > 0 && !c.Bool("yes") {
 		if err := p.confirm(i.removalQuestion(), c.Args().First() == "-"); err != nil {
 			return err
 		}
@@ -102,6 +104,9 @@ func (p program) stateImport(c *cli.Context) (err error) {
 		return err
 	}
 	if err := i.store(c.Context); err != nil {
+		return err
+	}
+	if err := i.storeRecords(c.Context); err != nil {
 		return err
 	}
 	return i.removeOthers(c.Context)
@@ -202,16 +207,19 @@ type importer struct {
 	pinset        admin.Pinset
 
 	// The following fields are set by check, the first pass over the input.
-	lineOf       map[entryKey]int  // line of each pin and claim
-	listed       map[entryKey]bool // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
-	depthLimited map[string]int    // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
-	tenants      backup.Tenants    // the namespaces and tokens to store
-	hasClaims    bool              // the input has claim records
-	total        uint64            // pins and claims in the input, including those outside the scope
+	lineOf       map[entryKey]int         // line of each pin and claim
+	listed       map[entryKey]bool        // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
+	depthLimited map[string]int           // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
+	tenants      backup.Tenants           // the namespaces and tokens to store
+	records      []backup.Record          // the replicated records to store
+	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
+	hasClaims    bool                     // the input has claim records
+	total        uint64                   // pins and claims in the input, including those outside the scope
 
 	// The following fields are set by planTenants and compare, which read the cluster's state.
 	created, updated []string        // names of the namespaces that the import creates or updates
 	others           []backup.Record // the pins and claims that --replace removes, without their options
+	otherRecords     []backup.Record // the replicated records that --replace removes
 	protected        int             // how many of others are protected
 }
 
@@ -263,7 +271,8 @@ func (i *importer) check() error {
 		fmt.Fprintf(i.err, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
 	}
 	i.total, i.tenants = summary.Pins, i.scope.tenants(summary.Tenants)
-	if i.scope.total() == 0 && i.replaces {
+	i.selectRecords(summary.Tenants.Records)
+	if i.scope.total() == 0 && len(i.records) == 0 && i.replaces {
 		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
 	}
 	return nil
@@ -275,7 +284,7 @@ func (i *importer) scan() (backup.Summary, error) {
 	const maxProblems = 20
 	var problems []string
 	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
-	i.depthLimited = map[string]int{}
+	i.depthLimited, i.hasRecord = map[string]int{}, map[state.RecordKey]bool{}
 	summary, err := i.read(func(e backup.Entry) error {
 		if err := i.note(e); err != nil && len(problems) < maxProblems {
 			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
@@ -284,6 +293,11 @@ func (i *importer) scan() (backup.Summary, error) {
 	})
 	if err != nil {
 		return summary, err
+	}
+	for _, saved := range summary.Tenants.Records {
+		if err := i.noteRecord(saved); err != nil && len(problems) < maxProblems {
+			problems = append(problems, err.Error())
+		}
 	}
 	if len(problems) > 0 {
 		return summary, api.Errorf(api.CodeInvalid, "%s", strings.Join(problems, "\n"))
@@ -313,6 +327,11 @@ func (i *importer) note(e backup.Entry) error {
 			first = 0 // a claim with a key (a Pinning Service request) does not duplicate a plain pin of its CID
 		}
 		key, i.hasClaims = claimKey(namespace, id), true
+		if saved, ok := records.FromClaim(*e.Claim); ok {
+			if err := i.noteRecord(saved); err != nil {
+				return err
+			}
+		}
 	}
 	if i.hasClaims {
 		first = max(first, i.lineOf[claimKey(namespace, id)])

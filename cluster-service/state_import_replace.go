@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 // compare reads the cluster's pinset. It marks which of the file's bare CIDs are already pinned
@@ -20,11 +21,17 @@ func (i *importer) compare(ctx context.Context) error {
 		return nil
 	}
 	_, err := i.pinset.Dump(ctx, only, func(uint64) error { return nil }, func(record backup.Record) error {
+		if record.Stored != nil {
+			i.compareRecord(record.Stored.RecordKey)
+		}
 		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
 		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}) {
 			i.remove(backup.Record{Pin: pin}, record.Pin.Protect)
 		}
 		for _, claim := range record.Claims {
+			if stored, ok := records.FromClaim(claim); ok && i.keepsRecord(stored.RecordKey) {
+				continue
+			}
 			if i.compareClaim(claim.Namespace, claim.ID) {
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
@@ -67,12 +74,16 @@ func (i *importer) removalQuestion() string {
 			namespaces[record.Claims[0].Namespace] = true
 		}
 	}
+	also := ""
+	for _, record := range i.otherRecords {
+		namespaces[record.Stored.Namespace], also = true, fmt.Sprintf(", and %d records such as follows", len(i.otherRecords))
+	}
 	where := ""
 	if len(namespaces) > 1 || !namespaces[api.DefaultNamespace] {
 		where = " (namespaces: " + listNames(slices.Sorted(maps.Keys(namespaces))) + ")"
 	}
-	return fmt.Sprintf("%d pins that are not in the file will be removed%s, %d of them protected. Continue? [y/N] ",
-		len(i.others), where, i.protected)
+	return fmt.Sprintf("%d pins that are not in the file will be removed%s, %d of them protected%s. Continue? [y/N] ",
+		len(i.others), where, i.protected, also)
 }
 
 func (i *importer) removeOthers(ctx context.Context) error {

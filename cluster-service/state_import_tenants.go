@@ -19,7 +19,7 @@ func (i *importer) planTenants(ctx context.Context) error {
 	if i.skipTokens {
 		i.tenants.Tokens = nil
 	}
-	if len(needed) == 0 && len(i.tenants.Tokens) == 0 && !i.hasClaims {
+	if len(needed) == 0 && len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims {
 		return nil
 	}
 	current, err := i.pinset.Tenants(ctx)
@@ -29,6 +29,9 @@ func (i *importer) planTenants(ctx context.Context) error {
 	if !current.Supported {
 		return api.Errorf(api.CodeUnsupported, "namespaces, tokens and claims need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.NamespacesSince)
+	}
+	if err := i.planRecords(current.CommandVersion); err != nil {
+		return err
 	}
 	for _, token := range i.tenants.Tokens {
 		needed = append(needed, token.Namespace)

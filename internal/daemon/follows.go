@@ -27,7 +27,7 @@ const followLeaderWait = 10 * time.Second
 // openFollows builds the parts that follow names. The cluster must be open.
 func (d *Daemon) openFollows() {
 	c := d.opts.Config
-	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Wall: d.now, Logger: d.loggerFor("follow")}
+	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Wall: d.now, Logger: d.loggerFor("follow")}
 	deps.Pinsets = mirror.NewFollower(d.mirrorDeps())
 	if names, ok := d.node.(nameNode); ok {
 		deps.Names = names

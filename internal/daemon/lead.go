@@ -13,7 +13,10 @@ func (d *Daemon) lead(ctx context.Context) {
 
 func (d *Daemon) leadApplications(ctx context.Context) {
 	_ = d.cluster.AwaitClock(ctx) // they run even if the clocks disagree
-	workers := []worker.Worker{worker.Loop("webhooks", d.webhooks.Lead)}
+	workers := []worker.Worker{
+		worker.Loop("webhooks", d.webhooks.Lead),
+		worker.Periodic("record-migration", recordMigrationInterval, d.records().Migrate),
+	}
 	if _, ok := d.node.(nameNode); ok {
 		workers = append(workers,
 			worker.Loop("follows", d.followLeader.Lead).After(d.node.Ready()),

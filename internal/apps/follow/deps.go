@@ -2,6 +2,7 @@ package follow
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"time"
 
@@ -9,22 +10,25 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 // Cluster changes pins for the caller in the context, and reads their status.
 type Cluster interface {
-	claimrecord.Cluster
+	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 	ClaimStatus(context.Context, api.Claim) (api.FoundPin, error)
 	// Barrier waits until this peer has applied every acknowledged write.
 	Barrier(context.Context) error
-	RecordAudit(ctx context.Context, action, detail string) error
+	// CheckPlacement returns the error that the caller would get for a new pin with these options.
+	CheckPlacement(context.Context, api.PinOptions) error
 }
 
 // Pinset reads this peer's replica of the pinset.
 type Pinset interface {
-	claimrecord.Pinset
-	Namespaces() []api.Namespace
+	Get(cid.Cid) (api.Pin, bool, error)
+	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
+	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
 }
 
 // Names is an IPFS node's access to IPNS. Names have the form /ipns/KEY.
@@ -41,6 +45,7 @@ type Names interface {
 type Deps struct {
 	Cluster Cluster
 	Pinset  Pinset
+	Records records.Table
 	Names   Names         // nil if the node cannot resolve names
 	DNS     LookupTXT     // nil if the peer must not query DNS
 	Pinsets PinsetHandler // nil if published pinsets cannot be followed

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // nextCheck is a time within which a follow with the default interval is checked.
@@ -152,6 +153,9 @@ func TestContinuesAfterAnyFailedWrite(t *testing.T) {
 			if left := w.claimsWhere(func(api.Claim) bool { return true }); len(left) > 0 {
 				t.Errorf("claims are left: %+v", left)
 			}
+			if left, err := w.service.List(t.Context()); len(left) > 0 || err != nil {
+				t.Errorf("follows are left: %+v, %v", left, err)
+			}
 		})
 	}
 }
@@ -242,7 +246,9 @@ func TestAddingAgainDropsKeptVersionsOnlyWithTheScopeUnpin(t *testing.T) {
 // The namespace may have been removed during the lookup, and created again for another tenant.
 func TestPinsNothingIfTheRecordIsRemovedDuringALookup(t *testing.T) {
 	following(t, 1, func(t *testing.T, w *world) {
-		w.locked(func() { w.duringLookup = func() { clear(w.claims) } })
+		stored, _ := w.log.Pinset.Record(state.RecordKey{Kind: Kind.Name, Namespace: api.DefaultNamespace, Name: w.name})
+		removal := state.RecordCommand{RecordChange: state.RecordChange{Key: stored.RecordKey, Expect: stored.Revision, Remove: true}}
+		w.locked(func() { w.duringLookup = func() { clear(w.claims); _ = w.log.Apply(removal.Encode()) } })
 		time.Sleep(2 * nextCheck)
 		if left := w.claimsWhere(func(api.Claim) bool { return true }); len(left) > 0 {
 			t.Errorf("claims were created: %+v", left)

@@ -11,10 +11,11 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
-	// scanInterval is how often the leader looks for follows that an import has added.
+	// scanInterval is how often the leader looks for follows that an import has added as claims.
 	scanInterval = 10 * time.Second
 	// maxLookups limits the concurrent lookups of a namespace, so that one cannot delay another.
 	maxLookups = 8
@@ -68,8 +69,9 @@ func (l *Leader) Lead(ctx context.Context) {
 		})
 	}
 	l.mu.Unlock()
-	for again := true; again; again = backoff.Sleep(ctx, scanInterval) {
-		if err := l.scan(ctx); err != nil && ctx.Err() == nil {
+	for range l.deps.records().Changes(ctx, scanInterval) {
+		err := l.scan(ctx)
+		if registry.Report(ctx, err); err != nil && ctx.Err() == nil {
 			l.deps.Logger.Warn("cannot list the follows; will retry", "err", err)
 		}
 	}
@@ -90,22 +92,17 @@ func (l *Leader) lock(ctx context.Context) (unlock func(), err error) {
 
 // scan starts a worker for each follow that has none.
 func (l *Leader) scan(ctx context.Context) error {
-	if !l.deps.Pinset.HasClaims() {
-		return nil
+	keys, err := l.deps.records().Keys(ctx, api.AllNamespaces)
+	if err != nil {
+		return err
 	}
-	for _, namespace := range l.deps.Pinset.Namespaces() {
-		records, err := l.deps.records().List(ctx, namespace.Name)
-		if err != nil {
-			return err
-		}
-		unlock, err := l.lock(ctx)
-		if err != nil {
-			return err
-		}
-		for _, r := range records {
-			l.start(followKey{r.Namespace, r.Name}, false)
-		}
-		unlock()
+	unlock, err := l.lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	for _, key := range keys {
+		l.start(followKey{key.Namespace, key.Name}, false)
 	}
 	return nil
 }

@@ -192,11 +192,3 @@ func (w *worker) remove(ctx context.Context, r *record) error {
 	}
 	return w.deps.removeRecord(ctx, r.namespace, r.name)
 }
-
-func (d *Deps) removeRecord(ctx context.Context, namespace, name string) error {
-	stored, exists, err := d.records().Get(namespace, name)
-	if !exists {
-		return err
-	}
-	return d.records().Remove(ctx, stored)
-}

@@ -3,13 +3,13 @@ package follow
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"net/url"
 	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 // record is a follow as it is stored. Its JSON is permanent.
@@ -36,7 +36,6 @@ type record struct {
 	LastError    string    `json:"last_error,omitempty"`
 
 	namespace, name string
-	revision        uint64
 	options         api.PinOptions // Options, parsed
 }
 
@@ -47,69 +46,103 @@ type signedRecord struct {
 	Unused bool   `json:"unused,omitempty"` // the name no longer leads through this key
 }
 
-func (d *Deps) records() claimrecord.Store {
-	return claimrecord.Store{Kind: "follow", Cluster: d.Cluster, Pinset: d.Pinset}
+// maxDefaultFollows limits the follows of the default namespace.
+const maxDefaultFollows = 10 * api.MaxFollows
+
+// Kind declares the records of follows.
+var Kind = records.Kind[record]{Name: "follow", Limit: maxDefaultFollows, Restore: restore, Placement: func(r record) api.PinOptions {
+	options, _ := r.parseOptions() // load reports invalid ones
+	return placement(options)
+}}
+
+// placement returns those of the options that choose a pin's holders.
+func placement(of api.PinOptions) api.PinOptions {
+	return api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: of.ReplicationFactorMin, ReplicationFactorMax: of.ReplicationFactorMax,
+		Require: of.Require, Avoid: of.Avoid, SpreadBy: of.SpreadBy}
 }
 
-func decode(stored claimrecord.Record) (*record, error) {
-	r := &record{namespace: stored.Namespace, name: stored.Name, revision: stored.Revision}
-	err := json.Unmarshal([]byte(stored.Value), r)
-	var query url.Values
-	if err == nil {
-		query, err = url.ParseQuery(r.Options)
+// records returns the store of follows, whose writes are not audited.
+func (d *Deps) records() records.Store[record] { return Kind.In(d.Records).Audited("") }
+
+func (r *record) parseOptions() (api.PinOptions, error) {
+	query, err := url.ParseQuery(r.Options)
+	if err != nil {
+		return api.PinOptions{}, err
 	}
-	if err == nil {
-		r.options, err = api.ReadPinOptions(query, r.Created)
-	}
+	return api.ReadPinOptions(query, r.Created)
+}
+
+// prepare checks a decoded record and sets the fields that are not stored.
+func (r *record) prepare(namespace, name string) (err error) {
+	r.namespace, r.name = namespace, name
 	var spec api.FollowSpec
-	if err == nil {
+	if r.options, err = r.parseOptions(); err == nil {
 		spec, err = r.spec().Normalized()
 	}
 	if err != nil {
-		return nil, api.Errorf(api.CodeInternal, "the record of the follow %q is invalid; remove it with 'cluster-ctl pin rm --force --name %q': %w",
-			stored.Name, "follow "+stored.Name, err)
+		return api.Errorf(api.CodeInternal, "the record of the follow %q is invalid; remove it with 'cluster-ctl follow rm --keep-pins': %w", name, err)
 	}
 	r.Keep, r.Interval = spec.Keep, spec.IntervalSeconds
-	return r, nil
+	return nil
 }
 
 // load returns the record of a follow. The error has code not_found if there is none.
 func (d *Deps) load(namespace, name string) (*record, error) {
-	stored, exists, err := d.records().Get(namespace, name)
+	stored, err := d.records().Get(namespace, name)
 	switch {
+	case errors.Is(err, api.ErrNotFound):
+		return nil, api.Errorf(api.CodeNotFound, "namespace %s does not follow %s; 'cluster-ctl follow ls' lists the follows", namespace, name)
 	case err != nil:
 		return nil, err
-	case !exists:
-		return nil, api.Errorf(api.CodeNotFound, "namespace %s does not follow %s; 'cluster-ctl follow ls' lists the follows", namespace, name)
 	}
-	return decode(stored)
+	return &stored.Value, stored.Value.prepare(namespace, name)
 }
 
-// save stores r, unless its revision is set and out of date.
-func (d *Deps) save(ctx context.Context, r *record) error {
-	value, err := json.Marshal(r)
-	for i := len(r.Keys) - 1; i >= 0 && len(value) > claimrecord.MaxValue; i-- {
+// fit drops signed records until r can be stored in either form, and returns its JSON.
+func (r *record) fit() []byte {
+	value, _ := json.Marshal(r) // the store reports a failure
+	for i := len(r.Keys) - 1; i >= 0 && len(value) > records.MaxClaimValue; i-- {
 		r.Keys[i].Data = nil
-		value, err = json.Marshal(r)
+		value, _ = json.Marshal(r)
 	}
-	if err != nil {
-		return fmt.Errorf("encode the follow of %s: %w", r.name, err)
-	}
-	return d.records().Put(ctx, claimrecord.Record{Namespace: r.namespace, Name: r.name, Value: string(value), Revision: r.revision}, r.options)
+	return value
 }
 
-// update applies change to the stored record of a follow, and saves it if that makes a difference.
+// update is save without an audit record, and does nothing if change makes no difference.
 func (d *Deps) update(ctx context.Context, namespace, name string, change func(*record)) (*record, error) {
 	r, err := d.load(namespace, name)
 	if err != nil {
 		return nil, err
 	}
-	before, _ := json.Marshal(r) // it was just decoded
-	change(r)
-	if after, err := json.Marshal(r); err == nil && slices.Equal(before, after) {
+	before := r.fit()
+	if change(r); slices.Equal(before, r.fit()) {
 		return r, nil
 	}
-	return r, d.save(ctx, r)
+	return d.save(ctx, followKey{namespace, name}, "", change)
+}
+
+// save applies change, perhaps more than once, to the stored record of a follow. It refuses to lower a
+// sequence that another leader or an import has stored meanwhile.
+func (d *Deps) save(ctx context.Context, key followKey, action string, change func(*record)) (*record, error) {
+	saved, err := d.records().Audited(action).Update(ctx, key.namespace, key.name, func(r *record) error {
+		if err := r.prepare(key.namespace, key.name); err != nil {
+			return err
+		}
+		before := *r
+		if change(r); before.aheadOf(r.Keys) {
+			return api.Errorf(api.CodeConflict, "a newer record of %s was stored during the check, which will be repeated", key.name)
+		}
+		r.fit()
+		return nil
+	})
+	return &saved, err
+}
+
+func (d *Deps) removeRecord(ctx context.Context, namespace, name string) error {
+	if err := d.records().Remove(ctx, namespace, name); !errors.Is(err, api.ErrNotFound) {
+		return err
+	}
+	return nil
 }
 
 func (r *record) spec() api.FollowSpec {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 const (
@@ -86,19 +87,21 @@ func (l *Leader) add(ctx context.Context, key followKey, spec api.FollowSpec) er
 	if err != nil {
 		return err
 	}
+	// The worker pins with an administrator's rights, so the caller's are checked here.
+	if err := l.deps.Cluster.CheckPlacement(ctx, placement(spec.Options)); err != nil {
+		return err
+	}
 	if err := l.stop(ctx, key); err != nil {
 		return err
 	}
-	if latest, err := l.deps.load(key.namespace, key.name); err == nil { // the worker may have seen a newer record
-		r = latest
+	configure := func(r *record) {
+		r.Keep, r.Interval, r.Pinset, r.Options = spec.Keep, spec.IntervalSeconds, spec.Pinset, spec.Options.Query().Encode()
 	}
-	r.Keep, r.Interval, r.Pinset = spec.Keep, spec.IntervalSeconds, spec.Pinset
-	r.Options, r.options = spec.Options.Query().Encode(), spec.Options
-	r.revision = 0 // the cluster checks the caller's right to the placement options only in a request without one
-	if err := l.deps.save(ctx, r); err != nil {
+	if _, err := l.deps.save(ctx, key, actionAdd, configure); !errors.Is(err, api.ErrNotFound) {
 		return err
 	}
-	return l.deps.Cluster.RecordAudit(ctx, actionAdd, key.name)
+	configure(r)
+	return l.deps.records().Audited(actionAdd).Put(ctx, records.Entry[record]{Namespace: key.namespace, Name: key.name, Value: *r})
 }
 
 // admitAdd checks a request to add a follow, and returns the existing record or a new one.
@@ -136,9 +139,9 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 func (l *Leader) newRecord(ctx context.Context, key followKey, keep int) (*record, error) {
 	limit := api.MaxFollows
 	if key.namespace == api.DefaultNamespace {
-		limit *= 10
+		limit = maxDefaultFollows
 	}
-	existing, err := l.deps.records().List(ctx, key.namespace)
+	existing, err := l.deps.records().Keys(ctx, key.namespace)
 	if err != nil {
 		return nil, err
 	}
@@ -155,21 +158,25 @@ func (l *Leader) newRecord(ctx context.Context, key followKey, keep int) (*recor
 	return r, err
 }
 
-// remove marks a follow as being removed, which its worker completes. With keepPins it removes only the record.
+// remove marks a follow as being removed, which its worker completes. With keepPins it removes only the record,
+// even an invalid one.
 func (l *Leader) remove(ctx context.Context, key followKey, keepPins bool) error {
-	if _, err := l.deps.load(key.namespace, key.name); err != nil {
+	if _, err := l.deps.load(key.namespace, key.name); errors.Is(err, api.ErrNotFound) {
 		return err
 	}
-	err := l.stop(ctx, key)
-	if err == nil && keepPins {
-		err = l.deps.removeRecord(ctx, key.namespace, key.name)
-	} else if err == nil {
-		_, err = l.deps.update(ctx, key.namespace, key.name, func(r *record) { r.Removing = true })
-	}
-	if err != nil {
+	if err := l.stop(ctx, key); err != nil {
 		return err
 	}
-	return l.deps.Cluster.RecordAudit(ctx, actionRemove, key.name)
+	var err error
+	if keepPins {
+		err = l.deps.records().Audited(actionRemove).Remove(ctx, key.namespace, key.name)
+	} else {
+		_, err = l.deps.save(ctx, key, actionRemove, func(r *record) { r.Removing = true })
+	}
+	if errors.Is(err, api.ErrNotFound) { // the worker has just completed an earlier removal
+		return nil
+	}
+	return err
 }
 
 func (l *Leader) admitCheck(ctx context.Context, key followKey) error {

@@ -1,9 +1,7 @@
 package follow
 
 import (
-	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -97,33 +95,17 @@ func (s *Service) describe(ctx context.Context, r *record, all map[string]api.Fo
 
 // List returns the follows of the caller's namespace, which may be api.AllNamespaces, by namespace and name.
 func (s *Service) List(ctx context.Context) (follows []api.Follow, err error) {
-	var records []*record
-	in := api.CallerOf(ctx).In()
-	for _, namespace := range s.deps.Pinset.Namespaces() {
-		if in != namespace.Name && in != api.AllNamespaces {
-			continue
-		}
-		stored, err := s.deps.records().List(ctx, namespace.Name)
-		if err != nil {
+	stored, err := s.deps.records().List(ctx, api.CallerOf(ctx).In())
+	if len(stored) == 0 {
+		return nil, err
+	}
+	health := s.health(ctx)
+	follows = make([]api.Follow, len(stored))
+	for i, entry := range stored {
+		r := &entry.Value
+		if err := r.prepare(entry.Namespace, entry.Name); err != nil {
 			return nil, err
 		}
-		for _, one := range stored {
-			r, err := decode(one)
-			if err != nil {
-				return nil, err
-			}
-			records = append(records, r)
-		}
-	}
-	if len(records) == 0 {
-		return nil, nil
-	}
-	slices.SortFunc(records, func(a, b *record) int {
-		return cmp.Or(cmp.Compare(a.namespace, b.namespace), cmp.Compare(a.name, b.name))
-	})
-	health := s.health(ctx)
-	follows = make([]api.Follow, len(records))
-	for i, r := range records {
 		if follows[i], err = s.describe(ctx, r, health); err != nil {
 			return nil, err
 		}

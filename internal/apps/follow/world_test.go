@@ -19,6 +19,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -30,6 +31,7 @@ type world struct {
 	leader  *Leader
 	service *Service
 	resign  func()
+	log     *recordtest.Log
 
 	mu        sync.Mutex
 	claims    map[api.ClaimID]api.Claim
@@ -53,6 +55,8 @@ func newWorld(t *testing.T) *world {
 	name, _ := api.ParseIPNSName(id.String())
 	w := &world{t: t, key: key, name: name, claims: map[api.ClaimID]api.Claim{}, revisions: map[cid.Cid]uint64{},
 		missing: map[api.Cid]bool{}, txt: map[string][]string{}, resign: func() {}}
+	w.log = recordtest.NewLog(t)
+	w.log.Before = func() error { return w.write(api.Cid{}, 0, func() {}) }
 	w.elect()
 	t.Cleanup(func() { w.resign() })
 	return w
@@ -61,7 +65,7 @@ func newWorld(t *testing.T) *world {
 // elect replaces the leader with one that remembers nothing.
 func (w *world) elect() {
 	w.resign()
-	deps := Deps{Cluster: w, Pinset: w, Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
 	w.leader, w.service = leader, NewService(deps, leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -208,11 +212,9 @@ func (w *world) Resolve(_ context.Context, path api.Path) (cid.Cid, error) {
 	return content(string(path)).Cid, nil
 }
 
-func (w *world) DialOrigins(context.Context, []multiaddr.Multiaddr) {}
-func (w *world) Barrier(context.Context) error                      { return nil }
-func (w *world) RecordAudit(context.Context, string, string) error  { return nil }
-func (w *world) HasClaims() bool                                    { return true }
-func (w *world) Namespaces() []api.Namespace                        { return []api.Namespace{{Name: api.DefaultNamespace}} }
+func (w *world) DialOrigins(context.Context, []multiaddr.Multiaddr)   {}
+func (w *world) Barrier(context.Context) error                        { return nil }
+func (w *world) CheckPlacement(context.Context, api.PinOptions) error { return nil }
 
 // pinsets takes the content "index" for a published pinset without entries.
 type pinsets struct{}

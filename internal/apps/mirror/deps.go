@@ -10,13 +10,14 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // Cluster changes pins for the caller in the context, and reports their statuses.
 type Cluster interface {
-	claimrecord.Cluster
+	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 	Barrier(context.Context) error
 	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 	Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
@@ -24,8 +25,11 @@ type Cluster interface {
 
 // Pinset reads this peer's replica of the pinset.
 type Pinset interface {
-	claimrecord.Pinset
+	Get(cid.Cid) (api.Pin, bool, error)
+	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
+	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
 	Applied() uint64
+	HasClaims() bool
 	Namespaces() []api.Namespace
 	Namespace(name string) (api.Namespace, bool)
 	View(namespace string, c cid.Cid) (api.Pin, bool, error)
@@ -43,6 +47,7 @@ type Node interface {
 type Deps struct {
 	Cluster Cluster
 	Pinset  Pinset
+	Records records.Table
 	Node    Node
 	Wall    func() time.Time
 	Logger  *slog.Logger

@@ -5,7 +5,7 @@ import (
 	"context"
 	"crypto/hkdf"
 	"crypto/sha256"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"time"
@@ -14,13 +14,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
-const (
-	recordKind = "publication"
-	recordName = "pinset" // a namespace has one publication
-)
+const recordName = "pinset" // a namespace has one publication
+
+// Kind declares the records of publications. An import never lowers a sequence.
+var Kind = records.Kind[api.Publication]{Name: "publication", Limit: 1, Restore: func(current, saved api.Publication) api.Publication {
+	if saved.Sequence > current.Sequence {
+		return saved
+	}
+	return current
+}}
 
 // Names distributes signed IPNS records.
 type Names interface {
@@ -34,13 +39,13 @@ type Publisher struct {
 	Deps
 	names   Names
 	secret  []byte
-	records claimrecord.Store
+	records records.Store[api.Publication]
 }
 
 // NewPublisher returns a Publisher that derives its IPNS keys from the cluster's secret. If names is nil,
 // nothing can be published.
 func NewPublisher(deps Deps, names Names, secret []byte) *Publisher {
-	return &Publisher{Deps: deps, names: names, secret: secret, records: claimrecord.Store{Kind: recordKind, Cluster: deps.Cluster, Pinset: deps.Pinset}}
+	return &Publisher{Deps: deps, names: names, secret: secret, records: Kind.In(deps.Records)}
 }
 
 // key returns the IPNS key and name of a namespace. Every peer derives the same, so no key is stored or
@@ -71,19 +76,20 @@ func (p *Publisher) key(name string) (key crypto.PrivKey, ipnsName string, err e
 
 // load returns a namespace's publication and the revision of its record, which is 0 if there is none.
 func (p *Publisher) load(namespace string) (publication api.Publication, revision uint64, err error) {
-	record, exists, err := p.records.Get(namespace, recordName)
-	if exists {
-		err = json.Unmarshal([]byte(record.Value), &publication)
+	record, err := p.records.Get(namespace, recordName)
+	if errors.Is(err, api.ErrNotFound) {
+		err = nil
 	}
-	return publication, record.Revision, err
+	return record.Value, record.Revision, err
 }
 
+// store creates a publication, which is audited, or updates it if revision is set.
 func (p *Publisher) store(ctx context.Context, publication api.Publication, revision uint64) error {
-	value, err := json.Marshal(publication)
-	if err != nil {
-		return err
+	store := p.records
+	if revision != 0 {
+		store = store.Audited("")
 	}
-	return p.records.Put(ctx, claimrecord.Record{Namespace: publication.Namespace, Name: recordName, Value: string(value), Revision: revision}, api.PinOptions{})
+	return store.Put(ctx, records.Entry[api.Publication]{Namespace: publication.Namespace, Name: recordName, Value: publication, Revision: revision})
 }
 
 func (p *Publisher) indexes(namespace string) claimSet {
@@ -109,24 +115,20 @@ func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
 		return publication, err
 	}
 	publication = api.Publication{Namespace: namespace, Name: name, Created: p.Wall().UTC().Truncate(time.Second)}
-	return publication, p.store(ctx, publication, 0)
+	if err = p.store(ctx, publication, 0); errors.Is(err, api.ErrConflict) { // another request was first
+		return p.Publish(ctx)
+	}
+	return publication, err
 }
 
 // Unpublish ends the publication of the caller's namespace. The leader then unpins its indexes.
 func (p *Publisher) Unpublish(ctx context.Context) error {
-	if err := p.Cluster.Barrier(ctx); err != nil {
-		return err
-	}
 	namespace := api.CallerOf(ctx).In()
-	record, exists, err := p.records.Get(namespace, recordName)
-	switch {
-	case err != nil:
-		return err
-	case !exists:
+	err := p.records.Remove(ctx, namespace, recordName)
+	if errors.Is(err, api.ErrNotFound) {
 		return api.Errorf(api.CodeNotFound, "the pinset of the namespace %q is not published; 'cluster-ctl pinset ls' lists those that are", namespace)
 	}
-	record.Revision = 0 // whatever the leader has written since
-	return p.records.Remove(ctx, record)
+	return err
 }
 
 // Publications yields the publication of the caller's namespace or, for an administrator who names

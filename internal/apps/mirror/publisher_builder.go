@@ -11,8 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/claimrecord"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 const (
@@ -84,7 +84,7 @@ func (b *builder) flush(ctx context.Context) error {
 
 // published reports whether a pin belongs in the index. The cluster's own records, indexes and MFS trees do not.
 func published(pin api.Pin) bool {
-	return !pin.IsFiles() && pin.Metadata[claimrecord.MetaKind] == "" && pin.Metadata[metaIndex] == ""
+	return !pin.IsFiles() && pin.Metadata[records.MetaKind] == "" && pin.Metadata[metaIndex] == ""
 }
 
 func (b *builder) add(pin api.Pin, size uint64) {

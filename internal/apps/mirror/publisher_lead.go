@@ -12,11 +12,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
 const (
-	tick          = time.Second // changes within this time share one update
+	tick          = time.Second     // changes within this time share one update
+	scanInterval  = 5 * time.Second // between looks for publications that were stored as claims
 	retryInterval = 10 * time.Second
 	indexPoll     = 100 * time.Millisecond
 	indexTimeout  = 10 * time.Minute
@@ -36,25 +38,30 @@ func (p *Publisher) Lead(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var running sync.Map // by namespace
-	var seen uint64
-	for p.names != nil && backoff.Sleep(ctx, tick) {
-		applied := p.Pinset.Applied()
-		if applied == seen || !p.Pinset.HasClaims() || seen == 0 && p.Cluster.Barrier(ctx) != nil {
-			continue
+	for p.names == nil || p.Cluster.Barrier(ctx) != nil {
+		if !backoff.Sleep(ctx, tick) {
+			return
 		}
-		for _, namespace := range p.Pinset.Namespaces() {
-			// The first round covers every namespace, in case the last leader left indexes behind.
-			if _, revision, _ := p.load(namespace.Name); revision == 0 && (seen != 0 || !p.hasIndexes(ctx, namespace.Name)) {
-				continue
-			}
-			if _, busy := running.LoadOrStore(namespace.Name, true); !busy {
-				workers.Go(func() {
-					defer running.Delete(namespace.Name)
-					p.maintain(api.WithCaller(ctx, api.Caller{Namespace: namespace.Name, User: "(publisher)"}), namespace.Name)
-				})
-			}
+	}
+	start := func(namespace string) {
+		if _, busy := running.LoadOrStore(namespace, true); !busy {
+			workers.Go(func() {
+				defer running.Delete(namespace)
+				p.maintain(api.WithCaller(ctx, api.Caller{Namespace: namespace, User: "(publisher)"}), namespace)
+			})
 		}
-		seen = applied
+	}
+	for _, namespace := range p.Pinset.Namespaces() {
+		if p.Pinset.HasClaims() && p.hasIndexes(ctx, namespace.Name) { // the last leader may have left them behind
+			start(namespace.Name)
+		}
+	}
+	for range p.records.Changes(ctx, scanInterval) {
+		keys, err := p.records.Keys(ctx, api.AllNamespaces)
+		registry.Report(ctx, err)
+		for _, key := range keys {
+			start(key.Namespace)
+		}
 	}
 }
 

@@ -12,11 +12,16 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
 // lead starts a new leader's loop.
 func (w *world) lead(t *testing.T) (p *Publisher, stop func()) {
+	if w.records == (records.Table{}) {
+		w.records = recordtest.Table(t)
+	}
 	p = NewPublisher(w.deps(), w, []byte("secret"))
 	ctx, cancel := context.WithCancel(t.Context())
 	go p.Lead(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -30,6 +31,7 @@ type world struct {
 	signed   []byte // the encoding of record
 	failFrom int    // the number of changes from which writes fail; 0 means never
 	scans    int
+	records  records.Table // set by the first leader
 
 	second   map[cid.Cid]api.PinInfoShort // the status on a second peer
 	maxBytes uint64                       // the namespace's quota
@@ -41,7 +43,7 @@ func newWorld() *world {
 }
 
 func (w *world) deps() Deps {
-	return Deps{Cluster: w, Pinset: w, Node: w, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	return Deps{Cluster: w, Pinset: w, Records: w.records, Node: w, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 }
 
 func (w *world) lock() (unlock func()) {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -22,6 +23,7 @@ const maxSingleWrites = 64
 type changer struct {
 	cluster *cluster.Cluster
 	pinset  *state.Pinset
+	kinds   records.Restorers
 	before  uint64 // log index at the start; a result with a higher one counts as changed
 
 	mu     sync.Mutex
@@ -33,8 +35,9 @@ type change func(*changer, context.Context, *Lines) error
 
 // apply runs the change for lines and returns its counts. pinset must have applied the log up to
 // the index before.
-func (do change) apply(ctx context.Context, via *cluster.Cluster, pinset *state.Pinset, before uint64, lines *Lines) (ImportResult, error) {
-	c := &changer{cluster: via, pinset: pinset, before: before}
+func (do change) apply(ctx context.Context, via *cluster.Cluster, pinset *state.Pinset, kinds records.Restorers,
+	before uint64, lines *Lines) (ImportResult, error) {
+	c := &changer{cluster: via, pinset: pinset, kinds: kinds, before: before}
 	err := do(c, ctx, lines)
 	return c.result, errors.Join(err, context.Cause(ctx)) // Bulk skips lines after cancellation
 }
@@ -67,18 +70,23 @@ func errUnreadable(err error) error {
 	return api.Errorf(api.CodeInvalid, "read the records to import or remove: %w", err)
 }
 
-// importPins stores pins and claims in one bulk write.
+// importPins stores pins and claims in one bulk write, and then the replicated records.
 func (c *changer) importPins(ctx context.Context, pins *Lines) error {
 	// A bulk write starts a new chunk whenever a CID repeats. So claims (a namespace's pin requests)
 	// are sent in rounds, each with at most one claim per CID.
 	var rounds [][]backup.Record
 	var unread error
+	var stored []state.Record
 	c.bulk(ctx, func(yield func(backup.Record) bool) {
 		claimsOn := map[api.Cid]int{}
 		for record, err := range pins.All() {
 			if err != nil {
 				unread = errUnreadable(err)
 				return
+			}
+			if saved, ok := c.recordIn(record); ok {
+				stored = append(stored, saved)
+				continue
 			}
 			if len(record.Claims) == 0 {
 				if !yield(record) {
@@ -94,7 +102,10 @@ func (c *changer) importPins(ctx context.Context, pins *Lines) error {
 		}
 		slices.Values(slices.Concat(rounds...))(yield)
 	}, importLine)
-	return unread
+	if unread != nil {
+		return unread
+	}
+	return c.changeRecords(ctx, stored, c.restoreRecord)
 }
 
 func importLine(record backup.Record) api.BulkLine {
@@ -137,14 +148,19 @@ func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) boo
 	}
 }
 
-// removePins removes pins and claims, even protected ones: the command has already told the user
+// removePins removes records, pins and claims, even protected ones: the command has already told the user
 // how many of them are protected.
 func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 	var plain []backup.Record
+	var stored []state.Record
 	claimed := map[api.Cid][]backup.Record{}
 	for record, err := range pins.All() {
 		if err != nil {
 			return errUnreadable(err)
+		}
+		if record.Stored != nil {
+			stored = append(stored, *record.Stored)
+			continue
 		}
 		// A default-namespace pin has become a claim if the import pinned its CID in another namespace.
 		current, _, err := c.pinset.Get(record.Pin.Cid.Cid)
@@ -156,6 +172,9 @@ func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 		} else {
 			plain = append(plain, record)
 		}
+	}
+	if err := c.changeRecords(ctx, stored, c.removeRecord); err != nil {
+		return err
 	}
 	c.bulk(ctx, slices.Values(plain), func(record backup.Record) api.BulkLine {
 		return api.BulkLine{Cid: record.Pin.Cid, Unpin: true, Revision: record.Pin.Revision, Force: true}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -21,9 +22,9 @@ type Pinset interface {
 	Tenants(ctx context.Context) (TenantsResult, error)
 	// ImportTenants stores exported namespaces and API tokens. A token's namespace must exist before the call.
 	ImportTenants(ctx context.Context, records *Lines) (ImportResult, error)
-	// Import stores exported pins and claims. Identical ones are left unchanged.
+	// Import stores exported pins, claims and records. Identical ones are left unchanged.
 	Import(ctx context.Context, pins *Lines) (ImportResult, error)
-	// Remove removes the dumped pins and claims that have not been pinned again since.
+	// Remove removes the dumped pins and claims that have not been pinned again since, and records.
 	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
@@ -52,8 +53,9 @@ type ImportFailure struct {
 // TenantsResult holds a cluster's namespaces and API tokens, and what an import of them must know.
 type TenantsResult struct {
 	backup.Tenants
-	Supported bool // the cluster's command version allows namespaces, tokens and claims
-	NeverRan  bool // the peer has never been started, so it has not revoked any token
+	Supported      bool   // the cluster's command version allows namespaces, tokens and claims
+	CommandVersion uint32 // 0 from a peer of a release without records
+	NeverRan       bool   // the peer has never been started, so it has not revoked any token
 }
 
 // HashResult is a hash of the pinset at a log index.
@@ -100,12 +102,13 @@ func OpenPinset(ctx context.Context, of datadir.Peer, defaults Replication) (Pin
 }
 
 // Replication holds the settings for imports into a stopped peer: the default replication factors,
-// and HoldVersion.
+// HoldVersion and RecordKinds.
 type Replication struct {
 	Min, Max int
 	// HoldVersion keeps an import from raising the cluster's command version, which older releases
 	// could then not run.
 	HoldVersion bool
+	RecordKinds records.Restorers
 }
 
 func checkPinset(ctx context.Context, pinset *state.Pinset) (CheckResult, error) {

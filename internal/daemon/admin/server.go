@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/restapi"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -27,6 +28,7 @@ type Peer interface {
 	restapi.Health
 	CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error)
 	Settings() Settings
+	RecordKinds() records.Restorers
 	Ready() <-chan struct{}
 	// Cluster and Pinset are valid once Ready is closed.
 	Cluster() *cluster.Cluster
@@ -140,7 +142,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerNote,
 			"this peer could not reach the leader, so the latest changes may be missing: "+strings.ReplaceAll(err.Error(), "\n", " "))
 	}
-	for _, note := range omittedWebhooksNote(s.Pinset(), r.PathValue("name")) {
+	for _, note := range omittedNotes(s.Pinset(), r.PathValue("name")) {
 		w.Header().Add(headerNote, note)
 	}
 	out := bufio.NewWriterSize(w, 64<<10)
@@ -177,7 +179,8 @@ func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
 	var out TenantsResult
 	err := s.barrier(r.Context())
 	if err == nil {
-		out.Supported = s.Pinset().Version() >= api.NamespacesSince
+		out.CommandVersion = s.Pinset().Version()
+		out.Supported = out.CommandVersion >= api.NamespacesSince
 		out.Tenants, err = backup.DumpTenants(r.Context(), s.Pinset(), s.Cluster().Now())
 	}
 	respond(w, out, err)
@@ -197,7 +200,7 @@ func (s server) serveChange(do change) http.HandlerFunc {
 			httpserver.DenyREST(w, api.AsError(err))
 			return
 		}
-		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), before, &Lines{text: body.Bytes()})
+		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), s.RecordKinds(), before, &Lines{text: body.Bytes()})
 		respond(w, out, err)
 	}
 }

@@ -59,7 +59,7 @@ func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(u
 	if err != nil {
 		return nil, err
 	}
-	return append(unappliedNote(found), omittedWebhooksNote(p.state, namespace)...), dumpPinset(ctx, p.state, namespace, time.Now(), begin, each)
+	return append(unappliedNote(found), omittedNotes(p.state, namespace)...), dumpPinset(ctx, p.state, namespace, time.Now(), begin, each)
 }
 
 // Tenants returns the namespaces and API tokens, for use before an import. If the peer has run
@@ -71,6 +71,9 @@ func (p *stoppedPinset) Tenants(ctx context.Context) (out TenantsResult, err err
 		}
 	}
 	out.Supported = !p.defaults.HoldVersion || p.state.Version() >= api.NamespacesSince
+	if out.CommandVersion = p.state.Known(); p.defaults.HoldVersion {
+		out.CommandVersion = p.state.Version()
+	}
 	out.NeverRan = p.state.ClusterID() == ""
 	out.Tenants, err = backup.DumpTenants(ctx, p.state, time.Now())
 	return out, err
@@ -130,7 +133,7 @@ func (p *stoppedPinset) change(ctx context.Context, do change, lines *Lines) (Im
 	if err := p.lead(ctx); err != nil {
 		return ImportResult{}, err
 	}
-	return do.apply(ctx, p.solo.cluster, p.state, p.state.Applied(), lines)
+	return do.apply(ctx, p.solo.cluster, p.state, p.defaults.RecordKinds, p.state.Applied(), lines)
 }
 
 // lead starts a single-peer Raft cluster, so that changes go through the log as usual. It fails if

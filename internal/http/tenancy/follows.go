@@ -5,17 +5,25 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 )
+
+// FollowService manages the follows of the caller's namespace, without checking that it exists.
+type FollowService interface {
+	Add(context.Context, api.FollowSpec) (api.Follow, error)
+	Get(ctx context.Context, name string) (api.Follow, error)
+	Check(ctx context.Context, name string) (api.Follow, error)
+	Remove(ctx context.Context, name string, keepPins bool) error
+	List(context.Context) ([]api.Follow, error)
+}
 
 // Follows implements restapi.Follows for the caller in each context.
 type Follows struct {
 	service *Service
-	follows *follow.Service
+	follows FollowService
 }
 
 // Follows returns the service for follows.
-func (s *Service) Follows(follows *follow.Service) Follows { return Follows{s, follows} }
+func (s *Service) Follows(follows FollowService) Follows { return Follows{s, follows} }
 
 // admit checks that the caller acts in one existing namespace, and that every peer can run follows.
 func (f Follows) admit(ctx context.Context) error {

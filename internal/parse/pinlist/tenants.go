@@ -12,6 +12,7 @@ const (
 	TypeNamespace api.PinType = "namespace"
 	TypeToken     api.PinType = "token"
 	TypeClaim     api.PinType = "claim"
+	TypeRecord    api.PinType = "record"
 )
 
 // KeyClaims is the JSON key under which an exported pin of the default namespace lists its claims,
@@ -27,9 +28,9 @@ func retryExportLine(text []byte, cause error) (line api.BulkLine, err error) {
 		return line, cause
 	}
 	switch kind := api.PinType(bytes.Trim(fields["type"], `"`)); {
-	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim:
+	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim, kind == TypeRecord:
 		return line, api.Errorf(api.CodeInvalid,
-			"the line is a %s from an export with namespaces; restore it with 'cluster-service state import'", kind)
+			"the line is a %s from an export; restore it with 'cluster-service state import'", kind)
 	case fields[KeyClaims] == nil:
 		return line, cause
 	}

@@ -166,8 +166,8 @@ func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// isCurrent reports whether a backup is readable and nothing has changed since. Namespaces and tokens
-// are not in the change feed, so they are compared. The usage of a namespace covers its claims' sizes.
+// isCurrent reports whether a backup is readable and nothing has changed since. Namespaces, tokens and
+// records are not in the change feed, so they are compared. The usage of a namespace covers its claims' sizes.
 func (k *Keeper) isCurrent(ctx context.Context, f backupFile, now time.Time) bool {
 	if changes, known := k.source.Changes(f.index); !known || len(changes) > 0 {
 		return false

@@ -47,7 +47,7 @@ type Summary struct {
 	Export  bool   // the file is an export or backup, not another list of pins
 	// Warnings describes input that was ignored, without duplicates.
 	Warnings []string
-	// Tenants holds the namespaces, and the tokens that have not expired.
+	// Tenants holds the namespaces, the records, and the tokens that have not expired.
 	Tenants Tenants
 }
 
@@ -250,7 +250,7 @@ func (r *reader) decodeLine(e *entry) (api.Pin, []api.Claim, error) {
 // decode validates the fields of a pin.
 func (r *reader) decode(e *entry) (api.Pin, error) {
 	for name := range e.fields {
-		if !isKnownField(name) && e.tenant.Type != pinlist.TypeNamespace && e.tenant.Type != pinlist.TypeToken {
+		if !isKnownField(name) && e.tenant.Type != pinlist.TypeNamespace && e.tenant.Type != pinlist.TypeToken && e.tenant.Type != pinlist.TypeRecord {
 			r.warn("ignoring the field %q, which this release does not know", name)
 		}
 	}

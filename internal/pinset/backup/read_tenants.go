@@ -18,13 +18,15 @@ type tenantFields struct {
 	Claims    json.RawMessage `json:"claims"`
 }
 
-// parseTenant parses a line if it is a namespace or a token, and reports whether it is.
+// parseTenant parses a line if it is a namespace, a token or a record, and reports whether it is.
 func (e *entry) parseTenant() bool {
 	switch e.tenant.Type {
 	case pinlist.TypeNamespace:
 		e.record.Namespace, e.pinErr = parseNamespace(e.text)
 	case pinlist.TypeToken:
 		e.record.Token, e.pinErr = parseToken(e.text)
+	case pinlist.TypeRecord:
+		e.record.Stored, e.pinErr = parseRecord(e.text)
 	default:
 		return false
 	}
@@ -60,10 +62,12 @@ func (f tenantFields) parseClaims(pin api.Pin) ([]api.Claim, error) {
 	return claims, nil
 }
 
-// handleTenant adds a namespace or a token to the summary.
+// handleTenant adds a namespace, a token or a record to the summary.
 func (r *reader) handleTenant(record Record) {
 	var name string
-	if token := record.Token; token == nil {
+	if stored := record.Stored; stored != nil {
+		name = fmt.Sprintf("the %s record %q of namespace %q", stored.Kind, stored.Name, stored.Namespace)
+	} else if token := record.Token; token == nil {
 		name = "namespace " + record.Namespace.Name
 	} else if name = "token " + token.ID; !token.ExpiresAt.IsZero() && token.ExpiresAt.Before(r.rules.Now) {
 		return

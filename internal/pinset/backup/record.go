@@ -13,18 +13,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Record is one item of a dump: a namespace, a token, or else a pin.
+// Record is one item of a dump: a namespace, a token, a replicated record, or else a pin.
 type Record struct {
 	Namespace *Namespace       `json:",omitempty"`
 	Token     *api.StoredToken `json:",omitempty"`
+	Stored    *state.Record    `json:",omitempty"`
 	Pin       api.Pin          `json:",omitzero"`
 	// Claims are claim records on the pin's CID, oldest first. A plain pin has none. If there are any,
 	// only the CID and the allocations of Pin count.
 	Claims []api.Claim `json:",omitempty"`
 }
 
-// IsPin reports whether the record is neither a namespace nor a token.
-func (r *Record) IsPin() bool { return r.Namespace == nil && r.Token == nil }
+// IsPin reports whether the record is a pin.
+func (r *Record) IsPin() bool { return r.Namespace == nil && r.Token == nil && r.Stored == nil }
 
 // Namespace is a namespace with its past usage.
 type Namespace struct {
@@ -38,13 +39,14 @@ func newNamespace(namespace api.Namespace, days []api.DailyUsage) *Namespace {
 	return &Namespace{namespace, slices.DeleteFunc(slices.Clone(days), func(day api.DailyUsage) bool { return day.ByteHours == 0 })}
 }
 
-// Tenants holds namespaces other than the default one, and API tokens.
+// Tenants holds namespaces other than the default one, API tokens and replicated records.
 type Tenants struct {
 	Namespaces []Namespace
 	Tokens     []api.StoredToken
+	Records    []state.Record `json:",omitempty"`
 }
 
-// Add adds a record's namespace or token.
+// Add adds a record's namespace, token or replicated record.
 func (t *Tenants) Add(record Record) {
 	if record.Namespace != nil {
 		t.Namespaces = append(t.Namespaces, *record.Namespace)
@@ -52,9 +54,12 @@ func (t *Tenants) Add(record Record) {
 	if record.Token != nil {
 		t.Tokens = append(t.Tokens, *record.Token)
 	}
+	if record.Stored != nil {
+		t.Records = append(t.Records, *record.Stored)
+	}
 }
 
-// Each calls write with the namespaces and then with the tokens.
+// Each calls write with the namespaces, then the tokens, then the records.
 func (t *Tenants) Each(write func(Record) error) error {
 	for i := range t.Namespaces {
 		if err := write(Record{Namespace: &t.Namespaces[i]}); err != nil {
@@ -66,6 +71,11 @@ func (t *Tenants) Each(write func(Record) error) error {
 			return err
 		}
 	}
+	for i := range t.Records {
+		if err := dumpRecord(t.Records[i], write); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -74,7 +84,7 @@ type Snapshotter interface {
 	DumpAll(ctx context.Context, now time.Time, to state.Dumper) error
 }
 
-// Dump calls begin with a log index, and each with the namespaces, tokens and pins as of that index,
+// Dump calls begin with a log index, and each with the namespaces, tokens, records and pins as of that index,
 // in this order. Upload URLs are left out: restoring one would let it be used twice.
 func Dump(ctx context.Context, from Snapshotter, now time.Time, begin func(index uint64) error, each func(Record) error) error {
 	to := tenantDumper(each)
@@ -85,7 +95,7 @@ func Dump(ctx context.Context, from Snapshotter, now time.Time, begin func(index
 	return from.DumpAll(ctx, now, to)
 }
 
-// DumpTenants returns the namespaces and tokens that Dump would list.
+// DumpTenants returns the namespaces, tokens and records that Dump would list.
 func DumpTenants(ctx context.Context, from Snapshotter, now time.Time) (out Tenants, err error) {
 	err = from.DumpAll(ctx, now, tenantDumper(func(record Record) error { out.Add(record); return nil }))
 	return out, err
@@ -102,6 +112,7 @@ func tenantDumper(each func(Record) error) state.Dumper {
 			}
 			return each(Record{Token: &token})
 		},
+		Record: func(record state.Record) error { return dumpRecord(record, each) },
 	}
 }
 
@@ -113,16 +124,23 @@ type NamespaceSource interface {
 	DailyUsage(namespace string, from, now time.Time) ([]api.DailyUsage, error)
 	APITokens(namespace string) iter.Seq2[api.StoredToken, error]
 	NewestClaims(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Claim, error]
+	Records(kind, namespace string) iter.Seq2[state.Record, error]
 	Get(cid.Cid) (api.Pin, bool, error)
 }
 
 // DumpNamespace is like Dump for one namespace. Its claims are a snapshot taken at or after the
-// index that begin receives. For the default namespace only the pins are listed, because its API
+// index that begin receives. For the default namespace only pins and records are listed, because its API
 // tokens may grant access to the entire cluster.
 func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now time.Time,
 	begin func(index uint64) error, each func(Record) error) error {
 	if name == api.DefaultNamespace {
-		return from.DumpAll(ctx, now, state.Dumper{Begin: begin, Pin: func(pin api.Pin, claims []api.Claim) error {
+		ownRecord := func(record state.Record) error {
+			if record.Namespace != name {
+				return nil
+			}
+			return dumpRecord(record, each)
+		}
+		return from.DumpAll(ctx, now, state.Dumper{Begin: begin, Record: ownRecord, Pin: func(pin api.Pin, claims []api.Claim) error {
 			own, _ := splitClaims(claims)
 			if len(claims) > 0 && len(own) == 0 {
 				return ctx.Err()
@@ -156,7 +174,7 @@ func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now t
 	return nil
 }
 
-// readTenant reads one namespace and its tokens.
+// readTenant reads one namespace with its tokens and records.
 func readTenant(from NamespaceSource, name string, now time.Time) (out Tenants, err error) {
 	namespace, exists := from.Namespace(name)
 	if !exists {
@@ -174,6 +192,12 @@ func readTenant(from NamespaceSource, name string, now time.Time) (out Tenants, 
 		if token.Upload == nil {
 			out.Tokens = append(out.Tokens, token)
 		}
+	}
+	for record, err := range from.Records("", name) {
+		if err != nil {
+			return out, err
+		}
+		out.Records = append(out.Records, record)
 	}
 	return out, nil
 }

@@ -28,8 +28,8 @@ type Writer struct {
 	last  []byte // the latest line without its closing brace, buffered in case it needs the end marker
 	lines uint64
 
-	// Pins counts the pins without claims and the claims written; the others count namespaces and tokens.
-	Pins, Namespaces, Tokens uint64
+	// Pins counts the pins without claims and the claims written; the others count their lines.
+	Pins, Namespaces, Tokens, Records uint64
 }
 
 // NewWriter returns a Writer to out. Call End after the last record.
@@ -47,6 +47,9 @@ func (w *Writer) WriteRecord(record Record) error {
 	case record.Token != nil:
 		w.Tokens++
 		return w.writeLine(newTokenLine(record.Token))
+	case record.Stored != nil:
+		w.Records++
+		return w.writeLine(newRecordLine(record.Stored))
 	case len(record.Claims) == 0:
 		w.Pins++
 		return w.writePin(pinLine{Pin: record.Pin})

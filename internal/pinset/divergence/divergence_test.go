@@ -351,3 +351,5 @@ func TestRescueKeepsTheTenants(t *testing.T) {
 		}
 	}
 }
+
+func (*fake) Record(state.RecordKey) (state.Record, error) { return state.Record{}, nil }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
 func missingName(saved string) string { return missingPrefix + strings.TrimPrefix(saved, savedPrefix) }
@@ -17,7 +18,7 @@ func missingName(saved string) string { return missingPrefix + strings.TrimPrefi
 // empty file is written.
 var errNoneMissing = errors.New("no pin is missing")
 
-// saveMissing writes the pins, claims, namespaces and tokens of a saved pinset that the current
+// saveMissing writes the pins, claims, namespaces, tokens and records of a saved pinset that the current
 // pinset does not have.
 func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 	file, err := r.fs.Open(r.path(saved))
@@ -65,9 +66,18 @@ func (r *Rescue) has(record backup.Record) (bool, error) {
 		_, exists, err := r.pinset.APIToken(record.Token.ID)
 		return exists, err
 	}
+	if record.Stored != nil {
+		current, err := r.pinset.Record(record.Stored.RecordKey)
+		return current.Revision != 0, err
+	}
 	key := ""
 	if len(record.Claims) > 0 {
 		key = record.Claims[0].ID.Key
+		if saved, ok := records.FromClaim(record.Claims[0]); ok { // it may have moved to the table
+			if moved, err := r.has(backup.Record{Stored: &saved}); moved || err != nil {
+				return moved, err
+			}
+		}
 	}
 	claims, err := r.pinset.ClaimsOf(cmp.Or(record.Pin.Namespace, api.DefaultNamespace), record.Pin.Cid.Cid)
 	return slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.ID.Key == key }), err

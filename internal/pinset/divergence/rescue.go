@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Files in the peer's data directory.
@@ -40,6 +41,7 @@ type Pinset interface {
 	Namespace(name string) (api.Namespace, bool)
 	APIToken(id string) (api.StoredToken, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
+	Record(state.RecordKey) (state.Record, error)
 	Applied() uint64
 }
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// Only the wiring imports the applications, whatever the layer table allows.
+const applications, wiring = "internal/apps", "internal/daemon"
+
 // layerOf returns the layer of a package or of its nearest parent directory.
 func layerOf(pkg string) (layer, bool) {
 	for at := pkg; ; {
@@ -45,6 +48,8 @@ func checkLayers(t *Tree, report func(at, text string)) {
 				case of.pkg == own.pkg && !own.main:
 				case of.main:
 					report(t.at(spec.Pos()), fmt.Sprintf("%s is a program and cannot be imported", target))
+				case within(target, applications) && !within(pkg, applications) && pkg != wiring:
+					report(t.at(spec.Pos()), fmt.Sprintf("%s may not import %s: only %s imports the applications; declare an interface", pkg, target, wiring))
 				case !within(target, own.may...) && !within(target, common...):
 					report(t.at(spec.Pos()), fmt.Sprintf("%s may not import %s: %s", pkg, target, own.why))
 				}

@@ -22,6 +22,11 @@ var samples = []struct {
 	{"layers", "api imports state", map[string]string{"api/a.go": "package api\n\nimport _ \"github.com/holdfast-ipfs/holdfast/state\"\n"}, "api may not import state"},
 	{"layers", "sub-package inherits", map[string]string{"restapi/sub/a.go": "package sub\n\nimport _ \"github.com/holdfast-ipfs/holdfast/cluster\"\n"}, "restapi/sub may not import cluster"},
 	{"layers", "program imported", map[string]string{"internal/daemon/a.go": "package daemon\n\nimport _ \"github.com/holdfast-ipfs/holdfast/cluster-ctl\"\n"}, "is a program"},
+	{"layers", "handler imports application", map[string]string{"internal/http/tenancy/a.go": "package a\n\nimport _ \"github.com/holdfast-ipfs/holdfast/internal/apps/follow\"\n"}, "only internal/daemon imports the applications"},
+	{"layers", "application allowed by the table", map[string]string{"internal/testing/sim/a.go": "package a\n\nimport _ \"github.com/holdfast-ipfs/holdfast/internal/apps/follow\"\n"}, "only internal/daemon imports the applications"},
+	{"layers", "application below the wiring", map[string]string{"internal/daemon/sub/a.go": "package a\n\nimport _ \"github.com/holdfast-ipfs/holdfast/internal/apps/follow\"\n"}, "only internal/daemon imports the applications"},
+	{"layers", "wiring imports application", map[string]string{"internal/daemon/a.go": "package a\n\nimport _ \"github.com/holdfast-ipfs/holdfast/internal/apps/follow\"\n"}, ""},
+	{"layers", "application imports application", map[string]string{"internal/apps/mirror/a.go": "package a\n\nimport _ \"github.com/holdfast-ipfs/holdfast/internal/apps/follow\"\n"}, ""},
 	{"layers", "unknown package", map[string]string{"misc/a.go": "package misc\n"}, "has no layer"},
 	{"layers", "unknown internal package", map[string]string{"internal/misc/a.go": "package misc\n"}, "has no layer"},
 	{"layers", "allowed", map[string]string{

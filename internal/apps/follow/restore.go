@@ -1,0 +1,33 @@
+package follow
+
+import (
+	"slices"
+	"time"
+)
+
+// aheadOf reports whether r has seen a higher sequence than keys have for one of them.
+func (r *record) aheadOf(keys []signedRecord) bool {
+	return slices.ContainsFunc(keys, func(key signedRecord) bool {
+		return slices.ContainsFunc(r.Keys, func(own signedRecord) bool { return own.Name == key.Name && own.Sequence > key.Sequence })
+	})
+}
+
+// restore returns the follow that an import leaves: the saved one, with the highest sequences of both and
+// the target that belongs to them.
+func restore(current, saved record) record {
+	others := current.Keys
+	if current.aheadOf(saved.Keys) {
+		others = saved.Keys
+		saved.Path, saved.Target, saved.Seen, saved.Keys, saved.SyncedAt = current.Path, current.Target, current.Seen, current.Keys, time.Time{}
+	}
+	for _, other := range others {
+		unused := signedRecord{NameRecord: other.NameRecord, Unused: true}
+		switch i := slices.IndexFunc(saved.Keys, func(key signedRecord) bool { return key.Name == other.Name }); {
+		case i < 0: // the next check drops those beyond maxNames
+			saved.Keys = append(saved.Keys, unused)
+		case other.Sequence > saved.Keys[i].Sequence:
+			saved.Keys[i] = unused
+		}
+	}
+	return saved
+}

@@ -1,0 +1,2 @@
+// Package recordtest provides a table of records for tests, on a pinset in memory.
+package recordtest

@@ -1,0 +1,77 @@
+package records
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Restorer is a Kind of any type.
+type Restorer interface {
+	name() string
+	check(saved state.Record) error
+	restore(current stored, saved state.Record) (value string, placement api.PinOptions, err error)
+}
+
+// Restorers are the kinds whose values an import checks and merges. It copies those of other kinds.
+type Restorers []Restorer
+
+func (r Restorers) of(kind string) Restorer {
+	for _, restorer := range r {
+		if restorer.name() == kind {
+			return restorer
+		}
+	}
+	return nil
+}
+
+// Check returns an error with code invalid if the value of an exported record does not have its kind's type.
+func (r Restorers) Check(saved state.Record) error {
+	if kind := r.of(saved.Kind); kind != nil {
+		return kind.check(saved)
+	}
+	return nil
+}
+
+func (k Kind[T]) name() string { return k.Name }
+
+func (k Kind[T]) check(saved state.Record) error {
+	if err := json.Unmarshal([]byte(saved.Value), new(T)); err != nil {
+		return api.Errorf(api.CodeInvalid, "the value of %s is invalid; correct it, or remove its line and use --part: %w", saved.RecordKey, err)
+	}
+	return nil
+}
+
+func (k Kind[T]) restore(current stored, saved state.Record) (string, api.PinOptions, error) {
+	value, err := k.decode(saved)
+	existing, unreadable := k.decode(current.Record) // also if there is none
+	switch {
+	case err != nil || unreadable != nil || saved.Value == current.Value:
+		return saved.Value, k.placement(value), err
+	case k.Restore == nil:
+		return current.Value, k.placement(existing), nil
+	}
+	value = k.Restore(existing, value)
+	text, err := k.encode(value)
+	return text, k.placement(value), err
+}
+
+// Restore stores an exported record, and reports whether that changed anything. Only its kind knows how to
+// merge it with an existing one without, say, lowering a sequence; by default the existing one stays.
+func (t Table) Restore(ctx context.Context, saved state.Record, kinds Restorers) (changed bool, err error) {
+	err = t.retry(ctx, saved.RecordKey, func(current stored) (err error) {
+		exists, value, placement := current.revision() != 0, saved.Value, api.PinOptions{}
+		if kind := kinds.of(saved.Kind); kind != nil {
+			value, placement, err = kind.restore(current, saved)
+		} else if exists {
+			value = current.Value
+		}
+		if changed = !exists || value != current.Value; err != nil || !changed {
+			return err
+		}
+		return t.write(ctx, current, state.RecordChange{Value: value, Action: saved.Kind + "_import"}, placement)
+	})
+	return changed && err == nil, err
+}
