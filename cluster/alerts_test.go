@@ -42,6 +42,9 @@ func TestAlerts(t *testing.T) {
 			t.Errorf("alert %d is %+v, want %+v", i, a, want[i])
 		}
 	}
+	if got[2].Cause != api.CauseNodeFailed || got[3].Cause != api.AlertCause(api.AbsenceSilent) {
+		t.Errorf("the causes are %q and %q", got[2].Cause, got[3].Cause)
+	}
 	if got[0].LastGood != nil || got[1].LastGood == nil || !got[1].LastGood.Equal(at(0)) {
 		t.Errorf("last good backups: %v and %v", got[0].LastGood, got[1].LastGood)
 	}

@@ -284,6 +284,11 @@ func TestShortageAlert(t *testing.T) {
 			if (text == "") != (len(alerts) == 0) || text != "" && !strings.Contains(alerts[0].Message, text) {
 				t.Errorf("%s: %+v, want %q", when, alerts, text)
 			}
+			for _, a := range alerts {
+				if a.Count == 0 || len(a.Cids.All()) != 1 || a.Remedy == "" || strings.Contains(a.Detail, "Lower the") {
+					t.Errorf("%s: the fields are %+v", when, a)
+				}
+			}
 		}
 		expect("all are up", "")
 		w.down(2)

@@ -124,12 +124,12 @@ func TestTooLargeWaitsForAnotherLimit(t *testing.T) {
 		a := nthCid(1)
 		r.node.fetch = func(_ context.Context, _ api.Pin, progress func(uint64, uint64)) error {
 			progress(4, 1000)
-			return api.Errorf(api.CodeTooLarge, "it has more than this peer fetches")
+			return api.Errorf(api.CodeTooLarge, "it has more than this peer fetches").Exceeding(api.LimitOfPeer)
 		}
 		r.start()
 		r.source.pin(a, api.ModeRecursive, "", self)
 		settle()
-		if info := r.want(a, api.StatusPinError); info.ErrorCode != api.CodeTooLarge || info.Bytes != 1000 || info.NextAttempt != nil {
+		if info := r.want(a, api.StatusPinError); info.ErrorCode != api.CodeTooLarge || info.Limit != api.LimitOfPeer || info.Bytes != 1000 || info.NextAttempt != nil {
 			t.Errorf("got %+v", info)
 		}
 		time.Sleep(30 * time.Hour)

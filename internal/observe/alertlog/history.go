@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -43,6 +43,7 @@ type History struct {
 
 	mu       sync.Mutex
 	records  []api.AlertRecord // oldest first
+	saveErr  error             // of the last save
 	tracker  alerts.Tracker
 	recorded map[alerts.Key]bool // the open alerts that a leader has started too: true until it ends them
 }
@@ -72,7 +73,7 @@ func Open(path string, deps Deps) *History {
 
 // Run records alerts until ctx is cancelled.
 func (h *History) Run(ctx context.Context) error {
-	backoff.Every(ctx, pollInterval, h.poll)
+	worker.Every(ctx, pollInterval, func(context.Context) error { return h.poll() })
 	return nil
 }
 
@@ -87,8 +88,9 @@ func (h *History) Records() []api.AlertRecord {
 	return out
 }
 
-// poll updates the records from the active alerts, and saves them if an alert began or ended.
-func (h *History) poll() {
+// poll updates the records from the active alerts, and saves them if an alert began or ended. It repeats
+// a save that failed.
+func (h *History) poll() error {
 	now, raised := h.deps.Wall().UTC(), slices.Clone(h.deps.Alerts())
 	slices.Reverse(raised) // oldest first, like the records
 	h.mu.Lock()
@@ -118,10 +120,11 @@ func (h *History) poll() {
 		h.records = append(h.records, api.AlertRecord{Alert: alert})
 		h.logOwn(slog.LevelWarn, "alert", alert)
 	}
-	if len(changes.Started)+len(changes.Ended) > 0 {
+	if len(changes.Started)+len(changes.Ended) > 0 || h.saveErr != nil {
 		h.records = h.records[max(0, len(h.records)-maxRecords):]
 		h.save()
 	}
+	return h.saveErr
 }
 
 // readLeader notes which of the open alerts a leader has started or ended. The caller holds h.mu.
@@ -176,7 +179,8 @@ func (h *History) save() {
 	if err == nil {
 		err = atomicfile.ReplacePrivate(h.path, data)
 	}
-	if err != nil {
+	if err != nil && h.saveErr == nil {
 		h.deps.Logger.Warn("cannot write the alert history", "file", h.path, "err", err)
 	}
+	h.saveErr = err
 }
