@@ -57,6 +57,8 @@ type PeerReport struct {
 	Replica *ReplicaReport `json:",omitempty"`
 	// Workload holds the peer's replica counts and throughput. It is nil from older versions.
 	Workload *Workload `json:",omitempty"`
+	// Stalls tells other peers when to ask about this peer's unfinished pins. It is nil from older versions.
+	Stalls *Stalls `json:",omitempty" codec:",omitempty"`
 	// Restrictions are the peer's limits on access to content. Older versions report none.
 	Restrictions Restrictions `json:",omitzero" codec:",omitempty"`
 	// Introduced lists the addresses of outside IPFS nodes to which users have connected the peer's node.
@@ -64,6 +66,14 @@ type PeerReport struct {
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`
+}
+
+// Stalls counts the fetches of one process that have stopped or resumed.
+type Stalls struct {
+	Began   uint64 // how often a fetch has failed or stopped receiving blocks
+	Resumed uint64 // how often such a pin has then received a new block or become complete
+	// Latest names the pins of the last few resumptions, oldest first, for some seconds.
+	Latest []Cid `json:",omitempty" codec:",omitempty"`
 }
 
 // ViewVersion identifies a state of the leader's view of all peers.

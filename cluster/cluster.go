@@ -309,7 +309,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			RepairBytes: cfg.RepairBytes, RebalanceAbove: cfg.RebalanceAbove, Defaults: defaults, AuditRetention: cfg.AuditRetention},
 		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
-			Claims: decider, Log: deps.Log})
+			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps}
 }
 

@@ -237,8 +237,8 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	if len(claims) > 1 {
 		sourced.Origins = originsOf(claims)
 	}
-	holders := f.holders(sourced)
-	fetch := func(pin api.Pin) error { return f.node.Fetch(ctx, pin, holders, o.fetch.progress, more) }
+	holders, progress := f.holders(sourced), f.progressOf(o)
+	fetch := func(pin api.Pin) error { return f.node.Fetch(ctx, pin, holders, progress, more) }
 	if err := f.shallow.complete(ctx, o, claims, fetch); err != nil {
 		return err
 	}
@@ -252,7 +252,7 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 			return err
 		}
 		if complete {
-			if err := f.updater.FetchUpdate(ctx, o.pin, was, holders, o.fetch.progress, more); err != nil {
+			if err := f.updater.FetchUpdate(ctx, o.pin, was, holders, progress, more); err != nil {
 				return err
 			}
 			if f.reconciler.lossCount() == losses { // otherwise the base pin may have lost blocks

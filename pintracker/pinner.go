@@ -102,6 +102,9 @@ func (p *pinner) pin(ctx context.Context, ops []*op) error {
 			if rec.Loss != "" && !isRepoChange(rec.Loss) { // after a repository change this was an ordinary fetch, not a repair
 				repaired = append(repaired, o.cid)
 			}
+			if o.hasStalled() {
+				p.reconciler.resumed.add(o.pin.Cid)
+			}
 			return p.reconciler.policy.Pinned(rec, o.pin, now)
 		case ctx.Err() != nil, outage:
 			return aborted(ctx, rec, now)

@@ -25,6 +25,7 @@ type reconciler struct {
 	store    *store.Store
 	clock    clock
 	outcomes *outcomes
+	resumed  resumedPins
 	repairs  recentRepairs
 
 	// These signals wake the goroutines that act on changed records.

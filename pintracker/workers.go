@@ -41,11 +41,12 @@ type fetch struct {
 	cancel    context.CancelCauseFunc
 
 	// Written under workerPool.mu.
-	stage     atomic.Uint32
-	parked    bool
-	spare     bool          // its worker is a spare one
-	granted   chan struct{} // closed when the fetch gets a worker
-	grantedAt time.Time     // when it got the worker
+	stage      atomic.Uint32
+	parked     bool
+	everParked atomic.Bool
+	spare      bool          // its worker is a spare one
+	granted    chan struct{} // closed when the fetch gets a worker
+	grantedAt  time.Time     // when it got the worker
 
 	counted struct{ blocks, bytes uint64 } // totals already added to the autoscaler
 
@@ -99,6 +100,7 @@ func (f *fetch) copyProgress(rec *record.Record) {
 type workerPool struct {
 	limit        int           // minimum number of workers; all slot limits derive from it
 	fetchTimeout time.Duration // a fetch fails after this long without a block (Config.Patience)
+	parkings     atomic.Uint64 // how often a fetch has been parked
 
 	mu          sync.Mutex
 	running     map[*fetch]struct{}
@@ -227,7 +229,10 @@ func (w *workerPool) count(f *fetch, n int) {
 func (w *workerPool) setState(f *fetch, to stage, parked bool) {
 	w.count(f, -1)
 	f.stage.Store(uint32(to))
-	f.parked = parked
+	if f.parked = parked; parked {
+		f.everParked.Store(true)
+		w.parkings.Add(1)
+	}
 	w.count(f, 1)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -54,18 +55,26 @@ type Statuses struct {
 	agreement *agreement.Agreement
 	peers     *peers.Peers
 	logger    *slog.Logger
+	watcher   *watch.Watcher
 }
 
 // NewStatuses returns the service that gathers pin statuses from all peers.
 func NewStatuses(cfg Config, deps Deps) *Statuses {
-	return &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement,
+	c := &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement,
 		peers: deps.Peers, logger: deps.Logger}
+	c.watcher = watch.New(watch.Deps{Pinset: deps.State, Peers: deps.Peers, Ask: c.askHolder, List: c.listHolder})
+	return c
 }
 
 // Status fetches a pin's status from its holders in parallel, under one deadline. A holder that
 // does not answer is reported as cluster_error, and a CID that is not in the pinset as unpinned.
 // Statuses are never cached (INV-STATUS).
 func (c *Statuses) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	if !local && watch.IsBatched(ctx) {
+		if info, exists, err := c.batchedStatus(ctx, id); exists || err != nil {
+			return info, err
+		}
+	}
 	return c.callHolders(ctx, id, api.StatusQuery{Local: local}, c.local.LocalStatus, c.remote.Status)
 }
 
@@ -217,22 +226,7 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	for _, pin := range pins {
 		global := pin.GlobalInfo()
 		for i, member := range members {
-			short := api.PinInfoShort{}
-			info, known := reported[i][pin.Cid.KeyString()]
-			switch {
-			case known:
-				short = c.adjustForLag(member, pin, info)
-			case !pin.AllocatedTo(member):
-				short = remote[i]
-				short.Timestamp = pin.Timestamp
-			case failed[i] != nil:
-				short = remote[i]
-				short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed[i].Error()
-			default: // committed, but not yet seen by the peer's tracker
-				short = remote[i]
-				short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
-			}
-			if q.Shows(short.Status) {
+			if short := c.answerOf(member, pin, reported[i], failed[i], remote[i]); q.Shows(short.Status) {
 				global.PeerMap[keys[i]] = short
 			}
 		}
@@ -241,6 +235,21 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 		}
 	}
 	return out
+}
+
+// answerOf returns a member's status of a pin, given the results of fetchStatuses and its status as a remote peer.
+func (c *Statuses) answerOf(member peer.ID, pin api.Pin, reported map[string]api.PinInfo, failed error, short api.PinInfoShort) api.PinInfoShort {
+	switch info, known := reported[pin.Cid.KeyString()]; {
+	case known:
+		return c.adjustForLag(member, pin, info)
+	case !pin.AllocatedTo(member):
+		short.Timestamp = pin.Timestamp
+	case failed != nil:
+		short.Status, short.Timestamp, short.Error = api.StatusClusterError, time.Now(), failed.Error()
+	default: // committed, but not yet seen by the peer's tracker
+		short.Status, short.Timestamp = api.StatusPinQueued, pin.Timestamp
+	}
+	return short
 }
 
 // fetchStatuses returns one peer's statuses for pins, keyed by Cid.KeyString. On error it also

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -124,6 +125,8 @@ type Deps struct {
 	// Claims and Log are needed to expire, measure and replace claims. Set both or neither.
 	Claims Claims
 	Log    Log
+	// Watcher is the result of asking.Statuses.Watcher. If it is nil, the duties poll through Statuses.
+	Watcher *watch.Watcher
 }
 
 // Duties is the background work of a peer while it is the leader.
@@ -140,6 +143,9 @@ type Duties struct {
 
 // New returns the duties of one peer. It starts nothing.
 func New(cfg Config, deps Deps) *Duties {
+	if deps.Watcher == nil {
+		deps.Watcher = watcherOver(deps)
+	}
 	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Wall: deps.Wall,
 		LimitBytes: cfg.RepairBytes > 0}
 	return &Duties{
@@ -156,6 +162,15 @@ func New(cfg Config, deps Deps) *Duties {
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
 			Claims: deps.Claims, AuditRetention: cfg.AuditRetention},
 	}
+}
+
+// watcherOver returns a watcher for the duties alone.
+func watcherOver(deps Deps) *watch.Watcher {
+	over := watch.Deps{Pinset: deps.State, Peers: deps.Peers}
+	if deps.Statuses != nil {
+		over.StatusOf, over.List = deps.Statuses.StatusOf, deps.Statuses.StatusesAt
+	}
+	return watch.New(over)
 }
 
 const (

@@ -73,6 +73,7 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	if n, ok := d.node.(interface{ Introduced() []string }); ok {
 		report.Introduced = n.Introduced()
 	}
+	report.Stalls = new(d.tracker.Stalls())
 	tracked := d.tracker.Stats()
 	report.Workload = d.httpTraffic.Workload(tracked.Pins, tracked.Pinned)
 	report.Workload.TenantFailed = d.tenantFaults.Tenants(tracked.Pins)[api.StatusPinError]

@@ -23,7 +23,7 @@ func with(base []string, more ...string) []string { return append(more, base...)
 
 var (
 	// useCase lists what each subpackage of cluster may import.
-	useCase = []string{"state", "allocator", "cluster/agreement", "cluster/peers"}
+	useCase = []string{"state", "allocator", "cluster/agreement", "cluster/peers", "internal/replica/watch"}
 	// mover lists what the leader's loops that move replicas may import.
 	mover = with(useCase, "cluster/mover", "cluster/internal/relocate")
 	// storage lists the storage helpers, which know nothing of a peer.
@@ -105,7 +105,7 @@ var layers = []layer{
 	{pkg: "internal/observe/eventfeed", why: whyFeature},
 	{pkg: "internal/apps/follow", may: []string{"internal/apps/claimrecord", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/replica/gc", may: []string{"node/contract"}, why: whyFeature},
-	{pkg: "internal/apps/mirror", may: []string{"internal/apps/claimrecord", "internal/apps/follow", "internal/apps/pinindex", "node/ipnsrecord"}, why: whyFeature},
+	{pkg: "internal/apps/mirror", may: []string{"internal/apps/claimrecord", "internal/apps/follow", "internal/apps/pinindex", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/content/names", why: whyFeature},
 	{pkg: "internal/apps/orbitdb", may: []string{"internal/content/dag"}, why: whyFeature},
 	{pkg: "internal/replica/tenantfault", why: whyFeature},
@@ -120,7 +120,8 @@ var layers = []layer{
 	{pkg: "internal/content/upload", may: with(storage, "internal/http/auth", "internal/http/httpx"), why: whyFeature},
 	{pkg: "internal/observe/workers", why: whyFeature},
 	{pkg: "internal/observe/webhook", may: []string{"state"}, why: whyFeature},
-	{pkg: "internal/replica/writeack", why: whyFeature},
+	{pkg: "internal/replica/watch", why: whyFeature},
+	{pkg: "internal/replica/writeack", may: []string{"internal/replica/watch"}, why: whyFeature},
 
 	{pkg: "internal/content/dag", may: storage, why: whySupport},
 	{pkg: "internal/content/denylist", may: []string{"internal/parse"}, why: whySupport},

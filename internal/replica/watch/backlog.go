@@ -1,0 +1,159 @@
+package watch
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// backlogItems is the most items that a Backlog holds. A namespace may add more while it has fewer than are
+// free, so one takes at most half, and there is room for the next.
+const backlogItems = 1 << 18
+
+// Item is a row of a stored table that waits for a pin.
+type Item interface {
+	comparable
+	Pin() (namespace string, c api.Cid)
+}
+
+// Backlog watches the pins of a stored table of any size in bounded memory. The items of a namespace that do
+// not fit take turns with its idle ones. It is not safe for concurrent use.
+type Backlog[T Item] struct {
+	*Subscription
+	scan  func(namespace string, after T) iter.Seq2[T, error]
+	limit int
+
+	items    map[api.Cid][]T
+	total    int
+	counts   map[string]int      // items by namespace
+	overflow map[string]*pass[T] // the namespaces that may have other items in the table
+}
+
+// pass is the progress of a scan of one namespace's items.
+type pass[T Item] struct {
+	after  T
+	repeat bool // an item was left out during this pass
+}
+
+// NewBacklog returns a Backlog that fills s. scan lists a namespace's items after one, or all after the zero value.
+func NewBacklog[T Item](s *Subscription, scan func(namespace string, after T) iter.Seq2[T, error]) *Backlog[T] {
+	return &Backlog[T]{Subscription: s, scan: scan, limit: backlogItems, items: map[api.Cid][]T{}, counts: map[string]int{},
+		overflow: map[string]*pass[T]{}}
+}
+
+// room returns how many more items a namespace may have.
+func (b *Backlog[T]) room(namespace string) int { return (b.limit - b.total - b.counts[namespace]) / 2 }
+
+// Offer watches the items of one write, or leaves them to Refill. A small write may exceed its namespace's share by
+// a third, so that it does not wait for a bulk write.
+func (b *Backlog[T]) Offer(namespace string, items []T) {
+	fit := min(len(items), max(0, b.room(namespace)))
+	if len(items) < bulkPins && b.counts[namespace]/2+len(items) <= b.limit-b.total {
+		fit = len(items)
+	}
+	if b.insert(namespace, items[:fit], false); fit < len(items) {
+		b.Rescan(namespace)
+	}
+}
+
+func (b *Backlog[T]) insert(namespace string, items []T, isLazy bool) {
+	var added, again []api.Cid
+	for _, item := range items {
+		_, c := item.Pin()
+		others := b.items[c]
+		if slices.Contains(others, item) {
+			continue
+		}
+		b.items[c] = append(others, item)
+		if b.count(item, 1); len(others) == 0 {
+			added = append(added, c)
+		} else if !isLazy {
+			again = append(again, c)
+		}
+	}
+	b.add(namespace, added, isLazy)
+	b.Retry(again...)
+}
+
+func (b *Backlog[T]) count(item T, n int) {
+	namespace, _ := item.Pin()
+	b.total += n
+	if b.counts[namespace] += n; b.counts[namespace] == 0 {
+		delete(b.counts, namespace)
+	}
+}
+
+// Rescan makes Refill read all of a namespace's items.
+func (b *Backlog[T]) Rescan(namespace string) {
+	if p := b.overflow[namespace]; p != nil {
+		p.repeat = true
+	} else {
+		b.overflow[namespace] = &pass[T]{}
+	}
+}
+
+// Refill reads items that were left out, as far as there is room. Call it after each batch of updates.
+func (b *Backlog[T]) Refill() error {
+	for _, namespace := range slices.Sorted(maps.Keys(b.overflow)) {
+		if room := b.room(namespace); room > 0 {
+			if err := b.refill(namespace, room); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (b *Backlog[T]) refill(namespace string, room int) error {
+	var found []T
+	defer func() { b.insert(namespace, found, b.counts[namespace] > 0) }()
+	p := b.overflow[namespace]
+	for item, err := range b.scan(namespace, p.after) {
+		if err != nil || len(found) == room {
+			return err
+		}
+		if _, c := item.Pin(); !slices.Contains(b.items[c], item) {
+			found = append(found, item)
+		}
+		p.after = item
+	}
+	if delete(b.overflow, namespace); p.repeat {
+		b.Rescan(namespace)
+	}
+	return nil
+}
+
+// Incomplete reports whether the table may have items that are not watched.
+func (b *Backlog[T]) Incomplete() bool { return len(b.overflow) > 0 }
+
+// Items returns the items that wait for a pin. The caller must not modify the result.
+func (b *Backlog[T]) Items(c api.Cid) []T { return b.items[c] }
+
+// Keep replaces the items of an update's pin by those that still wait, and takes ownership of the slice.
+func (b *Backlog[T]) Keep(u Update, waiting []T) {
+	c, finished := u.Pin.Cid, len(waiting) == 0
+	waiting = slices.DeleteFunc(waiting, func(item T) bool {
+		namespace, _ := item.Pin()
+		p := b.overflow[namespace]
+		yields := u.dormant && p != nil && b.room(namespace) < spanPins
+		if yields {
+			p.repeat = true
+		}
+		return yields
+	})
+	for _, item := range b.items[c] {
+		b.count(item, -1)
+	}
+	for _, item := range waiting {
+		b.count(item, 1)
+	}
+	if b.items[c] = waiting; len(waiting) == 0 {
+		delete(b.items, c)
+		b.each([]api.Cid{c}, func(e *entry) { b.leave(e, finished) })
+	}
+	if b.total == 0 {
+		b.items = map[api.Cid][]T{} // a map does not shrink
+	}
+}
