@@ -22,6 +22,8 @@ type Claim struct {
 	// ReplacedBy, if defined, names the claim of the same namespace that replaces this one. This one is
 	// removed once the replacement is fully pinned or is itself removed.
 	ReplacedBy ClaimID
+	// Fallback keeps this claim, and clears ReplacedBy, if the replacement is removed first.
+	Fallback bool `json:",omitempty" codec:",omitempty"`
 }
 
 // ClaimID identifies a claim within its namespace.

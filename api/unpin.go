@@ -17,9 +17,14 @@ type UnpinRequest struct {
 	Claim *string `json:",omitempty"`
 	// AnyProtects makes the removal of one claim need Force if any claim of the namespace on the CID is protected.
 	AnyProtects bool `json:",omitempty" codec:",omitempty"`
-	// After, if set, postpones the removal until the claim with this ID is fully pinned or removed.
+	// After, if set, postpones the removal until the claim with this ID has as many trusted copies, or all
+	// that it asks for, or is removed. Pinning the CID again cancels the removal.
 	After *ClaimID `json:",omitempty"`
-	By    Caller   // the caller
+	// Fallback, with After, keeps the pin if that claim is removed first. It needs FallbackSince.
+	Fallback bool `json:",omitempty" codec:",omitempty"`
+	// Withdraw, with After, cancels the removal that waits for that claim. It needs FallbackSince.
+	Withdraw bool   `json:",omitempty" codec:",omitempty"`
+	By       Caller // the caller
 	// TraceParent is the W3C trace context of a forwarded request, if it is traced. Only peers set it.
 	TraceParent string `json:"-" codec:",omitempty"`
 }

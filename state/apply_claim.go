@@ -60,6 +60,11 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 	if old.GetRevision() != op.Expect {
 		return conflict(s.c, op.Expect, old.GetRevision()), nil
 	}
+	if len(op.Successor) > 0 {
+		if result, err := t.checkSuccessor(op); result.Err != nil || err != nil {
+			return result, err
+		}
+	}
 	changes, after, refused := planClaims(s.c, op, before)
 	if refused == nil {
 		refused = t.checkClaims(s.c, op, old, changes, after)
@@ -68,6 +73,23 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 		return Result{Err: refused}, nil
 	}
 	return t.writeClaims(op, s, old, claimPlan{before: before, after: after, changes: changes, unpin: unpin})
+}
+
+// checkSuccessor rejects op unless the other pin that it names has the expected revision (INV-REPLACE).
+func (t *tx) checkSuccessor(op *statepb.ClaimOp) (Result, error) {
+	c, err := cid.Cast(op.Successor)
+	if err != nil {
+		return reject(api.CodeInvalid, "the successor of a claim has an invalid CID: %w", err), nil
+	}
+	s := &txPin{key: append([]byte{layout.PrefixPin}, op.Successor...)}
+	if i := slices.IndexFunc(t.pins.changes, func(changed *txPin) bool { return changed.c == c }); i >= 0 {
+		s = t.pins.changes[i]
+	}
+	pin, err := t.pins.stored(s)
+	if err != nil || pin.GetRevision() == op.SuccessorRevision {
+		return Result{}, err
+	}
+	return conflict(c, op.SuccessorRevision, pin.GetRevision()), nil
 }
 
 func findClaim(claims []*statepb.Claim, namespace, key []byte) int {
@@ -293,7 +315,7 @@ func (t *tx) setSizes(op *statepb.SetSizesOp) error {
 			continue
 		}
 		next := &statepb.Claim{Namespace: old.Namespace, Key: old.Key, Options: old.Options, Creator: old.Creator,
-			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Measured: true}
+			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Fallback: old.Fallback, Measured: true}
 		if namespace := t.namespaces.get(ref.Namespace); namespace != nil {
 			next.Bytes = min(next.Bytes, math.MaxUint64-(namespace.Bytes-old.Bytes)) // the counter must not wrap
 		}

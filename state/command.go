@@ -304,7 +304,9 @@ func encode(c *statepb.Command) []byte {
 // requiredVersion returns the lowest command version that can express c.
 func requiredVersion(c *statepb.Command) uint32 {
 	switch op := c.Op.(type) {
-	case *statepb.Command_Claim, *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
+	case *statepb.Command_Claim:
+		return claimRequiredVersion(op.Claim)
+	case *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
 		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
 	case *statepb.Command_Record:

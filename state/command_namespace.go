@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,6 +36,10 @@ type ClaimCommand struct {
 	RequestID string // if set, a retry returns the first result
 	At        time.Time
 	NoQuota   bool // accept the claims even if they exceed a quota, as an import must
+	// Successor, if defined, is another pin that must have SuccessorRevision, or the command fails with conflict.
+	// It needs api.FallbackSince.
+	Successor         cid.Cid
+	SuccessorRevision uint64
 }
 
 // ClaimRef identifies one of the claims on a CID.
@@ -131,7 +136,20 @@ type TrimAuditCommand struct {
 }
 
 // Version returns the command version that introduced this command.
-func (c ClaimCommand) Version() uint32 { return api.NamespacesSince }
+func (c ClaimCommand) Version() uint32 {
+	if c.Successor.Defined() || slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Fallback && claim.ReplacedBy.Defined() }) {
+		return api.FallbackSince
+	}
+	return api.NamespacesSince
+}
+
+// claimRequiredVersion returns the lowest command version that can express op.
+func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
+	if len(op.GetSuccessor()) > 0 || op.GetSuccessorRevision() != 0 || slices.ContainsFunc(op.GetPut(), (*statepb.Claim).GetFallback) {
+		return api.FallbackSince
+	}
+	return api.NamespacesSince
+}
 
 // Version returns the command version that introduced this command.
 func (c SetSizesCommand) Version() uint32 { return api.NamespacesSince }
@@ -167,6 +185,9 @@ func (c ClaimCommand) Encode() []byte {
 func (c ClaimCommand) op() *statepb.ClaimOp {
 	op := &statepb.ClaimOp{Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
 		By: auditedBy(c.Action, c.By), NoQuota: c.NoQuota}
+	if c.Successor.Defined() {
+		op.Successor, op.SuccessorRevision = c.Successor.Bytes(), c.SuccessorRevision
+	}
 	if c.Pin != nil {
 		op.Pin = layout.PinToProto(*c.Pin)
 		op.Pin.Cid = nil

@@ -119,15 +119,17 @@ func parseToken(text []byte) (*api.StoredToken, error) {
 // claimFields holds what a claim has beyond the fields of a pin. It is the "claim" of a line of type
 // claim, or an item of the "claims" of a pin in the default namespace.
 type claimFields struct {
-	Key        string          `json:"key"`
-	Created    jsonTime        `json:"created"`
-	Creator    string          `json:"creator,omitempty"`
-	Bytes      uint64          `json:"bytes"`
-	Pending    bool            `json:"pending,omitempty"`
-	Limit      uint64          `json:"limit,omitempty"`
-	ReplacedBy string          `json:"replaced_by,omitempty"`
-	Inherited  inheritedFields `json:"inherited,omitzero"`
-	Options    *api.PinOptions `json:"options,omitempty"` // nil if they equal the pin options on the same line
+	Key        string   `json:"key"`
+	Created    jsonTime `json:"created"`
+	Creator    string   `json:"creator,omitempty"`
+	Bytes      uint64   `json:"bytes"`
+	Pending    bool     `json:"pending,omitempty"`
+	Limit      uint64   `json:"limit,omitempty"`
+	ReplacedBy string   `json:"replaced_by,omitempty"`
+	// FallbackFor takes the place of ReplacedBy for a fallback, so that older releases import it as not replaced.
+	FallbackFor string          `json:"fallback_for,omitempty"`
+	Inherited   inheritedFields `json:"inherited,omitzero"`
+	Options     *api.PinOptions `json:"options,omitempty"` // nil if they equal the pin options on the same line
 }
 
 // inheritedFields is api.Inherited with JSON names.
@@ -140,7 +142,9 @@ type inheritedFields struct {
 func newClaimFields(c api.Claim) claimFields {
 	out := claimFields{Key: c.ID.Key, Created: jsonTime{c.Created}, Creator: c.Creator, Bytes: c.Bytes, Pending: c.Pending, Limit: c.Limit,
 		Inherited: inheritedFields(c.Inherited)}
-	if c.ReplacedBy.Defined() {
+	if c.ReplacedBy.Defined() && c.Fallback {
+		out.FallbackFor = c.ReplacedBy.String()
+	} else if c.ReplacedBy.Defined() {
 		out.ReplacedBy = c.ReplacedBy.String()
 	}
 	return out
@@ -160,6 +164,11 @@ func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, e
 	if f.ReplacedBy != "" {
 		if claim.ReplacedBy, err = api.ParseClaimID(f.ReplacedBy); err != nil {
 			return claim, fmt.Errorf(`"replaced_by": %w`, err)
+		}
+	}
+	if claim.Fallback = f.FallbackFor != ""; claim.Fallback {
+		if claim.ReplacedBy, err = api.ParseClaimID(f.FallbackFor); err != nil {
+			return claim, fmt.Errorf(`"fallback_for": %w`, err)
 		}
 	}
 	if f.Options != nil {

@@ -25,6 +25,7 @@ func ClaimToProto(c api.Claim) *statepb.Claim {
 	}
 	if c.ReplacedBy.Defined() {
 		out.ReplacedBy = append(c.ReplacedBy.Cid.Bytes(), c.ReplacedBy.Key...)
+		out.Fallback = c.Fallback
 	}
 	return out
 }
@@ -38,7 +39,7 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	out := api.Claim{
 		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
 		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp,
-		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit,
+		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback,
 	}
 	if len(in.ReplacedBy) > 0 {
 		size, by, err := cid.CidFromBytes(in.ReplacedBy)
