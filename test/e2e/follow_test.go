@@ -4,7 +4,10 @@ package e2e
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
@@ -214,9 +219,43 @@ func TestFollowDNSLink(t *testing.T) {
 	if out, _, err := p.ctl(time.Minute, "follow", "add", "other.test"); err != nil || !strings.Contains(out, "has no TXT record") {
 		t.Errorf("a domain without a record: %v\n%s", err, out)
 	}
+	wantFollowIsNoPin(t, p, "/ipns/other.test")
 	p.mustCtl(time.Minute, "follow", "rm", "other.test")
 	p.mustCtl(time.Minute, "follow", "rm", name)
 	if pinset, err := p.pinset(t.Context()); err != nil || len(pinset) != 2 {
 		t.Errorf("only the two pins of the user should be left: %v, %v", pinset, err)
+	}
+}
+
+// wantFollowIsNoPin checks that no API shows a follow as the pin that it is below command version 11.
+func wantFollowIsNoPin(t *testing.T, p *testPeer, name string) {
+	sum := sha256.Sum256([]byte("default\x00" + name))
+	inline := cid.NewCidV1(cid.Raw, fmt.Appendf([]byte{0, 31}, "follow:%x", sum[:12])).String()
+	fetch := func(method string, port int, path string) string {
+		request, _ := http.NewRequestWithContext(t.Context(), method, fmt.Sprintf("http://127.0.0.1:%d%s", port, path), nil)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		if err != nil || response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s, %v: %s", path, response.Status, err, body)
+		}
+		return string(body)
+	}
+	for where, text := range map[string]string{
+		"pin ls":                  p.mustCtl(time.Minute, "pin", "ls"),
+		"Kubo's pin/ls":           fetch("POST", p.ports.proxy, "/api/v0/pin/ls?type=recursive"),
+		"the Pinning Service API": fetch("GET", p.ports.pinsvc, "/pins?status=queued,pinning,pinned,failed"),
+		"the events":              fetch("GET", p.ports.rest, "/events?oldest=true&follow=false"),
+	} {
+		if strings.Contains(text, inline) {
+			t.Errorf("the follow appears in %s", where)
+		}
+	}
+	_, _, _ = p.ctl(time.Minute, "pin", "rm", "--force", "--no-status", inline) // there is no such pin
+	if _, err := p.rest.Follow(t.Context(), name); err != nil {
+		t.Errorf("after a forced unpin: %v", err)
 	}
 }

@@ -114,7 +114,8 @@ func smallSnapshots(cfg *consensus.Config) {
 	cfg.SnapshotThreshold, cfg.TrailingLogs, cfg.SnapshotInterval = 16, 4, time.Second
 }
 
-// TestSeeds runs a workload under random faults, for half of the seeds also one of several namespaces.
+// TestSeeds runs a workload under random faults, for half of the seeds also one of several namespaces,
+// and for the others one of records.
 // SIM_SEED is the first seed and SIM_RUNS the number of seeds.
 func TestSeeds(t *testing.T) {
 	runs := uint64(20)
@@ -138,10 +139,15 @@ func TestSeeds(t *testing.T) {
 				if seed%4 < 2 { // with both cluster sizes
 					tenants = c.BeginTenants()
 				}
+				endRecords := func() {}
+				if tenants == nil {
+					endRecords = c.beginRecords()
+				}
 				c.InjectFaults(8)
 				if w.End(); tenants != nil {
 					tenants.End()
 				}
+				endRecords()
 			})
 		})
 	}
