@@ -172,7 +172,8 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 		Node:    d.node,
 		Updater: updater,
 		Holders: func(pin api.Pin) []peer.AddrInfo {
-			return peering.Holders(d.monitor.ViewOf(pin.AllocatedTo), d.ID(), pin)
+			others := d.monitor.ViewOf(func(id peer.ID) bool { return id != d.ID() && pin.AllocatedTo(id) })
+			return peering.Holders(others, d.ID(), pin)
 		},
 		FS:       d.seams.FS,
 		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },

@@ -35,7 +35,7 @@ func pinPrefix(key string) (prefix string, ok bool) {
 	for _, index := range pinIndexes {
 		if rest, found := strings.CutPrefix(key, index+"/"); found && rest != "" {
 			cid, _, _ := strings.Cut(rest, "/")
-			return index + "/" + cid, true
+			return key[:len(index)+1+len(cid)], true
 		}
 	}
 	return "", false

@@ -2,6 +2,7 @@ package blockrepo
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 
@@ -39,7 +40,8 @@ func NewPinWriter(to ds.Batch, name string) *PinWriter {
 
 // Add writes a recursive or direct pin. c must not have a pin yet, in the store or in the batch.
 func (n *PinWriter) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error {
-	var value []byte
+	const framing = 32 // bytes of CBOR besides the CID and the name
+	value := make([]byte, 0, framing+c.ByteLen()+len(n.name))
 	n.encoder.ResetBytes(&value)
 	if err := n.encoder.Encode(&kuboPin{Cid: c.Bytes(), Mode: mode, Name: n.name}); err != nil {
 		return fmt.Errorf("encode pin: %w", err)
@@ -57,6 +59,9 @@ func (n *PinWriter) Add(ctx context.Context, c cid.Cid, mode pinner.Mode) error 
 
 // indexEntry returns the key that maps from to a pin ID in one of the pinner's indexes.
 func indexEntry(index, from, id string) ds.Key {
-	encode := multibase.MustNewEncoder(multibase.Base64url).Encode
-	return ds.RawKey(index + "/" + encode([]byte(from)) + "/" + encode([]byte(id)))
+	key := append(make([]byte, 0, 256), index...)
+	for _, part := range [...]string{from, id} {
+		key = base64.RawURLEncoding.AppendEncode(append(key, '/', multibase.Base64url), []byte(part))
+	}
+	return ds.RawKey(string(key))
 }
