@@ -2,11 +2,24 @@ package membership
 
 import (
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
+
+// The blocks that an unproven holder reports are no reason to give up those of the leaving peer.
+func TestBestCopyBesideAnUnprovenOne(t *testing.T) {
+	const id = peer.ID("leaving")
+	info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+		id.String(): {Status: api.StatusPinError, Reason: api.ReasonIncomplete, Blocks: 8},
+		"other":     {Status: api.StatusPinned, Blocks: 9, UnprovenSince: new(time.Unix(1, 0))},
+	}}
+	if !hasBestCopy(info, id, api.IsolationSince) {
+		t.Error("the peer may be removed")
+	}
+}
 
 // An abandoned pin delays a peer's removal if it may hide the only copy of a shallower pin.
 func TestBestCopyOfAnAbandonedPin(t *testing.T) {
