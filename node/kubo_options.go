@@ -8,8 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.uber.org/fx"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
-	"github.com/holdfast-ipfs/holdfast/node/internal/peerread"
 )
 
 // extendedRepo carries a node's additions to the fx options registered in init, which Kubo applies

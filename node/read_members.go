@@ -8,8 +8,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
-	"github.com/holdfast-ipfs/holdfast/node/internal/peerread"
 )
 
 // membersOf returns the members as a source of the blocks that store lacks, or nil without Config.Elsewhere.

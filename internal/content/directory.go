@@ -149,8 +149,7 @@ func (s *store) entries(ctx context.Context, dir object, page api.Page) iter.Seq
 				return
 			}
 			if readsAhead && slices.ContainsFunc(links, describesFile) { // reading ahead would fetch those files
-				s.newSession, readsAhead = s.deps.Peers, false
-				s.peers.Store(nil)
+				s.remote, readsAhead = s.deps.remote(s.deps.Peers), false
 			}
 			skipped := min(skip, len(links))
 			links, skip = links[skipped:], skip-skipped

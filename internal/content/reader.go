@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -43,6 +44,15 @@ type Deps struct {
 	// MaxConcurrent limits the requests in progress, each of which buffers blocks. The tokens of one
 	// namespace can use half of them.
 	MaxConcurrent int
+}
+
+// remote returns a reader of the blocks that the node lacks.
+func (d *Deps) remote(newSession func() contract.Reading) *peerread.Reader {
+	options := peerread.Options{NewSession: newSession, Timeout: blockTimeout}
+	if d.Network {
+		options.Network = d.Node.Block
+	}
+	return peerread.New(options)
 }
 
 // Reader reads content for the caller in each context. It is safe for concurrent use.
@@ -110,8 +120,8 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	metered, free := dag.MeterReads(lifetime, dag.KeepsFiles)
 	count := func(b blocks.Block) error { return dag.CountRead(metered, b) }
 	release := func() { cancel(); free(); leave() }
-	newSession := func() contract.Reading { return r.readAhead.Wrap(lifetime, r.deps.Peers()) }
-	req := &request{store: &store{deps: &r.deps, newSession: newSession, count: count}, paths: []string{string(path)}, release: release}
+	remote := r.deps.remote(func() contract.Reading { return r.readAhead.Wrap(lifetime, r.deps.Peers()) })
+	req := &request{store: &store{deps: &r.deps, remote: remote, count: count}, paths: []string{string(path)}, release: release}
 	if err := req.resolve(ctx); err != nil {
 		release()
 		return nil, err

@@ -2,8 +2,6 @@ package content
 
 import (
 	"context"
-	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
-	"github.com/holdfast-ipfs/holdfast/node/contract"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 )
 
 const (
@@ -27,13 +25,12 @@ const (
 // store reads the blocks of one request: from the local node, then from the peers, then from the
 // network if that is allowed. It implements ipld.NodeGetter, and is safe for concurrent use.
 type store struct {
-	deps       *Deps
-	newSession func() contract.Reading  // reads from the peers
-	count      func(blocks.Block) error // charges a block to the memory of the request
-	only       cid.Cid                  // if defined, the one block that the caller may read
+	deps   *Deps
+	remote *peerread.Reader         // for the blocks that the node lacks
+	count  func(blocks.Block) error // charges a block to the memory of the request
+	only   cid.Cid                  // if defined, the one block that the caller may read
 
 	nodeAway atomic.Bool // the local node was unavailable, so it is not asked again
-	peers    atomic.Pointer[contract.Reading]
 }
 
 // result is the outcome of reading one block.
@@ -46,21 +43,35 @@ type result struct {
 // read returns one result for each CID, in order.
 func (s *store) read(ctx context.Context, ids ...cid.Cid) []result {
 	results := make([]result, len(ids))
-	var missing []*result
+	var missing []cid.Cid
 	for i, id := range ids {
 		if results[i] = s.readLocal(ctx, id); results[i].block == nil && results[i].err == nil {
-			missing = append(missing, &results[i])
+			missing = append(missing, id)
 		}
 		s.charge(&results[i])
 	}
-	s.readFromPeers(ctx, slices.Clone(missing))
-	if s.deps.Network {
-		s.readFromNetwork(ctx, missing)
+	if len(missing) == 0 {
+		return results
 	}
-	for _, r := range missing {
-		s.charge(r)
+	fetched := s.remote.Read(ctx, missing)
+	for i, id := range ids {
+		if r := &results[i]; r.block == nil && r.err == nil {
+			r.block, r.err = fetched[id].Block, s.explain(id, fetched[id].Err)
+			s.charge(r)
+		}
 	}
 	return results
+}
+
+// explain says what it means that no other peer has a block. Other errors, and nil, pass unchanged.
+func (s *store) explain(id cid.Cid, err error) error {
+	switch {
+	case api.CodeOf(err) != api.CodeNotFound:
+		return err
+	case s.nodeAway.Load():
+		return api.Errorf(api.CodeUnavailable, "this peer's IPFS node is unavailable, and no other peer has block %s", id)
+	}
+	return api.Errorf(api.CodeNotFound, "%w; add or pin the content, or wait until its pin is complete", err)
 }
 
 // charge fails a result whose block the request has no memory for.
@@ -110,83 +121,6 @@ func (s *store) check(ctx context.Context, id cid.Cid) error {
 		return api.Errorf(api.CodeGone, "%w", denial)
 	}
 	return ctx.Err()
-}
-
-// readFromPeers completes the results. After a timeout it tries once more in a new session, which
-// searches the peers instead of asking the one that has stopped sending.
-func (s *store) readFromPeers(ctx context.Context, missing []*result) {
-	for retried := false; len(missing) > 0; {
-		var err error
-		var timedOut bool
-		missing, timedOut, err = s.askPeers(ctx, missing)
-		switch {
-		case len(missing) == 0:
-		case timedOut && !retried:
-			s.peers.Store(nil)
-			retried = true
-		case api.CodeOf(err) == api.CodeNotFound && !s.nodeAway.Load(): // a session fails at its first missing block
-			missing[0].err = api.Errorf(api.CodeNotFound, "%w; add or pin the content, or wait until its pin is complete", err)
-			missing = missing[1:]
-		default:
-			if timedOut {
-				err = api.Errorf(api.CodeUnavailable, "no peer sent block %s within %s; check them with 'cluster-ctl health check'", missing[0].id, blockTimeout)
-			} else if err == nil || api.CodeOf(err) == api.CodeNotFound {
-				err = api.Errorf(api.CodeUnavailable, "this peer's IPFS node is unavailable, and no other peer has block %s", missing[0].id)
-			}
-			for _, r := range missing {
-				r.err = err
-			}
-			return
-		}
-	}
-}
-
-// askPeers stores the blocks that one call to the peers yields, and returns the results that still lack one.
-func (s *store) askPeers(parent context.Context, missing []*result) (left []*result, timedOut bool, err error) {
-	session := s.peers.Load()
-	if session == nil {
-		session = new(s.newSession())
-		s.peers.Store(session)
-	}
-	var ids []cid.Cid
-	for _, r := range missing {
-		if !slices.Contains(ids, r.id) {
-			ids = append(ids, r.id)
-		}
-	}
-	ctx, cancel := context.WithCancel(parent)
-	defer cancel()
-	stalled := time.AfterFunc(blockTimeout, cancel)
-	defer stalled.Stop()
-	for block, err := range (*session)(ctx, ids) {
-		if err != nil {
-			return missing, ctx.Err() != nil && parent.Err() == nil, err
-		}
-		stalled.Reset(blockTimeout)
-		missing = slices.DeleteFunc(missing, func(r *result) bool {
-			if r.id.Equals(block.Cid()) {
-				r.block = block
-			}
-			return r.block != nil
-		})
-	}
-	return missing, false, nil
-}
-
-// readFromNetwork fetches the blocks that the peers did not supply. Node.Block has a timeout.
-func (s *store) readFromNetwork(ctx context.Context, results []*result) {
-	var fetches sync.WaitGroup
-	for _, r := range results {
-		if r.block != nil {
-			continue
-		}
-		fetches.Go(func() {
-			if data, err := s.deps.Node.Block(ctx, r.id); err == nil { // otherwise the peers' error stands
-				r.block, r.err = blocks.NewBlockWithCid(data, r.id)
-			}
-		})
-	}
-	fetches.Wait()
 }
 
 // node decodes the block of a part of a file or a directory.

@@ -45,6 +45,13 @@ func testList(t *testing.T, n int, status func(pin int, elapsed time.Duration) (
 	return l, failures
 }
 
+func TestUnprovenCopyDoesNotEndAWait(t *testing.T) {
+	info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": {Status: api.StatusPinned, UnprovenSince: new(time.Unix(1, 0))}}}
+	if v := evaluateStatus(info, api.StatusPinned, 1); v.reached || v.failed || len(v.reasons) != 1 {
+		t.Errorf("%+v", v)
+	}
+}
+
 func TestListFinishesEveryPin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, failures := testList(t, 350, func(pin int, elapsed time.Duration) (api.TrackerStatus, error) {

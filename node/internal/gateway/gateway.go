@@ -12,12 +12,12 @@ import (
 	"github.com/ipfs/boxo/blockservice"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/namesys"
-	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 )
 
@@ -39,10 +39,11 @@ type Config struct {
 // New returns a handler for path, subdomain and DNSLink requests. It must be called through Serve.
 func New(c Config) (http.Handler, error) {
 	filter := filter{c.Denied}
-	content := blockservice.New(filteredStore{readOnlyStore{c.Blocks.Blockstore()}, filter}, remoteExchange{})
-	if c.Network {
-		content = blockservice.New(filteredStore{c.Blocks.Blockstore(), filter}, c.Blocks.Exchange())
+	source := c.Blocks
+	if !c.Network {
+		source = peerread.MembersOnly(c.Blocks.Blockstore(), noteMissing)
 	}
+	content := blockservice.New(filteredStore{source.Blockstore(), filter}, source.Exchange())
 	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(c.Names), boxo.WithValueStore(c.Records))
 	if err != nil {
 		return nil, err
@@ -79,19 +80,16 @@ func acceptConnect(next http.Handler) http.Handler {
 
 // request is the per-request state, carried in the context.
 type request struct {
-	read    Reading // may be nil
-	browser bool    // it accepts HTML
+	browser bool // it accepts HTML
 	cancel  context.CancelCauseFunc
 	denial  atomic.Pointer[denylist.Denial]
 	archive atomic.Pointer[denylist.Archive] // set if the response contains a whole tree
 	path    string                           // the content path in the URL, which may begin with a name
 
-	mu          sync.Mutex
-	missingErr  error // why a block was unavailable, or nil
-	cache       map[cid.Cid]blocks.Block
-	cachedBytes int              // size of cache
-	seen        map[cid.Cid]bool // blocks read so far; nil once the response has begun
-	reread      int              // bytes read more than once
+	mu         sync.Mutex
+	missingErr error            // why a block was unavailable, or nil
+	seen       map[cid.Cid]bool // blocks read so far; nil once the response has begun
+	reread     int              // bytes read more than once
 }
 
 type requestKey struct{}
@@ -102,7 +100,10 @@ type requestKey struct{}
 func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request) {
 	ctx, fail := context.WithCancelCause(r.Context())
 	defer fail(nil)
-	response, req := &recorder.Writer{ResponseWriter: w}, &request{read: read, cancel: fail, seen: map[cid.Cid]bool{}}
+	if read != nil {
+		ctx = peerread.WithoutStoring(ctx, read)
+	}
+	response, req := &recorder.Writer{ResponseWriter: w}, &request{cancel: fail, seen: map[cid.Cid]bool{}}
 	req.browser = strings.Contains(r.Header.Get("Accept"), "text/html")
 	ctx, _ = dag.MeterReads(ctx, dag.KeepsPath)
 	dag.SetGrowth(ctx, dag.Growth{Entries: dag.KeptEntries, EntryPrefix: len(r.URL.Path)}) // a listing links to each entry

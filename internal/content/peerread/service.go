@@ -39,12 +39,12 @@ type readKey struct{}
 // WithoutStoring returns a context in which a Service gets the members' blocks from source and does
 // not store them. Blocks that arrive over bitswap are stored as in any other context.
 func WithoutStoring(ctx context.Context, source contract.Reading) context.Context {
-	return context.WithValue(ctx, readKey{}, &read{source: source, transient: true})
+	return context.WithValue(ctx, readKey{}, newRead(source, true))
 }
 
 // WithSession is like WithoutStoring, but all blocks are stored.
 func WithSession(ctx context.Context, source contract.Reading) context.Context {
-	return context.WithValue(ctx, readKey{}, &read{source: source})
+	return context.WithValue(ctx, readKey{}, newRead(source, false))
 }
 
 // transientBlock marks a block that is not to be stored. A block service passes each block that it
@@ -105,7 +105,7 @@ func (e membersFirst) sessionless() exchange.Fetcher { return e.Interface }
 func (e membersFirst) fetcher(ctx context.Context, bitswap func() exchange.Fetcher) fetcher {
 	r, ok := ctx.Value(readKey{}).(*read)
 	if !ok {
-		r = &read{source: e.members.NewSession()}
+		r = newRead(e.members.NewSession(), false)
 	}
 	return fetcher{read: r, bitswap: bitswap, damaged: e.members.Damaged}
 }

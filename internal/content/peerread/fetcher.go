@@ -22,22 +22,21 @@ const (
 	// headStart is how long bitswap waits for the members to find a block. Their search ends only when
 	// all have answered, so one silent member would otherwise delay all outside content.
 	headStart = 1500 * time.Millisecond
-	// maxCachedBytes limits the blocks that one read keeps in memory. The cache is for the blocks along
-	// a path, which Kubo reads several times.
-	maxCachedBytes = 4 << 20
 )
 
-// read is the state that the fetches of one request share.
+// read is the state that boxo's fetches for one request share.
 type read struct {
-	source    contract.Reading
+	*Reader
 	transient bool // the members' blocks are not stored
 
-	mu          sync.Mutex
-	supplied    bool // the members' last attempt was complete
-	backoff     time.Duration
-	retryAt     time.Time // when to ask the members again
-	cache       map[cid.Cid]blocks.Block
-	cachedBytes int
+	mu       sync.Mutex
+	supplied bool // the members' last attempt was complete
+	backoff  time.Duration
+	retryAt  time.Time // when to ask the members again
+}
+
+func newRead(source contract.Reading, transient bool) *read {
+	return &read{Reader: New(Options{NewSession: func() contract.Reading { return source }}), transient: transient}
 }
 
 func (r *read) untilRetry() time.Duration {
@@ -69,24 +68,6 @@ func (r *read) recordAttempt(complete bool) {
 	}
 }
 
-func (r *read) cached(id cid.Cid) blocks.Block {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.cache[id]
-}
-
-func (r *read) remember(b blocks.Block) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, transient := b.(transientBlock); !transient || r.cachedBytes+len(b.RawData()) > maxCachedBytes {
-		return
-	}
-	if r.cache == nil {
-		r.cache = map[cid.Cid]blocks.Block{}
-	}
-	r.cache[b.Cid()], r.cachedBytes = b, r.cachedBytes+len(b.RawData())
-}
-
 // fetcher is an exchange.Fetcher. Like bitswap, it waits for a block that nobody has until its
 // context ends.
 type fetcher struct {
@@ -96,14 +77,28 @@ type fetcher struct {
 }
 
 func (f fetcher) GetBlock(ctx context.Context, id cid.Cid) (blocks.Block, error) {
-	found := f.cached(id)
+	return f.getBlock(ctx, id, f.fetch)
+}
+
+func (f fetcher) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan blocks.Block, error) {
+	return stream(ctx, ids, f.fetch), nil
+}
+
+// fetchFunc calls deliver once for each block that it finds.
+type fetchFunc func(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error
+
+// getBlock fetches one block, and caches it if it is not stored.
+func (r *read) getBlock(ctx context.Context, id cid.Cid, fetch fetchFunc) (blocks.Block, error) {
+	found := r.cached(id)
 	if found != nil {
 		return found, nil
 	}
-	err := f.fetch(ctx, []cid.Cid{id}, func(b blocks.Block) { found = b })
+	err := fetch(ctx, []cid.Cid{id}, func(b blocks.Block) { found = b })
+	if _, transient := found.(transientBlock); transient {
+		r.remember(found)
+	}
 	switch {
 	case found != nil:
-		f.remember(found)
 		return found, nil
 	case err != nil:
 		return nil, err
@@ -111,18 +106,19 @@ func (f fetcher) GetBlock(ctx context.Context, id cid.Cid) (blocks.Block, error)
 	return nil, ipld.ErrNotFound{Cid: id}
 }
 
-func (f fetcher) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan blocks.Block, error) {
+// stream runs fetch in the background. Closing the channel early is the only way to fail.
+func stream(ctx context.Context, ids []cid.Cid, fetch fetchFunc) <-chan blocks.Block {
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
-		_ = f.fetch(ctx, ids, func(b blocks.Block) { // closing the channel early is the only way to fail
+		_ = fetch(ctx, ids, func(b blocks.Block) {
 			select {
 			case out <- b:
 			case <-ctx.Done():
 			}
 		})
 	}()
-	return out, nil
+	return out
 }
 
 // fetch calls deliver once for each block. While it waits for bitswap it keeps asking the members,
@@ -141,7 +137,7 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 	var late <-chan time.Time
 	for overdue := false; ctx.Err() == nil && (len(missing) > 0 || inside != nil); {
 		if inside == nil && f.untilRetry() <= 0 {
-			inside, late = f.askMembers(ctx, slices.Clone(missing)), f.afterHeadStart()
+			inside, late = stream(ctx, slices.Clone(missing), f.askMembers), f.afterHeadStart()
 		}
 		if outside == nil && (inside == nil || overdue) {
 			var err error
@@ -177,24 +173,13 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 	return ctx.Err()
 }
 
-// askMembers starts one attempt. It closes the channel when that is over or ctx ends.
-func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid) <-chan blocks.Block {
-	out := make(chan blocks.Block)
-	go func() {
-		defer close(out)
-		for b, err := range f.source(ctx, ids) {
-			if err != nil {
-				return
-			}
-			if f.transient && !f.damaged(b.Cid()) {
-				b = transientBlock{b}
-			}
-			select {
-			case out <- b:
-			case <-ctx.Done():
-				return
-			}
+// askMembers makes one attempt.
+func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error {
+	_, err := f.ask(ctx, ids, func(b blocks.Block) {
+		if f.transient && !f.damaged(b.Cid()) {
+			b = transientBlock{b}
 		}
-	}()
-	return out
+		deliver(b)
+	})
+	return err
 }
