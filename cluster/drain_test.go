@@ -217,7 +217,7 @@ func TestDrainCancelled(t *testing.T) {
 		}
 		f.drain(api.DrainRequest{Peer: testPeer(1), Begin: true})
 		stop := f.lead()
-		time.Sleep(15 * time.Second)
+		time.Sleep(14 * time.Second)
 		if got := f.drain(api.DrainRequest{Peer: testPeer(1), Cancel: true}); got.Draining || got.Done {
 			t.Errorf("cancelled: %+v", got)
 		}

@@ -19,7 +19,7 @@ func (c *Cluster) EventsEnabled(ctx context.Context) error {
 // recordEvents runs the leader's loops that record events until ctx is cancelled.
 func (c *Cluster) recordEvents(ctx context.Context) {
 	d := c.deps
-	settler := &events.Settler{State: d.State, Log: c.agreement, Statuses: c.Statuses, Wall: d.Wall, Logger: d.Logger}
+	settler := &events.Settler{State: d.State, Log: c.agreement, Statuses: c.Statuses, Watcher: c.Watcher(), Wall: d.Wall, Logger: d.Logger}
 	observer := &events.Observer{Self: c.self, State: d.State, Log: c.agreement, Views: d.Peers.View, Alerts: c.Alerts,
 		Resolved: c.duties.Resolved, Repairs: c.repairProgress, Wall: d.Wall, Logger: d.Logger}
 	worker.Run(ctx, worker.Loop("pin-events", settler.Run), worker.Loop("cluster-events", observer.Run))

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/deciding"
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // Leader serves requests on the leader. It never forwards: on any other peer its methods fail with
@@ -58,4 +59,8 @@ func (s leaderStatuses) StatusOf(ctx context.Context, pins []api.Pin, q api.Stat
 	infos := s.Statuses.StatusOf(ctx, pins, q)
 	deciding.NoteSizes(s.decider, pins, infos)
 	return infos
+}
+
+func (s leaderStatuses) NoteSize(u watch.Update) {
+	deciding.NoteSizes(s.decider, []api.Pin{u.Pin}, []api.GlobalPinInfo{u.Status})
 }

@@ -2,101 +2,78 @@ package asking
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
-	unfetchedInterval = 2 * time.Second
-	// unfetchedMax limits the statuses read from one peer. The peer is assumed to have blocks of the
-	// remaining pins.
+	voteInterval = 2 * time.Second // between checks whether this peer is a voter
+	// unfetchedMax limits the pins recorded for one peer. It is assumed to have blocks of the remaining pins.
 	unfetchedMax = 20_000
-	// unfetchedIdleFactor is the delay between polls of a peer, as a multiple of the last poll's duration.
-	unfetchedIdleFactor = 5
-	// unfetchedStale is how long a peer's last list of pins without blocks is trusted while the peer is
-	// up and polls fail.
-	unfetchedStale = 15 * time.Second
 )
 
-// poll holds when a peer last answered and when to poll it next.
-type poll struct{ answered, next time.Time }
-
 // WatchUnfetched records, until ctx is cancelled, the pins for which each peer found no block at
-// all. If a peer dies, this shows that it held no copy of those pins. Every voter polls, because
+// all. If a peer dies, this shows that it held no copy of those pins. Every voter does so, because
 // the peer that dies may be the leader. See docs/internals/decisions/repair.md.
 func (c *Statuses) WatchUnfetched(ctx context.Context) {
-	polls := map[peer.ID]*poll{}
-	settled := uint64(0) // the pinset's log index one round ago
-	backoff.Every(ctx, unfetchedInterval, func() {
-		applied := c.state.Applied()
-		if !c.peers.Votes() {
-			c.peers.ForgetUnfetched(func(peer.ID) bool { return true })
-			polls, settled = nil, applied
-			return
+	var stop func() // nil unless this peer is a voter
+	worker.Every(ctx, voteInterval, func(context.Context) error {
+		votes, members, held := c.peers.Votes(), c.peers.Members(), c.state.Stats().Peers
+		if votes && stop == nil {
+			sets := &unfetchedSets{Statuses: c, last: map[peer.ID]peers.Unfetched{}, next: map[peer.ID]peers.Unfetched{}}
+			stop = c.watcher.OnStalled(sets.update)
+		} else if !votes && stop != nil {
+			stop()
+			stop = nil
 		}
-		members, held := c.peers.Members(), c.state.Stats().Peers
-		c.peers.ForgetUnfetched(func(id peer.ID) bool { return held[id] == 0 && !slices.Contains(members, id) })
-		before := polls
-		polls = map[peer.ID]*poll{}
-		var wg sync.WaitGroup
-		for _, member := range members {
-			p := before[member]
-			if p == nil {
-				p = &poll{}
-			}
-			if polls[member] = p; !time.Now().Before(p.next) {
-				wg.Go(func() { c.pollUnfetched(ctx, member, p, settled) })
-			}
-		}
-		wg.Wait()
-		settled = applied
+		c.peers.ForgetUnfetched(func(id peer.ID) bool { return !votes || held[id] == 0 && !slices.Contains(members, id) })
+		return nil
 	})
-}
-
-func (c *Statuses) pollUnfetched(ctx context.Context, member peer.ID, p *poll, settled uint64) {
-	view, _ := c.peers.View(member)
-	if view.State.Lost() {
-		return
-	}
-	up, begun := view.State == api.PeerUp, time.Now()
-	if report := view.Report; up && report.PinsKnown != nil && report.Held != nil && *report.PinsKnown <= report.Held.All().Pins {
-		c.peers.SetUnfetched(member, nil) // all of its pins are complete
-		return
-	}
-	pins, err := c.unfetchedAt(ctx, member, settled)
-	switch {
-	case err == nil:
-		c.peers.SetUnfetched(member, pins)
-		p.answered, p.next = begun, time.Now().Add(unfetchedIdleFactor*time.Since(begun))
-	case up && begun.Sub(p.answered) > unfetchedStale:
-		c.peers.SetUnfetched(member, nil)
+	if stop != nil {
+		stop()
 	}
 }
 
-// unfetchedAt returns the pins for which a peer found no block. It omits pins changed after index
-// settled, because the peer's status may predate the change.
-func (c *Statuses) unfetchedAt(ctx context.Context, member peer.ID, settled uint64) (peers.Unfetched, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
-	defer cancel()
-	pins := peers.Unfetched{}
-	q := api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, Limit: unfetchedMax, SignedOnce: true}
-	for info, err := range c.StatusesAt(ctx, member, q) {
-		if err != nil {
-			return nil, err
-		}
-		if info.Reason != api.ReasonNoProviders || info.Blocks > 0 {
+// unfetchedSets has, for each peer, the pins without blocks of the last complete pass and of the current one.
+type unfetchedSets struct {
+	*Statuses
+	last, next map[peer.ID]peers.Unfetched
+}
+
+func (s *unfetchedSets) update(news watch.Stalled) {
+	if news.First {
+		s.next[news.Holder] = peers.Unfetched{}
+	}
+	last, next := s.last[news.Holder], s.next[news.Holder]
+	for _, info := range news.Pins {
+		if info.Reason != api.ReasonNoProviders || info.Blocks > 0 || len(next) == unfetchedMax {
 			continue
 		}
-		if pin, exists := c.pinOf(info.Cid); exists && pin.Revision <= settled {
-			pins.Add(pin)
+		if pin, exists := s.pinOf(info.Cid); exists && pin.Revision <= news.Settled {
+			next.Add(pin)
 		}
 	}
-	return pins, nil
+	switch {
+	case news.Stale:
+		last = nil
+	case news.Last:
+		last = next
+		delete(s.next, news.Holder)
+	case len(news.Resumed) > 0:
+		last = maps.Clone(last) // others are reading it
+	}
+	for _, c := range news.Resumed {
+		delete(last, c.KeyString())
+		delete(next, c.KeyString())
+	}
+	s.last[news.Holder] = last
+	s.peers.SetUnfetched(news.Holder, last)
 }

@@ -147,7 +147,7 @@ func New(cfg Config, deps Deps) *Duties {
 		deps.Watcher = watcherOver(deps)
 	}
 	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Wall: deps.Wall,
-		LimitBytes: cfg.RepairBytes > 0}
+		Watcher: deps.Watcher, NoteSize: noteSize(deps.Statuses), LimitBytes: cfg.RepairBytes > 0}
 	return &Duties{
 		cfg: cfg, deps: deps,
 		repair: &repair.Repairer{BelowMinGrace: cfg.BelowMinGrace, BelowMaxGrace: cfg.BelowMaxGrace, State: deps.State, Pins: deps.Pins,
@@ -162,6 +162,14 @@ func New(cfg Config, deps Deps) *Duties {
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
 			Claims: deps.Claims, AuditRetention: cfg.AuditRetention},
 	}
+}
+
+// noteSize returns the function with which statuses remembers the sizes of pins for placement, if it has one.
+func noteSize(statuses Statuses) func(watch.Update) {
+	if sizes, ok := statuses.(interface{ NoteSize(watch.Update) }); ok {
+		return sizes.NoteSize
+	}
+	return func(watch.Update) {}
 }
 
 // watcherOver returns a watcher for the duties alone.
@@ -195,10 +203,10 @@ func (c *Duties) Lead(ctx context.Context) {
 		worker.Nested(c.move),
 	}
 	if d := &c.deps; d.Claims != nil {
-		sizes := &meter.Meter{State: d.State, Log: d.Log, Statuses: d.Statuses, Members: d.Peers.Members,
+		sizes := &meter.Meter{State: d.State, Log: d.Log, Watcher: d.Watcher, NoteSize: noteSize(d.Statuses), Members: d.Peers.Members,
 			Wall: d.Wall, Logger: d.Logger}
 		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Statuses: d.Statuses, Logger: d.Logger}
-		workers = append(workers, worker.Loop("meter", sizes.Run))
+		workers = append(workers, worker.Loop("meter", sizes.Run), worker.Loop("meter-review", sizes.Review))
 		workers = append(workers, worker.Loop("replacements", replaced.Run))
 	}
 	worker.Run(ctx, workers...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 const (
@@ -60,36 +61,11 @@ func (c *Duties) allHoldersUp() bool {
 func (c *Duties) oldPinsHaveCopies(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	query := api.StatusQuery{Filter: api.StatusPinQueued | api.StatusPinning | api.StatusPinError | api.StatusUnexpectedlyUnpinned,
-		Limit: maxUnfinished, SignedOnce: true}
-	for _, member := range c.deps.Peers.Members() {
-		var old []api.Pin
-		listed := 0
-		for info, err := range c.deps.Statuses.StatusesAt(ctx, member, query) {
-			if listed++; err != nil || listed == maxUnfinished {
-				return false
-			}
-			pin, exists, err := c.deps.State.Get(info.Cid.Cid)
-			if err != nil {
-				return false
-			}
-			if exists && c.deps.Wall().Sub(pin.Timestamp) >= newPinAge {
-				old = append(old, pin)
-			}
-		}
-		if len(old) > 0 && slices.ContainsFunc(c.deps.Statuses.StatusOf(ctx, old, api.StatusQuery{}), c.lacksCopy) {
-			return false
-		}
-	}
-	return ctx.Err() == nil
+	unfinished, all := c.deps.Watcher.Unfinished(ctx, maxUnfinished)
+	return all && !slices.ContainsFunc(unfinished, c.lacksCopy)
 }
 
-// lacksCopy reports whether a pin has no complete copy, unless only a tenant can change that.
-func (c *Duties) lacksCopy(info api.GlobalPinInfo) bool {
-	for _, short := range info.PeerMap {
-		if short.Trusted() == api.StatusPinned {
-			return false
-		}
-	}
-	return !tenantfault.Pin(c.deps.State, info)
+// lacksCopy reports whether an old pin has no complete copy, unless only a tenant can change that.
+func (c *Duties) lacksCopy(u watch.Update) bool {
+	return !u.Gone && c.deps.Wall().Sub(u.Pin.Timestamp) >= newPinAge && !u.Copies().HasCopy() && !tenantfault.Pin(c.deps.State, u.Status)
 }

@@ -47,7 +47,7 @@ type Drainer struct {
 }
 
 // Source returns the source of the drain's moves for a new leadership term.
-func (d *Drainer) Source() mover.Source { return &source{Drainer: d, poller: d.Relocator.NewPoller()} }
+func (d *Drainer) Source() mover.Source { return &source{Drainer: d} }
 
 // EndTerm discards the progress of the term that has ended.
 func (d *Drainer) EndTerm() { d.progress.retain(nil) }

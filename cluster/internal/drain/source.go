@@ -29,7 +29,6 @@ const (
 // other holders have complete copies, so the number of copies never drops (INV-DRAIN).
 type source struct {
 	*Drainer
-	poller     *relocate.Poller
 	ids        []peer.ID // the draining peers
 	nextRound  time.Time
 	retryDelay time.Duration
@@ -137,13 +136,18 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 		d.progress.update(d.ids, func(s *peerProgress) { s.noteFinished(task.Pin, moved) })
 	}()
 	empty := map[peer.ID]time.Time{}
+	progress := d.Relocator.Follow()
+	defer progress.Close()
 	for start, pin := time.Now(), task.Pin; ; {
 		d.noteEmpty(empty, pin)
 		pin, err = d.addHolders(ctx, task.Pin, spend)
 		if err != nil {
 			return d.recordProblem(task.Pin, err)
 		}
-		info, err := d.poller.Status(ctx, pin, time.Since(start)/4) // poll less often for large pins
+		info, err := progress.Next(ctx, pin)
+		if errors.Is(err, relocate.ErrChanged) {
+			continue
+		}
 		if err != nil {
 			return err
 		}

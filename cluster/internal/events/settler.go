@@ -2,8 +2,8 @@ package events
 
 import (
 	"context"
+	"iter"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,21 +11,19 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
-
-// pollInterval is the pause between rounds while pins are awaited.
-const pollInterval = 100 * time.Millisecond
 
 // Log commits commands.
 type Log interface {
 	Propose(ctx context.Context, cmd agreement.Command) (*state.Result, error)
 }
 
-// Statuses queries peers for the status of pins.
+// Statuses applies a claim's limits to a status.
 type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	// StatusOfClaim returns a pin's status as if the claim were its only one.
 	StatusOfClaim(claim api.Claim, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo
 }
@@ -36,71 +34,73 @@ type Settler struct {
 	State    *state.Pinset
 	Log      Log
 	Statuses Statuses
+	Watcher  *watch.Watcher
 	Wall     func() time.Time
 	Logger   *slog.Logger
 
-	schedule schedule
-	found    api.EventID // the schedule has the awaited pins up to this event
+	backlog *watch.Backlog[awaited]
+	found   api.EventID // the awaited pins up to this event have been offered to the backlog
 }
 
-// Run polls the holders of awaited pins until ctx is cancelled. It does nothing while there are none.
+// awaited is an accepted pin that has no pin.pinned event yet.
+type awaited state.AwaitedPin
+
+func (a awaited) Pin() (string, api.Cid) { return a.Namespace, a.ID.Cid }
+
+// Run watches the awaited pins until ctx is cancelled. It does nothing while there are none.
 func (s *Settler) Run(ctx context.Context) {
-	for pause := backoff.New(pollInterval, 5*time.Second); ; {
-		for changed := s.State.Changed(); s.State.Awaited() == 0; changed = s.State.Changed() {
-			select {
-			case <-changed:
-			case <-ctx.Done():
-				return
-			}
-		}
-		if !pause.Wait(ctx) {
-			return
-		}
-		if err := s.round(ctx, time.Now()); err != nil {
+	s.backlog, s.found = watch.NewBacklog(s.Watcher.Subscribe(watch.Options{Partial: true}), s.scan), api.EventID{}
+	s.backlog.Run(ctx, watch.Table{Changed: s.State.Changed, Find: s.find, Settle: s.settle, Report: func(err error) {
+		if worker.Report(ctx, err); err != nil {
 			s.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot record the events of finished pins; will retry", "err", err)
-			continue
 		}
-		pause.Reset()
-	}
+	}})
 }
 
-// round polls the pins that are due and commits their outcomes. After an error, they stay in the schedule.
-func (s *Settler) round(ctx context.Context, now time.Time) error {
-	if err := s.find(now); err != nil {
-		return err
-	}
-	picked := s.schedule.pick(now)
-	if len(picked) == 0 {
-		return nil
-	}
-	cmd := state.SettlePinsCommand{Seen: s.State.Applied()}
-	polls, pins, err := s.load(picked)
-	if err != nil {
-		return err
-	}
-	statuses := make(map[api.Cid]api.GlobalPinInfo, len(pins))
-	for _, info := range s.Statuses.StatusOf(ctx, pins, api.StatusQuery{OmitRemote: true}) {
-		statuses[info.Cid] = info
-	}
-	results := make([]result, len(picked))
-	for _, p := range polls {
-		outcome, fetching := state.PinOutcome{}, false
-		if p.current {
-			outcome, fetching = s.judge(p, statuses[p.ID.Cid])
-		}
-		r := &results[p.span]
-		if p.current && outcome.Type != api.EventPinPinned {
-			r.left = append(r.left, remaining{p.Accepted, fetching})
-		}
-		if outcome.Accepted = p.Accepted; !p.current || outcome.Type != "" {
-			cmd.Outcomes, r.progress = append(cmd.Outcomes, outcome), true
+// settle commits the outcomes that updates call for.
+func (s *Settler) settle(ctx context.Context, updates []watch.Update) (err error) {
+	cmd, waiting := state.SettlePinsCommand{Seen: s.State.Applied()}, make([][]awaited, len(updates))
+	for i, u := range updates {
+		if waiting[i], err = s.decide(&cmd, u); err != nil {
+			return err
 		}
 	}
+	slices.SortFunc(cmd.Outcomes, func(a, b state.PinOutcome) int { return a.Accepted.Compare(b.Accepted) })
 	if err := s.commit(ctx, cmd); err != nil {
 		return err
 	}
-	s.schedule.update(picked, results, now)
+	for i, u := range updates {
+		s.backlog.Keep(u, waiting[i])
+	}
 	return nil
+}
+
+// decide adds the outcomes for one CID to cmd, and returns the pins that are still awaited afterwards.
+func (s *Settler) decide(cmd *state.SettlePinsCommand, u watch.Update) (waiting []awaited, err error) {
+	var own claims.Set
+	namespace := "" // of own
+	for _, pin := range s.backlog.Items(u.Pin.Cid) {
+		if pin.Namespace != namespace {
+			namespace = pin.Namespace
+			if own.Claims, err = s.State.ClaimsOf(namespace, pin.ID.Cid.Cid); err != nil {
+				return nil, err
+			}
+		}
+		claim, exists := own.Find(namespace, pin.ID.Key)
+		current := exists && claim.Created.Equal(pin.Created) // neither removed nor accepted again
+		var outcome state.PinOutcome
+		if current && !u.Gone && u.Seen >= pin.Accepted.Index {
+			outcome = s.judge(claim, u, pin.Failed)
+		}
+		if outcome.Accepted = pin.Accepted; !current || outcome.Type != "" {
+			cmd.Outcomes = append(cmd.Outcomes, outcome)
+		}
+		if current && outcome.Type != api.EventPinPinned {
+			pin.Failed = pin.Failed || outcome.Type == api.EventPinFailed
+			waiting = append(waiting, pin)
+		}
+	}
+	return waiting, nil
 }
 
 const (
@@ -125,94 +125,67 @@ func (s *Settler) commit(ctx context.Context, cmd state.SettlePinsCommand) error
 	return nil
 }
 
-// find adds the pins that were accepted since its last call to the schedule.
-func (s *Settler) find(now time.Time) error {
+// find offers the pins that were accepted since its last call, those of one log entry and namespace together.
+func (s *Settler) find() error {
 	first, last := s.found, s.State.LastEvent()
 	if first.Position++; last == s.found {
 		return nil
+	}
+	var write []awaited
+	offer := func() {
+		if len(write) > 0 {
+			s.backlog.Offer(write[0].Namespace, write)
+			s.found, write = write[len(write)-1].Accepted, write[:0]
+		}
 	}
 	for pin, err := range s.State.AwaitedPins(first, last) {
 		if err != nil {
 			return err
 		}
-		s.schedule.add(pin.Accepted, pin.Namespace, now)
-		s.found = pin.Accepted
+		if len(write) > 0 && (pin.Accepted.Index != write[0].Accepted.Index || pin.Namespace != write[0].Namespace) {
+			offer()
+		}
+		write = append(write, awaited(pin))
 	}
+	offer()
 	s.found = last
 	return nil
 }
 
-// poll is an awaited pin with what the pinset has for it.
-type poll struct {
-	state.AwaitedPin
-	span    int  // position among the picked spans
-	current bool // it has been neither removed nor accepted again
-	claim   api.Claim
-	pin     *api.Pin
-}
-
-// load reads the awaited pins of the picked spans, and returns them with the distinct pins to ask about.
-func (s *Settler) load(picked []int) (polls []poll, pins []api.Pin, err error) {
-	for n, i := range picked {
-		for awaited, err := range s.State.AwaitedPins(s.schedule.spans[i].first, s.schedule.spans[i].last) {
-			if err != nil {
-				return nil, nil, err
+// scan lists the awaited pins of a namespace that were accepted after another.
+func (s *Settler) scan(namespace string, after awaited) iter.Seq2[awaited, error] {
+	return func(yield func(awaited, error) bool) {
+		for pin, err := range s.State.AwaitedPins(after.Accepted, s.found) {
+			if (err != nil || pin.Namespace == namespace && pin.Accepted != after.Accepted) && !yield(awaited(pin), err) {
+				return
 			}
-			polls = append(polls, poll{AwaitedPin: awaited, span: n})
 		}
 	}
-	asked := make(map[api.Cid]*api.Pin, len(polls))
-	pins = make([]api.Pin, 0, len(polls)) // never grows, so pointers into it stay valid
-	for i := range polls {
-		p := &polls[i]
-		set, err := claims.ReadOwn(s.State, p.Namespace, p.ID.Cid)
-		if err != nil {
-			return nil, nil, err
-		}
-		claim, exists := set.Find(p.Namespace, p.ID.Key)
-		if !exists || !claim.Created.Equal(p.Created) {
-			continue
-		}
-		if asked[set.Cid] == nil {
-			pins = append(pins, set.Pin)
-			asked[set.Cid] = &pins[len(pins)-1]
-		}
-		p.current, p.claim, p.pin = true, claim, asked[set.Cid]
-	}
-	return polls, pins, nil
 }
 
-// judge returns the event that a pin's status calls for, if any, and whether a holder is receiving its blocks.
-// Pinned and failed mean what they do in the Pinning Service API, for the claim's own minimum and size limit.
-func (s *Settler) judge(p poll, info api.GlobalPinInfo) (outcome state.PinOutcome, fetching bool) {
-	// A holder that lists a shallow copy measures it within moments. Until then, it may exceed the claim's limit.
-	_, measured := claims.SizeOf(p.claim, *p.pin, info)
-	awaitsSize := false
-	for _, short := range info.PeerMap {
-		have, shallow := short.ShallowCopyOf(p.claim.Options.Mode)
-		awaitsSize = awaitsSize || !measured && shallow && !have.Measured
+// judge returns the event that a pin's status calls for, if any. Pinned and failed mean what they do in the
+// Pinning Service API, for the claim's own minimum and size limit. failed says that it has failed before.
+func (s *Settler) judge(claim api.Claim, u watch.Update, failed bool) state.PinOutcome {
+	shared := u.Copies()
+	own := shared
+	if u.Pin.Claimed {
+		own = copies.Of(api.Pin{PinOptions: claim.Options, Allocations: u.Pin.Allocations}, s.Statuses.StatusOfClaim(claim, u.Pin, u.Status))
 	}
-	info = s.Statuses.StatusOfClaim(p.claim, *p.pin, info)
-	own := api.Pin{PinOptions: p.claim.Options, Allocations: p.pin.Allocations}
-	switch api.ServiceStatusOf(own, info) {
+	switch own.Service() {
 	case api.ServicePinned:
-		if awaitsSize {
-			return outcome, true
+		// A holder that lists a shallow copy measures it within moments. Until then, it may exceed the claim's limit.
+		if _, measured := shared.SizeAt(claim.Options.Mode); measured || !shared.Any(func(h copies.Holder) bool {
+			have, shallow := h.ShallowCopyOf(claim.Options.Mode)
+			return shallow && !have.Measured
+		}) {
+			return state.PinOutcome{Type: api.EventPinPinned, Bytes: own.Size}
 		}
-		outcome.Type = api.EventPinPinned
-		outcome.Bytes, _ = claims.CompleteSize(info)
 	case api.ServiceFailed:
-		for _, holder := range slices.Sorted(maps.Keys(info.PeerMap)) {
-			if short := info.PeerMap[holder]; short.Status == api.StatusPinError && !p.Failed {
-				return state.PinOutcome{Type: api.EventPinFailed, Reason: short.Reason, Message: shorten(short.Error)}, false
-			}
-		}
-	case api.ServicePinning:
-		for _, short := range info.PeerMap {
-			fetching = fetching || short.Status == api.StatusPinning && short.Blocks > 0 && short.Reason == ""
+		if holder, found := own.Failure(); found && !failed {
+			return state.PinOutcome{Type: api.EventPinFailed, Reason: holder.Reason, Message: shorten(holder.Error)}
 		}
 	}
-	return outcome, fetching
+	return state.PinOutcome{}
 }
 
 // maxMessage is the most bytes of a message that an event keeps.

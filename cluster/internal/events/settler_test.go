@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -89,13 +91,16 @@ func TestManyLongFailuresAreRecorded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := &Settler{State: pinset, Log: log, Statuses: failingHolder(strings.Repeat("x", 2*maxMessage)), Wall: time.Now}
-	var err error
-	for range 10 {
-		if now = now.Add(5 * time.Second); err == nil {
-			err = s.round(t.Context(), now)
-		}
+	holder := failingHolder(strings.Repeat("x", 2*maxMessage))
+	s := &Settler{State: pinset, Log: log, Statuses: holder, Wall: time.Now, Watcher: watch.Over(pinset, holder.StatusOf)}
+	s.backlog = watch.NewBacklog(s.Watcher.Subscribe(watch.Options{}), s.scan)
+	defer s.backlog.Close()
+	var cids []api.Cid
+	for _, cmd := range commands {
+		cids = append(cids, cmd.(state.PinCommand).Pin.Cid)
 	}
+	updates, err := s.Watcher.Fresh(t.Context(), cids...)
+	err = errors.Join(err, s.find(), s.settle(t.Context(), updates), s.settle(t.Context(), updates))
 	failed, _, readErr := pinset.Events(api.EventID{}, api.EventFilter{Types: []api.EventType{api.EventPinFailed}}, 3*count)
 	if err != nil || readErr != nil || len(failed) != count {
 		t.Errorf("%d of %d failures were recorded: %v, %v", len(failed), count, err, readErr)

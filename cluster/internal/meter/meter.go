@@ -1,37 +1,30 @@
 package meter
 
 import (
-	"cmp"
 	"context"
+	"iter"
 	"log/slog"
-	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-const (
-	interval = 500 * time.Millisecond
-	// budget is the number of claims that one round polls, over all namespaces.
-	budget = 1024
-	// catchUpInterval is the shorter pause after a round that measured many pins, to keep up with fast holders.
-	catchUpInterval = 50 * time.Millisecond
-)
+// maxChanges is how many entries of the change feed are read at a time.
+const maxChanges = 4096
 
 // Log commits commands.
 type Log interface {
 	ProposeAll(ctx context.Context, commands [][]byte) (results []any, err error)
-}
-
-// Statuses queries peers for the status of pins.
-type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 }
 
 // Meter measures pins of unknown size for the namespaces' quotas, during one leadership term. The
@@ -39,120 +32,172 @@ type Statuses interface {
 type Meter struct {
 	State    *state.Pinset
 	Log      Log
-	Statuses Statuses
+	Watcher  *watch.Watcher
+	NoteSize func(watch.Update) // remembers the size of a pin for placement
 	Members  func() []peer.ID
 	Wall     func() time.Time
 	Logger   *slog.Logger
 
-	cursors map[string]api.ClaimID // the last claim polled in each namespace that has more
-	last    string                 // the last namespace polled, if a round could not poll all
-	review  review
+	backlog    *watch.Backlog[pending]
+	cursor     uint64           // position in the change feed; 0 before the first scan
+	quotas     map[string]quota // of the namespaces that have pending claims
+	recounting atomic.Bool      // a claim may have been charged a size that its holder is measuring again
+	review     review
 }
 
-// Run calls Round periodically until ctx is cancelled.
+// pending is a CID on which a namespace has claims of unknown size.
+type pending struct {
+	namespace string
+	cid       api.Cid
+}
+
+func (p pending) Pin() (string, api.Cid) { return p.namespace, p.cid }
+
+// quota is what the limits of a namespace's pending claims were last compared with.
+type quota struct {
+	maxBytes, left uint64
+	leftAtPass     uint64 // at the last pressing refresh
+}
+
+// Run watches the pins of unknown size until ctx is cancelled.
 func (m *Meter) Run(ctx context.Context) {
-	m.review = review{due: time.Now().Add(reviewDelay)}
-	for wait := interval; backoff.Sleep(ctx, wait); {
-		charged, err := m.Round(ctx)
-		if err != nil {
+	m.backlog, m.cursor = watch.NewBacklog(m.Watcher.Subscribe(watch.Options{Partial: true}), m.scan), 0
+	m.backlog.Run(ctx, watch.Table{Changed: m.State.Changed, Find: m.find, Settle: m.measure, Report: func(err error) {
+		if worker.Report(ctx, err); err != nil {
 			m.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot record the sizes of new pins; will retry", "err", err)
 		}
-		if wait = interval; charged >= budget/8 {
-			wait = catchUpInterval
-		} else if err := m.reviewNext(ctx); err != nil {
-			m.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot check the charged sizes of pins; will retry", "err", err)
+	}})
+}
+
+// find offers the claims that have become pending since its last call.
+func (m *Meter) find() error {
+	applied := m.State.Applied()
+	for m.compareQuotas(); len(m.quotas) > 0 && m.cursor < applied; {
+		changes, err := m.State.SomeChanges(m.cursor, maxChanges)
+		if err != nil || m.cursor == 0 { // usually the feed has been trimmed
+			for namespace := range m.quotas {
+				m.backlog.Rescan(namespace)
+			}
+			break
+		}
+		if err := m.offer(changes); err != nil {
+			return err
+		}
+		if len(changes) < maxChanges {
+			break
+		}
+		m.cursor = changes[len(changes)-1].Index
+	}
+	m.cursor = applied
+	return nil
+}
+
+// offer passes the pending claims on changed pins to the backlog, those of one log entry and namespace together.
+func (m *Meter) offer(changes []api.Change) error {
+	write := map[string][]pending{}
+	for i, change := range changes {
+		all, err := m.State.ClaimsOn(change.Cid.Cid)
+		if err != nil {
+			return err
+		}
+		for _, claim := range all {
+			if claim.Pending {
+				write[claim.Namespace] = append(write[claim.Namespace], pending{claim.Namespace, change.Cid})
+			}
+		}
+		if i == len(changes)-1 || changes[i+1].Index != change.Index {
+			for namespace, items := range write {
+				m.backlog.Offer(namespace, items)
+			}
+			clear(write)
+		}
+	}
+	return nil
+}
+
+// compareQuotas has the pins of a namespace polled again when its remaining bytes change, since their limits
+// depend on those. That is pressing if the change is large enough to affect every limit (see nextLimit).
+func (m *Meter) compareQuotas() {
+	before := m.quotas
+	m.quotas = make(map[string]quota, len(before))
+	for _, namespace := range m.State.Namespaces() {
+		if namespace.Usage.Pending == 0 {
+			continue
+		}
+		left := claims.Limit(namespace, 0)
+		now := quota{namespace.Quota.MaxBytes, left, left}
+		if was, known := before[namespace.Name]; known {
+			pressing := now.maxBytes != was.maxBytes || left > 0 && max(left, was.leftAtPass)/2 >= min(left, was.leftAtPass)
+			if !pressing {
+				now.leftAtPass = was.leftAtPass
+			}
+			if now != was {
+				m.backlog.Refresh(namespace.Name, pressing)
+			}
+		}
+		m.quotas[namespace.Name] = now
+	}
+}
+
+// scan lists a namespace's pending claims, from those on the CID of after.
+func (m *Meter) scan(namespace string, after pending) iter.Seq2[pending, error] {
+	return func(yield func(pending, error) bool) {
+		last := after.cid
+		for claim, err := range m.State.PendingClaims(namespace, api.ClaimID{Cid: after.cid}) {
+			if (err != nil || claim.ID.Cid != last) && !yield(pending{namespace, claim.ID.Cid}, err) {
+				return
+			}
+			last = claim.ID.Cid
 		}
 	}
 }
 
-// Round polls the holders of the next claims of unknown size, records the sizes of the complete
-// ones, and returns their number.
-func (m *Meter) Round(ctx context.Context) (charged int, err error) {
-	pending, err := m.next()
-	if err != nil || len(pending) == 0 {
-		return 0, err
-	}
-	polled, err := m.poll(ctx, pending)
-	if err != nil {
-		return 0, err
-	}
-	m.review.repeatFor(polled)
-	return m.settle(ctx, polled)
-}
-
-// next returns up to budget pending claims. Namespaces get equal shares, and those that need less leave
-// the rest to the others.
-func (m *Meter) next() (pending []api.Claim, err error) {
-	waiting := m.waiting()
-	slices.SortStableFunc(waiting, func(a, b api.Namespace) int { return cmp.Compare(a.Usage.Pending, b.Usage.Pending) })
-	for i, namespace := range waiting {
-		end := len(pending) + (budget-len(pending))/(len(waiting)-i)
-		after := m.cursors[namespace.Name]
-		delete(m.cursors, namespace.Name)
-		for claim, err := range m.State.PendingClaims(namespace.Name, after) {
-			if err != nil {
-				return nil, err
-			}
-			if len(pending) == end {
-				m.cursors[namespace.Name] = pending[end-1].ID
-				break
-			}
-			pending = append(pending, claim)
-		}
-	}
-	return pending, nil
-}
-
-// waiting returns the namespaces that have claims of unknown size. If there are more than one round
-// can poll, it takes them in turn.
-func (m *Meter) waiting() []api.Namespace {
-	all := slices.DeleteFunc(slices.Clone(m.State.Namespaces()), func(n api.Namespace) bool { return n.Usage.Pending == 0 })
-	if m.cursors == nil {
-		m.cursors = map[string]api.ClaimID{}
-	}
-	maps.DeleteFunc(m.cursors, func(name string, _ api.ClaimID) bool {
-		namespace, _ := m.State.Namespace(name)
-		return namespace.Usage.Pending == 0
-	})
-	if len(all) <= budget {
-		return all
-	}
-	slices.SortFunc(all, func(a, b api.Namespace) int { return cmp.Compare(a.Name, b.Name) })
-	first := max(0, slices.IndexFunc(all, func(n api.Namespace) bool { return n.Name > m.last }))
-	all = slices.Concat(all[first:], all[:first])[:budget]
-	m.last = all[budget-1].Name
-	return all
-}
-
-// observation is a pin, its claims that this round polls, and what its holders reported.
+// observation is what the holders of a pin reported, and the claims on it to which that is applied.
 type observation struct {
-	pin    api.Pin
-	claims []api.Claim
-	info   api.GlobalPinInfo
+	copies.Summary
+	claims  []api.Claim
+	partial bool // some holders have not answered
+	changed bool // a command changes the claims
 }
 
-// poll fetches the statuses of the claims' pins, with one call to each peer.
-func (m *Meter) poll(ctx context.Context, pending []api.Claim) ([]*observation, error) {
-	var out []*observation
-	var pins []api.Pin
-	byCid := make(map[api.Cid]*observation, len(pending))
-	for _, claim := range pending {
-		o := byCid[claim.ID.Cid]
-		if o == nil {
-			pin, exists, err := m.State.Get(claim.ID.Cid.Cid)
-			if err != nil {
-				return nil, err
-			}
-			if !exists {
-				continue
-			}
-			o = &observation{pin: pin}
-			byCid[pin.Cid], out, pins = o, append(out, o), append(pins, pin)
+// measure records the sizes of the complete pins among updates, and adapts the limits of the others.
+func (m *Meter) measure(ctx context.Context, updates []watch.Update) (err error) {
+	polled, waiting := make([]*observation, len(updates)), make([][]pending, len(updates))
+	for i, u := range updates {
+		m.NoteSize(u)
+		polled[i] = &observation{Summary: u.Copies(), partial: u.Partial}
+		if polled[i].claims, waiting[i], err = m.pendingOn(u.Pin.Cid); err != nil {
+			return err
 		}
-		o.claims = append(o.claims, claim)
+		if u.Gone {
+			polled[i].claims = nil // they are newer than the poll
+		}
 	}
-	for _, info := range m.Statuses.StatusOf(ctx, pins, api.StatusQuery{OmitRemote: true}) {
-		byCid[info.Cid].info = info
+	err = m.settle(ctx, polled)
+	for i, o := range polled {
+		if o.Any(func(h copies.Holder) bool { return h.Recounting }) {
+			m.recounting.Store(true)
+		}
+		if err == nil && o.changed {
+			_, waiting[i], err = m.pendingOn(o.Pin.Cid)
+		}
+		if err == nil {
+			m.backlog.Keep(updates[i], waiting[i])
+		}
 	}
-	return out, ctx.Err()
+	return err
+}
+
+// pendingOn returns the pending claims of the backlog's items for a CID, and the items that have some.
+func (m *Meter) pendingOn(c api.Cid) (all []api.Claim, items []pending, err error) {
+	for _, item := range m.backlog.Items(c) {
+		own, err := m.State.ClaimsOf(item.namespace, c.Cid)
+		if err != nil {
+			return nil, nil, err
+		}
+		if own = slices.DeleteFunc(own, func(claim api.Claim) bool { return !claim.Pending }); len(own) > 0 {
+			all, items = append(all, own...), append(items, item)
+		}
+	}
+	return all, items, nil
 }

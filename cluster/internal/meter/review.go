@@ -2,16 +2,19 @@ package meter
 
 import (
 	"context"
-	"maps"
+	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
-	reviewBudget = 256 // claims that one round reviews
+	reviewBudget = 256                    // claims that one round reviews
+	reviewPause  = 500 * time.Millisecond // between rounds
 	// reviewDelay is the time before the first pass of a term, and the shortest between two passes.
 	reviewDelay    = 3 * time.Second
 	reviewInterval = 24 * time.Hour // the longest time between two passes
@@ -35,16 +38,19 @@ func (r review) next() review {
 	return review{due: time.Now().Add(pause), pause: pause}
 }
 
-// repeatFor asks for another pass if a new claim may be charged a size that its holder is measuring again.
-func (r *review) repeatFor(polled []*observation) {
-	for _, o := range polled {
-		for _, short := range o.info.PeerMap {
-			r.unsettled = r.unsettled || short.Recounting
+// Review lowers the charges that exceed what the holders measure, until ctx is cancelled.
+func (m *Meter) Review(ctx context.Context) {
+	m.review = review{due: time.Now().Add(reviewDelay)}
+	worker.Every(ctx, reviewPause, func(ctx context.Context) error {
+		if m.review.unsettled = m.recounting.Swap(false) || m.review.unsettled; m.review.due.IsZero() {
+			m.review = m.review.next()
 		}
-	}
-	if r.due.IsZero() {
-		*r = r.next()
-	}
+		err := m.reviewNext(ctx)
+		if err != nil {
+			m.Logger.Log(ctx, agreement.FailureLevel(ctx, err, slog.LevelWarn), "cannot check the charged sizes of pins; will retry", "err", err)
+		}
+		return err
+	})
 }
 
 // reviewNext reviews the next claims if a pass is due. It waits for a version in which no peer overcharges.
@@ -77,21 +83,20 @@ func (m *Meter) lowerCharges(ctx context.Context, charged []api.Claim) error {
 	if len(charged) == 0 {
 		return nil
 	}
-	polled, err := m.poll(ctx, charged)
+	polled, err := m.observe(ctx, charged)
 	if err != nil {
 		return err
 	}
 	var commands [][]byte
 	for _, o := range polled {
-		maps.DeleteFunc(o.info.PeerMap, func(_ string, short api.PinInfoShort) bool { return short.Recounting })
 		if !slices.ContainsFunc(o.claims, func(claim api.Claim) bool {
-			size, known := claims.SizeOf(claim, o.pin, o.info)
+			size, known := o.SizeAt(claim.Options.Mode)
 			return !known || size < claim.Bytes
 		}) {
 			continue
 		}
 		m.review.unsettled = true
-		set, err := claims.Load(m.State, o.pin.Cid, o.pin)
+		set, err := claims.Load(m.State, o.Pin.Cid, o.Pin)
 		if err != nil {
 			return err
 		}
@@ -104,14 +109,33 @@ func (m *Meter) lowerCharges(ctx context.Context, charged []api.Claim) error {
 	return m.commit(ctx, commands)
 }
 
+// observe asks the holders of the claims' pins for their final sizes.
+func (m *Meter) observe(ctx context.Context, charged []api.Claim) (polled []*observation, err error) {
+	var cids []api.Cid
+	byCid := map[api.Cid][]api.Claim{}
+	for _, claim := range charged {
+		if byCid[claim.ID.Cid] == nil {
+			cids = append(cids, claim.ID.Cid)
+		}
+		byCid[claim.ID.Cid] = append(byCid[claim.ID.Cid], claim)
+	}
+	updates, err := m.Watcher.Fresh(ctx, cids...)
+	for _, u := range updates {
+		if m.NoteSize(u); !u.Gone {
+			polled = append(polled, &observation{Summary: u.Copies().WithFinalSizes(), claims: byCid[u.Pin.Cid]})
+		}
+	}
+	return polled, err
+}
+
 // lowered returns the polled claims that are charged more than their size, with that size.
 func lowered(set claims.Set, o *observation) (put []api.Claim) {
-	if set.Pin.Revision != o.pin.Revision {
+	if set.Pin.Revision != o.Pin.Revision {
 		return nil // the statuses may be for another pin mode
 	}
 	for _, polled := range o.claims {
 		claim, _ := set.Find(polled.Namespace, polled.ID.Key)
-		if size, _ := claims.SizeOf(claim, o.pin, o.info); !claim.Pending && size > 0 && size < claim.Bytes {
+		if size, _ := o.SizeAt(claim.Options.Mode); !claim.Pending && size > 0 && size < claim.Bytes {
 			put = append(put, claims.Completed(claim, size))
 		}
 	}

@@ -14,19 +14,18 @@ import (
 type batch struct {
 	sizes    []state.ClaimSize // measured sizes of claims whose pin need not change
 	commands [][]byte
-	charged  int
 	usage    map[string]api.Namespace // by name: each namespace, with this round's sizes added to its usage
 }
 
 // settle commits the sizes of complete pins and then new fetch limits for the others, which take
-// those sizes into account. A command that conflicts with another write is left to a later round.
-func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int, err error) {
+// those sizes into account. A command that conflicts with another write is left to the poll that follows that write.
+func (m *Meter) settle(ctx context.Context, polled []*observation) error {
 	b := &batch{usage: map[string]api.Namespace{}}
 	for _, wantComplete := range []bool{true, false} {
 		for _, o := range polled {
-			if _, complete := claims.CompleteSize(o.info); complete == wantComplete {
+			if o.HasCopy() == wantComplete {
 				if err := m.plan(b, o); err != nil {
-					return 0, err
+					return err
 				}
 			}
 		}
@@ -34,10 +33,7 @@ func (m *Meter) settle(ctx context.Context, polled []*observation) (charged int,
 	if len(b.sizes) > 0 {
 		b.commands = append(b.commands, state.SetSizesCommand{Sizes: b.sizes, At: m.Wall()}.Encode())
 	}
-	if err := m.commit(ctx, b.commands); err != nil {
-		return 0, err
-	}
-	return b.charged, nil
+	return m.commit(ctx, b.commands)
 }
 
 // commit proposes commands and returns the first unexpected rejection.
@@ -67,20 +63,20 @@ func (m *Meter) namespace(b *batch, name string) api.Namespace {
 // plan adds the changes for one pin to b.
 func (m *Meter) plan(b *batch, o *observation) error {
 	if !slices.ContainsFunc(o.claims, func(claim api.Claim) bool {
-		_, known := claims.SizeOf(claim, o.pin, o.info)
+		_, known := o.SizeAt(claim.Options.Mode)
 		return known || m.nextLimit(b, o, claim) != claim.Limit
 	}) {
 		return nil
 	}
-	set, err := claims.Load(m.State, o.pin.Cid, o.pin)
-	if err != nil || set.Pin.Revision != o.pin.Revision { // the pin has changed, so the statuses may be for another pin mode
+	set, err := claims.Load(m.State, o.Pin.Cid, o.Pin)
+	if err != nil || set.Pin.Revision != o.Pin.Revision { // the pin has changed, so the statuses may be for another pin mode
 		return err
 	}
 	var put []api.Claim
 	complete := true
 	for _, polled := range o.claims {
 		claim, exists := set.Find(polled.Namespace, polled.ID.Key)
-		switch size, known := claims.SizeOf(claim, o.pin, o.info); {
+		switch size, known := o.SizeAt(claim.Options.Mode); {
 		case !exists || !claim.Pending:
 		case !known:
 			if limit := m.nextLimit(b, o, claim); limit != claim.Limit {
@@ -96,6 +92,7 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	if len(put) == 0 {
 		return nil
 	}
+	o.changed = true
 	cmd := set.Change(put, nil, m.Members, m.Wall())
 	// A claim with a limit is charged together with a new revision of the pin, so that no concurrent write
 	// derives the pin from that limit afterwards.
@@ -119,7 +116,7 @@ func (m *Meter) isOversized(b *batch, o *observation, set claims.Set, claim api.
 		return false
 	}
 	shared := slices.ContainsFunc(set.Claims, func(other api.Claim) bool { return other.Namespace != claim.Namespace })
-	for _, short := range o.info.PeerMap {
+	for _, short := range o.Holders() {
 		if slices.Contains(short.CompletedFor, claim.Ref()) {
 			return false
 		}
@@ -144,7 +141,6 @@ func (m *Meter) charge(b *batch, claim api.Claim, size uint64) api.Claim {
 	namespace := m.namespace(b, claim.Namespace)
 	namespace.Usage.Bytes += size - min(size, claim.Bytes)
 	b.usage[claim.Namespace] = namespace
-	b.charged++
 	return claims.Completed(claim, size)
 }
 
@@ -153,12 +149,11 @@ func (m *Meter) charge(b *batch, claim api.Claim, size uint64) api.Claim {
 // factor of two, or if the change would resume a stopped fetch or stop a running one.
 func (m *Meter) nextLimit(b *batch, o *observation, claim api.Claim) uint64 {
 	want, have := claims.Limit(m.namespace(b, claim.Namespace), claim.Bytes), claim.Limit
-	fetched, stopped, silent := uint64(0), false, false
-	for _, short := range o.info.PeerMap {
-		if !claim.Options.Mode.Covers(o.pin.Mode) {
-			short = short.AtDepth(claim.Options.Mode)
+	fetched, stopped, silent := uint64(0), false, o.partial || o.Unreachable > 0
+	for _, short := range o.Holders() {
+		if !claim.Options.Mode.Covers(o.Pin.Mode) {
+			short.PinInfoShort = short.AtDepth(claim.Options.Mode)
 		}
-		silent = silent || short.Status == api.StatusClusterError
 		fetched = max(fetched, short.Bytes)
 		stopped = stopped || short.ErrorCode == api.CodeTooLarge && short.Bytes >= have
 	}

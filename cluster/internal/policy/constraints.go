@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
@@ -27,7 +26,6 @@ const (
 // As in a drain, no holder is released before the others have the pin.
 type constraintSource struct {
 	*Enforcer
-	poller    *relocate.Poller
 	nextRound time.Time
 }
 
@@ -85,7 +83,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 
 // move hands a pin over to peers that satisfy its constraints.
 func (s *constraintSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
-	return s.Relocator.HandOver(ctx, s.poller, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin, spend) },
+	return s.Relocator.HandOver(ctx, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin, spend) },
 		func(info api.GlobalPinInfo) { s.Relocator.Account(nil, info, spend) })
 }
 

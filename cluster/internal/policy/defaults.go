@@ -27,7 +27,6 @@ const maxParallel = 64
 // changes twice. See docs/internals/decisions/rebalance.md.
 type defaultsSource struct {
 	*Enforcer
-	poller     *relocate.Poller
 	orderSince time.Time // start time, and so the ID, of the policy change last seen
 	nextRound  time.Time
 	retryDelay time.Duration
@@ -133,7 +132,7 @@ func (s *defaultsSource) move(ctx context.Context, order api.PolicyOrder, pin ap
 	if adapted != nil && !errors.Is(adapted, agreement.ErrNothingToDo) {
 		return adapted
 	}
-	err := s.Relocator.HandOver(ctx, s.poller, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, order, pin.Cid, spend) }, nil)
+	err := s.Relocator.HandOver(ctx, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, order, pin.Cid, spend) }, nil)
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return adapted
 	}
@@ -150,7 +149,7 @@ func (s *defaultsSource) adapt(ctx context.Context, order api.PolicyOrder, pin a
 	var info api.GlobalPinInfo
 	if !next.IsEverywhere() && (pin.IsEverywhere() || len(pin.Allocations) > next.ReplicationFactorMax) {
 		// Some holders must go: keep those with a complete copy.
-		if info, err = s.poller.Status(ctx, pin, 0); err != nil {
+		if info, err = s.Relocator.Status(ctx, pin); err != nil {
 			return err
 		}
 	}

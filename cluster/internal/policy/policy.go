@@ -47,8 +47,8 @@ type Enforcer struct {
 
 // Sources returns the sources of the policy's moves for a new leadership term.
 func (e *Enforcer) Sources() (constraints, defaults mover.Source) {
-	return &constraintSource{Enforcer: e, poller: e.Relocator.NewPoller()},
-		&defaultsSource{Enforcer: e, poller: e.Relocator.NewPoller(), retryDelay: relocate.RoundPause}
+	return &constraintSource{Enforcer: e},
+		&defaultsSource{Enforcer: e, retryDelay: relocate.RoundPause}
 }
 
 // EndTerm discards the findings of the term that has ended.

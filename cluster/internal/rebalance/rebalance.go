@@ -47,7 +47,7 @@ type Rebalancer struct {
 
 // Source returns the source of the rebalance's moves for a new leadership term.
 func (r *Rebalancer) Source() mover.Source {
-	return &source{Rebalancer: r, poller: r.Relocator.NewPoller(), retryDelay: relocate.RoundPause}
+	return &source{Rebalancer: r, retryDelay: relocate.RoundPause}
 }
 
 // EndTerm discards the progress of the term that has ended.

@@ -33,7 +33,6 @@ const (
 // moves twice.
 type source struct {
 	*Rebalancer
-	poller     *relocate.Poller
 	orderSince time.Time // start time, and so the ID, of the rebalance last seen
 	nextRound  time.Time
 	retryDelay time.Duration
@@ -83,7 +82,7 @@ func (src *source) Due() *mover.Work {
 			}
 		},
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
-			return src.Relocator.HandOver(ctx, src.poller,
+			return src.Relocator.HandOver(ctx,
 				func() (api.Pin, []peer.ID, error) { return src.addHolder(ctx, order, balance, task, spend) }, nil)
 		},
 		Done: func(failed int) { src.finishRound(order, found, failed, src.Totals.Picture().Moved > moved) }}

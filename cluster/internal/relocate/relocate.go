@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -31,6 +32,8 @@ type Relocator struct {
 	State      *state.Pinset
 	Pins       Pins
 	Statuses   Statuses
+	Watcher    *watch.Watcher
+	NoteSize   func(watch.Update) // remembers the size of a pin for placement
 	Wall       func() time.Time
 	LimitBytes bool // the mover limits bytes per second, so it needs a pin's size before the move
 }
@@ -83,14 +86,19 @@ var ErrChanged = errors.New("pin changed concurrently")
 // the new holders, unless that is done, and returns the pin and the holders to release (none: the
 // pin stays as it is). When the remaining holders have the pin, HandOver releases the leaving ones
 // and calls moved, if not nil, with the last status.
-func (r *Relocator) HandOver(ctx context.Context, p *Poller, addHolders func() (api.Pin, []peer.ID, error),
+func (r *Relocator) HandOver(ctx context.Context, addHolders func() (api.Pin, []peer.ID, error),
 	moved func(api.GlobalPinInfo)) error {
-	for start := time.Now(); ; {
+	progress := r.Follow()
+	defer progress.Close()
+	for {
 		pin, leaving, err := addHolders()
 		if err != nil || len(leaving) == 0 {
 			return err
 		}
-		info, err := p.Status(ctx, pin, time.Since(start)/4) // poll less often for large pins
+		info, err := progress.Next(ctx, pin)
+		if errors.Is(err, ErrChanged) {
+			continue
+		}
 		if err != nil {
 			return err
 		}

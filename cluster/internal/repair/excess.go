@@ -31,7 +31,6 @@ const (
 // tracked by CID from then on.
 type excessSource struct {
 	*Repairer
-	poller         *relocate.Poller
 	draining, lost []peer.ID
 	rebalancing    bool            // a rebalance was running at the last check
 	applyingPolicy bool            // a policy change was running at the last check
@@ -163,7 +162,7 @@ func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away 
 
 // trim removes the excess holders of a pin, preferring to keep complete copies.
 func (e *excessSource) trim(ctx context.Context, task mover.Task, _ func(uint64)) error {
-	info, err := e.poller.Status(ctx, task.Pin, 0)
+	info, err := e.Relocator.Status(ctx, task.Pin)
 	if err == nil {
 		err = e.drop(ctx, task.Pin, info)
 	}

@@ -68,8 +68,8 @@ type Repairer struct {
 // Sources returns the sources of repair's moves for a new leadership term.
 func (r *Repairer) Sources() (replicas, unproven, excess mover.Source) {
 	return &replicaSource{Repairer: r, done: map[peer.ID]lastRepair{}},
-		&unprovenSource{Repairer: r, poller: r.Relocator.NewPoller()},
-		&excessSource{Repairer: r, poller: r.Relocator.NewPoller(), scans: []api.PinFilter{{}}, pending: map[api.Cid]bool{}}
+		&unprovenSource{Repairer: r},
+		&excessSource{Repairer: r, scans: []api.PinFilter{{}}, pending: map[api.Cid]bool{}}
 }
 
 // EndTerm discards the findings of the sources of the term that has ended.

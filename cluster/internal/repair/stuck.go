@@ -9,12 +9,16 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
-	stuckInterval = 15 * time.Second // minimum delay between two counts
+	stuckInterval = 5 * time.Second // between two counts
+	// maxFailing is the number of watched pins from which those of tenants are no longer counted.
+	maxFailing = 1 << 17
 	// stuckAge is how old a pin must be to be reported as unfetchable. Finding a provider can take that long.
 	stuckAge = time.Minute
 )
@@ -30,26 +34,60 @@ func (r *Repairer) StuckConditions() []api.Condition {
 // WatchStuck keeps the alert about pins that no holder can fetch up to date until ctx ends.
 func (r *Repairer) WatchStuck(ctx context.Context) {
 	defer r.stuckAlert.Store(nil)
-	for rest := stuckInterval; backoff.Sleep(ctx, rest); {
-		start := time.Now()
-		if own, tenants, err := r.countStuck(ctx); err != nil {
-			r.Logger.Debug("cannot count the pins that no holder can fetch", "err", err) // keep the previous count
-		} else {
-			r.stuckAlert.Store(new(append(own.conditions(""), tenants.conditions(api.SubjectTenants)...)))
+	polls := r.Relocator.Watcher.Subscribe(watch.Options{Lazy: true})
+	defer polls.Close()
+	stop := r.Relocator.Watcher.OnStalled(func(news watch.Stalled) {
+		for _, info := range news.Pins {
+			if polls.Len() < 2*maxFailing {
+				polls.Add(stuckShare, info.Cid)
+			}
 		}
-		rest = max(stuckInterval, idleFactor*time.Since(start))
+	})
+	defer stop()
+	stuck := map[api.Cid]stuckPin{}
+	worker.Every(ctx, stuckInterval, func(context.Context) error {
+		for _, u := range polls.Take() {
+			r.judgeStuck(stuck, polls, u)
+		}
+		own, tenants := countStuck(stuck, r.Relocator.Wall())
+		r.stuckAlert.Store(new(append(own.conditions(""), tenants.conditions(api.SubjectTenants)...)))
+		return nil
+	})
+}
+
+// stuckShare is the name under which the failing pins share the watcher's budget with the namespaces.
+const stuckShare = "(stuck)"
+
+// stuckPin is a pin that no holder had or could fetch at its last poll.
+type stuckPin struct {
+	requested int64 // Unix seconds
+	tenant    bool  // only a tenant can change that
+}
+
+// judgeStuck records whether a pin is stuck, and stops watching it when no holder has trouble with it.
+func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, polls *watch.Subscription, u watch.Update) {
+	c, summary := u.Pin.Cid, u.Copies()
+	r.Relocator.NoteSize(u)
+	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
+	is := failing && summary.Stuck(r.Relocator.Wall().Add(-time.Since(u.Asked)))
+	pin := stuckPin{u.Pin.Timestamp.Unix(), is && tenantfault.Pin(r.State, u.Status)}
+	if delete(stuck, c); !failing || (pin.tenant || !is) && polls.Len() > maxFailing {
+		polls.Remove(c)
+	} else if is {
+		stuck[c] = pin
 	}
 }
 
-// stuckPins counts pins and names the first ones.
+// stuckPins counts pins and names those with the lowest CIDs.
 type stuckPins struct {
 	count    int
-	examples []string
+	examples []api.Cid
 }
 
 func (p *stuckPins) add(c api.Cid) {
-	if p.count++; len(p.examples) < relocate.MaxExamples {
-		p.examples = append(p.examples, c.String())
+	at, _ := slices.BinarySearchFunc(p.examples, c, func(a, b api.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+	if p.count++; at < relocate.MaxExamples {
+		p.examples = slices.Insert(p.examples, at, c)[:min(p.count, relocate.MaxExamples)]
 	}
 }
 
@@ -57,58 +95,27 @@ func (p *stuckPins) conditions(subject string) []api.Condition {
 	if p.count == 0 {
 		return nil
 	}
+	var names []string
+	for _, c := range p.examples {
+		names = append(names, c.String())
+	}
 	return []api.Condition{{Name: api.AlertStuck, Subject: subject, Tenant: subject == api.SubjectTenants, Message: fmt.Sprintf(
 		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
 			"'cluster-ctl status --filter stuck --all-namespaces' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
-		p.count, strings.Join(p.examples, ", "), relocate.AndMore(p.count-len(p.examples)))}}
+		p.count, strings.Join(names, ", "), relocate.AndMore(p.count-len(p.examples)))}}
 }
 
-// countStuck counts the pins that no holder has or can fetch: the cluster's and the tenants'. It reads
-// only the pins that some peer has trouble with, so its cost does not grow with the pinset.
-func (r *Repairer) countStuck(ctx context.Context) (own, tenants stuckPins, err error) {
-	failing, err := r.failingPins(ctx)
-	if err != nil {
-		return own, tenants, err
-	}
-	for cids := range slices.Chunk(failing, relocate.BatchSize) {
-		batch := make([]api.Pin, 0, len(cids))
-		for _, id := range cids {
-			pin, exists, err := r.State.Get(id.Cid)
-			if err != nil {
-				return own, tenants, err
-			}
-			if exists && r.Relocator.Wall().Sub(pin.Timestamp) >= stuckAge {
-				batch = append(batch, pin)
-			}
-		}
-		for _, info := range r.Statuses.StatusOf(ctx, batch, api.StatusQuery{}) {
-			if !info.Stuck(r.Relocator.Wall()) {
-				continue
-			}
-			if tenantfault.Pin(r.State, info) {
-				tenants.add(info.Cid)
-			} else {
-				own.add(info.Cid)
-			}
+// countStuck counts the stuck pins that are old enough: the cluster's and the tenants'.
+func countStuck(stuck map[api.Cid]stuckPin, now time.Time) (own, tenants stuckPins) {
+	latest := now.Add(-stuckAge).Unix()
+	for c, pin := range stuck {
+		switch {
+		case pin.requested > latest:
+		case pin.tenant:
+			tenants.add(c)
+		default:
+			own.add(c)
 		}
 	}
-	return own, tenants, ctx.Err()
-}
-
-// failingPins returns the pins that some reachable peer has failed to fetch, each once.
-func (r *Repairer) failingPins(ctx context.Context) ([]api.Cid, error) {
-	var failing []api.Cid
-	for _, member := range r.Peers.Members() {
-		query := api.StatusQuery{Filter: api.StatusPinning | api.StatusPinError, SignedOnce: true}
-		for info, err := range r.Statuses.StatusesAt(ctx, member, query) {
-			if err != nil {
-				break // a peer that does not answer has its own alert
-			}
-			if info.Status == api.StatusPinError || info.Reason != "" {
-				failing = append(failing, info.Cid)
-			}
-		}
-	}
-	slices.SortFunc(failing, func(a, b api.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
-	return slices.Compact(failing), ctx.Err()
+	return own, tenants
 }

@@ -22,7 +22,6 @@ const unprovenParallel = 8
 // See docs/internals/decisions/storage-proofs.md.
 type unprovenSource struct {
 	*Repairer
-	poller    *relocate.Poller
 	nextRound time.Time
 }
 
@@ -111,7 +110,7 @@ func (s *unprovenSource) release(ctx context.Context, pin api.Pin) error {
 	if len(unproven) == 0 || len(others) < pin.ReplicationFactorMax {
 		return agreement.ErrNothingToDo
 	}
-	info, err := s.poller.Status(ctx, pin, 0)
+	info, err := s.Relocator.Status(ctx, pin)
 	if err != nil {
 		return err
 	}

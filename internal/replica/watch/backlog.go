@@ -33,8 +33,10 @@ type Backlog[T Item] struct {
 
 // pass is the progress of a scan of one namespace's items.
 type pass[T Item] struct {
-	after  T
-	repeat bool // an item was left out during this pass
+	after   T
+	repeat  bool // an item was left out during this pass
+	idle    bool // the room for the next items is not due to finished ones
+	refresh bool // the next items are polled once without delay
 }
 
 // NewBacklog returns a Backlog that fills s. scan lists a namespace's items after one, or all after the zero value.
@@ -46,7 +48,7 @@ func NewBacklog[T Item](s *Subscription, scan func(namespace string, after T) it
 // room returns how many more items a namespace may have.
 func (b *Backlog[T]) room(namespace string) int { return (b.limit - b.total - b.counts[namespace]) / 2 }
 
-// Offer watches the items of one write, or leaves them to Refill. A small write may exceed its namespace's share by
+// Offer watches the items of one write, or leaves them for later. A small write may exceed its namespace's share by
 // a third, so that it does not wait for a bulk write.
 func (b *Backlog[T]) Offer(namespace string, items []T) {
 	fit := min(len(items), max(0, b.room(namespace)))
@@ -54,7 +56,7 @@ func (b *Backlog[T]) Offer(namespace string, items []T) {
 		fit = len(items)
 	}
 	if b.insert(namespace, items[:fit], false); fit < len(items) {
-		b.Rescan(namespace)
+		b.passFor(namespace)
 	}
 }
 
@@ -85,17 +87,24 @@ func (b *Backlog[T]) count(item T, n int) {
 	}
 }
 
-// Rescan makes Refill read all of a namespace's items.
+// Rescan watches all of a namespace's items, for an owner that does not know which are new.
 func (b *Backlog[T]) Rescan(namespace string) {
+	p := b.passFor(namespace)
+	p.idle, p.refresh = true, true
+}
+
+// passFor makes sure that an entire pass over a namespace's items follows, and returns the current one.
+func (b *Backlog[T]) passFor(namespace string) *pass[T] {
 	if p := b.overflow[namespace]; p != nil {
 		p.repeat = true
 	} else {
 		b.overflow[namespace] = &pass[T]{}
 	}
+	return b.overflow[namespace]
 }
 
-// Refill reads items that were left out, as far as there is room. Call it after each batch of updates.
-func (b *Backlog[T]) Refill() error {
+// refillAll reads items that were left out, as far as there is room.
+func (b *Backlog[T]) refillAll() error {
 	for _, namespace := range slices.Sorted(maps.Keys(b.overflow)) {
 		if room := b.room(namespace); room > 0 {
 			if err := b.refill(namespace, room); err != nil {
@@ -108,8 +117,13 @@ func (b *Backlog[T]) Refill() error {
 
 func (b *Backlog[T]) refill(namespace string, room int) error {
 	var found []T
-	defer func() { b.insert(namespace, found, b.counts[namespace] > 0) }()
 	p := b.overflow[namespace]
+	defer func() {
+		if b.insert(namespace, found, p.idle); p.refresh {
+			b.Refresh(namespace, true)
+		}
+		p.idle, p.refresh = false, false
+	}()
 	for item, err := range b.scan(namespace, p.after) {
 		if err != nil || len(found) == room {
 			return err
@@ -120,13 +134,10 @@ func (b *Backlog[T]) refill(namespace string, room int) error {
 		p.after = item
 	}
 	if delete(b.overflow, namespace); p.repeat {
-		b.Rescan(namespace)
+		b.passFor(namespace).idle = p.idle
 	}
 	return nil
 }
-
-// Incomplete reports whether the table may have items that are not watched.
-func (b *Backlog[T]) Incomplete() bool { return len(b.overflow) > 0 }
 
 // Items returns the items that wait for a pin. The caller must not modify the result.
 func (b *Backlog[T]) Items(c api.Cid) []T { return b.items[c] }
@@ -139,7 +150,7 @@ func (b *Backlog[T]) Keep(u Update, waiting []T) {
 		p := b.overflow[namespace]
 		yields := u.dormant && p != nil && b.room(namespace) < spanPins
 		if yields {
-			p.repeat = true
+			p.repeat, p.idle = true, true
 		}
 		return yields
 	})

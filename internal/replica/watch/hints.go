@@ -18,12 +18,12 @@ const (
 
 // counts are the parts of a health report that change with the statuses of the peer's pins.
 type counts struct {
-	process           uint64
-	state             api.PeerState
-	nodeFailed        bool
-	held              api.Amount
-	completed, failed uint64
-	doubts            int
+	process                   uint64
+	state                     api.PeerState
+	nodeFailed                bool
+	held                      api.Amount
+	completed, failed, queued uint64
+	doubts                    int
 }
 
 func countsOf(view *api.PeerView) counts {
@@ -33,7 +33,7 @@ func countsOf(view *api.PeerView) counts {
 		c.held = r.Held.All()
 	}
 	if r.Workload != nil {
-		c.completed, c.failed = r.Workload.Total.ReplicasPinned, r.Workload.Failed
+		c.completed, c.failed, c.queued = r.Workload.Total.ReplicasPinned, r.Workload.Failed, r.Workload.Queued
 	}
 	return c
 }

@@ -203,10 +203,13 @@ func (w *Watcher) finish(p *poll) {
 	}
 }
 
-// receiving reports whether a holder is receiving the pin's blocks.
+// receiving reports whether a holder is receiving the pin's blocks, or measuring a shallow copy of it.
 func receiving(u Update) bool {
 	return copies.In(u.Status).Any(func(h copies.Holder) bool {
-		if h.Status == api.StatusPinning && h.LastBlockAt != nil {
+		if slices.ContainsFunc(h.Shallow, func(c api.ShallowCopy) bool { return c.Complete && !c.Measured }) {
+			return true
+		}
+		if h.State() == copies.Fetching && h.LastBlockAt != nil {
 			return u.Asked.Sub(*h.LastBlockAt) < receivingFor
 		}
 		return h.Receiving()

@@ -86,14 +86,19 @@ type span struct {
 	group
 	entries []*entry  // includes those that have left, until the next round
 	left    bool      // some have
-	done    bool      // some because they finished
-	active  time.Time // creation, or the last progress in or just before the span
+	done    int       // how many because they finished or began to receive blocks
+	active  time.Time // creation, or the last progress in or next to the span
 	polled  time.Time // zero if never
 	holders holderSet // those that were asked
 	hint    hint
 }
 
 func (sp *span) dormant(now time.Time) bool { return now.Sub(sp.active) >= dormantAfter }
+
+// progressed reports whether the holders have reached the span. A few late pins of a dormant one do not show that.
+func (sp *span) progressed(now time.Time) bool {
+	return sp.done > 0 && (!sp.dormant(now) || 8*sp.done >= len(sp.entries))
+}
 
 // eager reports whether the span is due and likely to have progressed.
 func (sp *span) eager(now time.Time) bool {
@@ -103,8 +108,10 @@ func (sp *span) eager(now time.Time) bool {
 		return pause >= shortPause
 	case sp.hint >= hintCompleted && idle >= eagerFor && idle < hintedFor && pause >= max(shortPause, idle/4):
 		return true
+	case sp.kind == bulk: // shorter pauses keep the polls at the start of the write until the holders begin
+		return idle < startFor && pause >= idle/4
 	case idleAtPoll < 0:
-		return idle < startFor && (idle >= firstPause || sp.kind != single)
+		return idle < startFor && idle >= firstPause
 	}
 	return idleAtPoll < eagerFor && idle < startFor && pause >= 2*idleAtPoll
 }
@@ -175,7 +182,7 @@ func (s *schedule) restart(e *entry, now time.Time) {
 // setFetching gives the pins that receive blocks spans of their own, which are cheap to poll often.
 func (s *schedule) setFetching(e *entry, is bool, now time.Time) {
 	if was := e.span.kind == fetching; is && !was {
-		e.span.done = true // the holders have reached this span
+		e.span.done++
 		s.put(e, group{e.span.namespace, fetching}, now)
 	} else if was && !is {
 		s.restart(e, now)
@@ -184,7 +191,7 @@ func (s *schedule) setFetching(e *entry, is bool, now time.Time) {
 
 // finished records that a poll of a pin has ended a subscriber's wait.
 func (s *schedule) finished(e *entry) {
-	e.span.done = true
+	e.span.done++
 	s.eager += refund
 }
 
@@ -272,11 +279,11 @@ func (s *schedule) order(selects func(*span) bool, cost func(*span) float64) []*
 	return spans
 }
 
-// compact drops the pins that have left their spans, activates the spans that follow progress, and merges
+// compact drops the pins that have left their spans, activates the neighbours of progress, and merges
 // the dormant spans of each namespace.
 func (s *schedule) compact(now time.Time) {
 	clear(s.open)
-	ahead, dormant := map[string]int{}, map[string]*span{}
+	ahead, previous, dormant := map[string]int{}, map[string]*span{}, map[string]*span{}
 	s.spans = slices.DeleteFunc(s.spans, func(sp *span) bool {
 		if sp.left {
 			sp.entries = slices.DeleteFunc(sp.entries, func(e *entry) bool { return e.span != sp })
@@ -284,14 +291,17 @@ func (s *schedule) compact(now time.Time) {
 		switch {
 		case sp.kind == fetching:
 			sp.active = now.Add(-time.Second)
-		case sp.done:
+		case sp.progressed(now):
 			sp.active = now.Add(-firstPause)
+			if before := previous[sp.namespace]; before != nil && before.kind == bulk && sp.kind == bulk {
+				before.active = sp.active
+			}
 			ahead[sp.namespace] += lookAhead
 		case ahead[sp.namespace] > 0 && now.Sub(sp.active) >= firstPause:
 			sp.active = now.Add(-firstPause)
 			ahead[sp.namespace]--
 		}
-		sp.left, sp.done = false, false
+		sp.left, sp.done, previous[sp.namespace] = false, 0, sp
 		if n := len(sp.entries); n == 0 || n == spanPins || !sp.dormant(now) {
 			return n == 0
 		}

@@ -89,8 +89,9 @@ func (w *Watcher) OnStalled(use func(Stalled)) (stop func()) {
 func (s *stallSurvey) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	var applied [3]uint64 // in this round and the two before
-	for ok := true; ok; ok = backoff.Sleep(ctx, surveyInterval) {
+	first := s.deps.Pinset.Applied()
+	applied := [3]uint64{first, first} // in this round and the two before
+	for pause := 2 * surveyInterval; backoff.Sleep(ctx, pause); pause = surveyInterval {
 		applied = [...]uint64{s.deps.Pinset.Applied(), applied[0], applied[1]}
 		members, views, settled := s.deps.Peers.Members(), viewsOf(s.deps.Peers), applied[2]
 		s.mu.Lock()

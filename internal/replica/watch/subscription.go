@@ -96,6 +96,13 @@ func (s *Subscription) Refresh(namespace string, pressing bool) {
 	s.w.schedule.hintSpans(h, func(sp *span) bool { return sp.namespace == namespace })
 }
 
+// Len returns the number of pins.
+func (s *Subscription) Len() int {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	return len(s.entries)
+}
+
 // each calls do, with w.mu held, for those of cids that the subscription has.
 func (s *Subscription) each(cids []api.Cid, do func(*entry)) {
 	s.w.mu.Lock()
@@ -132,6 +139,10 @@ func (s *Subscription) Take() []Update {
 	s.w.mu.Lock()
 	updates, position := s.updates, s.position
 	s.updates, s.position = nil, nil
+	select {
+	case <-s.ready:
+	default:
+	}
 	s.w.mu.Unlock()
 	if len(position) == len(updates) {
 		return updates

@@ -9,14 +9,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
-// The holders are polled after a quarter of the time that has passed, within these bounds. So
-// polling makes no wait more than a quarter longer, and a long wait costs few requests.
 const (
-	shortestPoll = 2 * time.Millisecond
-	longestPoll  = 2 * time.Second
+	longestPoll = 2 * time.Second // the longest pause between two polls
 	// progressInterval is how often progress is reported, as in Kubo.
 	progressInterval = 500 * time.Millisecond
 )
@@ -90,18 +88,11 @@ func Await(ctx context.Context, cluster Cluster, write Write) (Result, error) {
 	if write.Progress != nil {
 		longest = progressInterval
 	}
-	for start := time.Now(); ; {
-		done, err := w.poll(ctx)
-		if done {
-			return w.result, nil
-		}
-		if err != nil && ctx.Err() == nil {
-			return w.result, err
-		}
-		if !backoff.Sleep(ctx, min(max(time.Since(start)/4, shortestPoll), longest)) {
-			return w.result, api.Errorf(api.CodeUnavailable, "%w (%s)", ctx.Err(), w.shortfall())
-		}
+	err := watch.Repeat(ctx, longest, func() (bool, error) { return w.poll(ctx) })
+	if err != nil && ctx.Err() != nil {
+		err = api.Errorf(api.CodeUnavailable, "%w (%s)", ctx.Err(), w.shortfall())
 	}
+	return w.result, err
 }
 
 // wait is the state of one call of Await.
@@ -150,18 +141,19 @@ func newWait(cluster Cluster, write Write) *wait {
 
 // poll queries the holders once and acts on their statuses.
 func (w *wait) poll(ctx context.Context) (done bool, err error) {
-	info, err := w.cluster.Status(ctx, w.Pin.Cid, false)
+	info, err := w.cluster.Status(watch.Batched(ctx), w.Pin.Cid, false)
 	if err != nil || ctx.Err() != nil { // an ended context makes every holder look unreachable
 		return false, err
 	}
-	before, now := w.holders, w.classify(info)
+	reports := copies.In(info)
+	before, now := w.holders, w.classify(reports)
 	w.holders = now
 	w.result.Copies, w.result.Blocks, w.result.Bytes = now.complete, now.blocks, now.bytes
 	if len(info.Allocations) > 0 {
 		w.result.Allocations = info.Allocations
 	}
 	switch {
-	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), len(info.PeerMap))):
+	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
 		return true, nil
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)

@@ -201,7 +201,7 @@ func TestAwait(t *testing.T) {
 				if !slices.Equal(cluster.pin.Allocations, test.after) || !slices.Equal(result.Allocations, test.after) || result.Revision != cluster.pin.Revision {
 					t.Errorf("the pin is %+v and the result %+v, want holders %v", cluster.pin, result, test.after)
 				}
-				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*shortestPoll+test.slack {
+				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*2*time.Millisecond+test.slack {
 					t.Errorf("it took %s, want %s", took, test.takes)
 				}
 			})

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // holders counts the peers that a pin is allocated to by their state in one poll.
@@ -26,25 +27,24 @@ type holders struct {
 }
 
 // classify summarizes one poll, and records progress and failures.
-func (w *wait) classify(info api.GlobalPinInfo) holders {
-	var h holders
+func (w *wait) classify(reports copies.Reports) holders {
+	h, info := holders{blocks: reports.Blocks, bytes: reports.Bytes}, reports.Info()
 	released, failing := false, map[string]bool{}
-	for name, holder := range info.PeerMap {
-		status := holder.Trusted()
-		if status == api.StatusClusterError || status == api.StatusPinError {
+	for _, holder := range reports.Holders() {
+		name, state := holder.Peer, holder.State()
+		if state == copies.Unreachable || isBroken(holder) {
 			delete(w.stored, name)
-			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name),
-				cmp.Or(holder.Error, "failed a storage proof")))
+			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), holder.Problem()))
 		}
-		switch unpins := status.Match(api.StatusUnpinned | api.StatusUnpinning | api.StatusUnpinQueued); {
-		case unpins && info.Created.IsZero():
+		switch {
+		case state == copies.Releasing && info.Created.IsZero():
 			released = true
-		case unpins: // the pin exists, and the holder is still busy with an unpin that preceded it
+		case state == copies.Releasing: // the pin exists, and the holder is still busy with an unpin that preceded it
 			h.fetching++
-		case status == api.StatusRemote, status == api.StatusClusterError:
-		case status == api.StatusPinned, w.stored[name]:
+		case state == copies.Unreachable:
+		case holder.Complete(), w.stored[name]:
 			h.complete++
-		case status != api.StatusPinError:
+		case !isBroken(holder):
 			h.fetching++
 		case holder.ErrorCode == api.CodeInvalid, holder.ErrorCode == api.CodeOverQuota,
 			holder.ErrorCode == api.CodeTooLarge && w.Pin.Exceeded(holder.Bytes):
@@ -62,17 +62,15 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 		if holder.Blocks > w.blocks[name] {
 			w.blocks[name], w.progressed = holder.Blocks, time.Now()
 		}
-		h.blocks, h.bytes = max(h.blocks, holder.Blocks), max(h.bytes, holder.Bytes)
 	}
 	h.unpinned = released && h.complete+h.fetching+h.failing+h.refusing == 0
 	for _, id := range info.Allocations {
-		holder, member := info.PeerMap[id.String()]
-		switch {
-		case !member || holder.Status == api.StatusClusterError:
+		switch holder := reports.Holder(id); {
+		case holder.State() == copies.Absent, holder.State() == copies.Unreachable:
 			w.failedAt[id] = time.Now()
 		case failing[id.String()]:
 			w.failedAt[id], w.unable[id] = time.Now(), true
-		case holder.Trusted() == api.StatusPinError:
+		case isBroken(holder):
 			w.unable[id] = true
 		default:
 			continue
@@ -80,4 +78,9 @@ func (w *wait) classify(info api.GlobalPinInfo) holders {
 		h.failed = append(h.failed, id)
 	}
 	return h
+}
+
+// isBroken reports whether a holder has failed to fetch the pin, or to prove that it has it.
+func isBroken(h copies.Holder) bool {
+	return h.State() == copies.Failed || h.State() == copies.Unproven
 }

@@ -1,0 +1,58 @@
+package relocate
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+)
+
+// BatchSize is the maximum number of pins in one status query.
+const BatchSize = 256
+
+// movesShare is the name under which all moves share the watcher's budget with the namespaces.
+const movesShare = api.AllNamespaces
+
+// Status asks the holders of a pin now. If the pin has been written since, the status is that of its newer
+// revision, so a command that is based on it must expect the revision of pin.
+func (r *Relocator) Status(ctx context.Context, pin api.Pin) (api.GlobalPinInfo, error) {
+	updates, err := r.Watcher.Fresh(ctx, pin.Cid)
+	if err != nil {
+		return api.GlobalPinInfo{}, err
+	}
+	r.NoteSize(updates[0])
+	return updates[0].Status, nil
+}
+
+// Progress follows the status of the pin of one move.
+type Progress struct {
+	relocator *Relocator
+	polls     *watch.Subscription
+}
+
+// Follow returns a Progress, which the caller must close.
+func (r *Relocator) Follow() Progress { return Progress{r, r.Watcher.Subscribe(watch.Options{})} }
+
+// Close ends the polls.
+func (p Progress) Close() { p.polls.Close() }
+
+// Next waits for the next poll of a pin. The holders were asked after the call began, so the result may
+// justify releasing one. The error is ErrChanged if the pin has another revision by then.
+func (p Progress) Next(ctx context.Context, pin api.Pin) (api.GlobalPinInfo, error) {
+	called := time.Now()
+	p.polls.Add(movesShare, pin.Cid)
+	updates, err := p.polls.Next(ctx)
+	if err == nil && updates[0].Asked.Before(called) {
+		updates, err = p.relocator.Watcher.Fresh(ctx, pin.Cid)
+	}
+	if err != nil {
+		return api.GlobalPinInfo{}, err
+	}
+	if updates[0].Pin.Revision != pin.Revision {
+		p.polls.Retry(pin.Cid)
+		return api.GlobalPinInfo{}, ErrChanged
+	}
+	p.relocator.NoteSize(updates[0])
+	return updates[0].Status, nil
+}
