@@ -121,16 +121,12 @@ func (r *reconciler) latest() int64 {
 // the pinset index that they cover, or 0. Pins and records are read in key order with one iterator
 // each, because these reads dominate after a bulk write.
 func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
-	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
-	cids = slices.Compact(cids)
+	cids = sortUnique(cids)
 	err := r.update(func(b *store.Batch) error {
-		if cap(r.pinBuf) < len(cids) {
-			r.pinBuf = make([]api.Pin, chunkSize)
-		}
-		pins := r.pinBuf[:len(cids)]
+		pins, err := r.readPins(cids)
 		defer clear(pins)
-		if err := r.source.GetMany(cids, pins); err != nil {
-			return fmt.Errorf("read pinset: %w", err)
+		if err != nil {
+			return err
 		}
 		b.SetIndex(index)
 		if r.store.Present.Stale(r.store.Count(api.StatusUndefined)) {
@@ -149,6 +145,25 @@ func (r *reconciler) reconcile(cids []cid.Cid, index uint64) error {
 	r.toFetch.wake()
 	r.toUnpin.wake()
 	return nil
+}
+
+// sortUnique sorts cids in place, in the order of the stores, and removes duplicates.
+func sortUnique(cids []cid.Cid) []cid.Cid {
+	slices.SortFunc(cids, func(a, b cid.Cid) int { return strings.Compare(a.KeyString(), b.KeyString()) })
+	return slices.Compact(cids)
+}
+
+// readPins reads up to chunkSize sorted CIDs from the pinset into pinBuf, which the caller clears after
+// use. An absent pin has revision 0. r.mu must be held.
+func (r *reconciler) readPins(cids []cid.Cid) ([]api.Pin, error) {
+	if r.pinBuf == nil {
+		r.pinBuf = make([]api.Pin, chunkSize)
+	}
+	pins := r.pinBuf[:len(cids)]
+	if err := r.source.GetMany(cids, pins); err != nil {
+		return pins, fmt.Errorf("read pinset: %w", err)
+	}
+	return pins, nil
 }
 
 // converge brings one record in line with its pin. If an operation is in progress, it only cancels

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -18,16 +17,16 @@ import (
 // has not processed the change yet. It reports false if the CID is not allocated to this peer and
 // no unpin is pending.
 func (t *Tracker) Status(c cid.Cid) (api.PinInfoShort, bool, error) {
-	info, found, err := t.status(c.KeyString())
-	return info.PinInfoShort, found, err
+	infos, err := t.statuses([]cid.Cid{c})
+	if err != nil || len(infos) == 0 {
+		return api.PinInfoShort{}, false, err
+	}
+	return infos[0].PinInfoShort, true, nil
 }
 
-func (t *Tracker) status(key string) (api.PinInfo, bool, error) {
-	infos, err := t.readStatuses(func() ([]store.Entry, error) { return t.reconciler.preview(key) })
-	if err != nil || len(infos) == 0 {
-		return api.PinInfo{}, false, err
-	}
-	return infos[0], true, nil
+// statuses is Status for sorted CIDs. It omits those that have no status.
+func (t *Tracker) statuses(cids []cid.Cid) ([]api.PinInfo, error) {
+	return t.readStatuses(func() ([]store.Entry, error) { return t.reconciler.preview(cids) })
 }
 
 // readStatuses converts the records from read into statuses for users.
@@ -110,57 +109,74 @@ func (t *Tracker) statusPage(filter api.TrackerStatus, after *string, limit int)
 	})
 }
 
-// statusesByCID returns a function that yields the statuses of query.Cids one at a time, and nil at the
+// previewSize is the number of statuses that are read under one hold of the reconciler's lock.
+const previewSize = 256
+
+// statusesByCID returns a function that yields the statuses of query.Cids a page at a time, and nil at the
 // end.
 func (t *Tracker) statusesByCID(query api.StatusQuery, after string) func() ([]api.PinInfo, error) {
-	keys := make([]string, 0, len(query.Cids))
+	cids := make([]cid.Cid, 0, len(query.Cids))
 	for _, c := range query.Cids {
-		if key := c.KeyString(); key > after {
-			keys = append(keys, key)
+		if c.KeyString() > after {
+			cids = append(cids, c.Cid)
 		}
 	}
-	slices.SortFunc(keys, strings.Compare)
-	keys = slices.Compact(keys)
+	cids = sortUnique(cids)
 	return func() ([]api.PinInfo, error) {
-		for len(keys) > 0 {
-			info, found, err := t.status(keys[0])
-			keys = keys[1:]
+		for len(cids) > 0 {
+			n := min(len(cids), previewSize)
+			infos, err := t.statuses(cids[:n])
 			if err != nil {
 				return nil, err
 			}
-			if found && info.Status.Match(query.Filter) {
-				return []api.PinInfo{info}, nil
+			cids = cids[n:]
+			infos = slices.DeleteFunc(infos, func(info api.PinInfo) bool { return !info.Status.Match(query.Filter) })
+			if len(infos) > 0 {
+				return infos, nil
 			}
 		}
 		return nil, nil
 	}
 }
 
-// preview returns the record of a CID as reconciling would leave it. It writes only if that completes a
-// claim. The result is empty if there is no record and the CID is not allocated to this peer.
-func (r *reconciler) preview(key string) ([]store.Entry, error) {
+// preview returns the records of sorted CIDs as reconciling would leave them. It writes only if that
+// completes a claim. It omits the CIDs that have no record and are not allocated to this peer.
+func (r *reconciler) preview(cids []cid.Cid) ([]store.Entry, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rec, known, err := r.store.Get(key)
+	lags := r.pinsetLags()
+	pins, err := r.readPins(cids)
+	defer clear(pins)
 	if err != nil {
 		return nil, err
 	}
-	pin, wanted, err := r.desired(key)
-	if err != nil || !known && !wanted {
+	entries, known := make([]store.Entry, len(cids)), make([]bool, len(cids))
+	err = r.store.Each(cids, func(i int, rec record.Record, found bool) error {
+		entries[i], known[i] = store.Entry{Cid: cids[i].KeyString(), Rec: rec}, found
+		return nil
+	})
+	if err != nil {
 		return nil, err
 	}
-	if r.ops[key] == nil && !(known && r.pinsetLags()) {
-		now := r.clock.tick()
-		next, _ := r.policy.Converge(rec, known, pin, wanted, now)
-		if !next.Claims.SameCompleted(rec.Claims) {
-			if next, err = r.convergeNow(key, pin, rec, now); err != nil {
-				return nil, err
-			}
+	page, now := entries[:0], r.clock.tick()
+	for i, e := range entries {
+		pin, wanted := r.normalize(pins[i], pins[i].Revision != 0)
+		if !known[i] && !wanted {
+			continue
 		}
-		rec = next
+		if r.ops[e.Cid] == nil && !(known[i] && lags) {
+			next, _ := r.policy.Converge(e.Rec, known[i], pin, wanted, now)
+			if !next.Claims.SameCompleted(e.Rec.Claims) {
+				if next, err = r.convergeNow(e.Cid, pin, e.Rec, now); err != nil {
+					return nil, err
+				}
+			}
+			e.Rec = next
+		}
+		r.addProgress(e.Cid, &e.Rec)
+		page = append(page, e)
 	}
-	r.addProgress(key, &rec)
-	return []store.Entry{{Cid: key, Rec: rec}}, nil
+	return page, nil
 }
 
 // convergeNow reconciles the record of an allocated pin and returns it as stored. r.mu must be held.
