@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -189,6 +190,6 @@ func (l *Leader) failing(subject string) []api.Condition {
 	if more := len(failing) - maxNamedInAlert; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return []api.Condition{{Name: api.AlertFollow, Subject: subject, Tenant: tenants, Since: since, Message: "following has failed for over an hour for " + names +
-		". The last complete versions stay pinned. 'cluster-ctl follow ls --all-namespaces' shows the errors"}}
+	return alerts.Raise(api.Condition{Name: api.AlertFollow, Subject: subject, Tenant: tenants, Since: since, Count: uint64(len(failing)),
+		Detail: "following has failed for over an hour for " + names + ". The last complete versions stay pinned"})
 }

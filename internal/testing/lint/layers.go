@@ -15,7 +15,7 @@ type layer struct {
 // common lists the packages that every layer may import.
 var common = []string{
 	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff",
-	"internal/util/caller", "internal/util/worker",
+	"internal/util/caller", "internal/util/worker", "internal/observe/alerts", "internal/version/oldtext",
 }
 
 // with returns base and more as a new list.
@@ -95,6 +95,7 @@ var layers = []layer{
 
 	{pkg: "internal/daemon/adopt", may: []string{"config", "node", "internal/content/denylist", "internal/parse"}, why: whyFeature},
 	{pkg: "internal/observe/alertlog", may: storage, why: whyFeature},
+	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},

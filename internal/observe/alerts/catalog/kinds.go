@@ -113,7 +113,7 @@ var kinds = []Kind{
 		Remedy:  "The peer is checking and repairing the pin; check its disk or drain it if this alert persists or recurs."},
 	{Name: "unusable", Summary: "PEER is allocated content that cannot be pinned",
 		Meaning: "A pin can never complete, for example because it cannot be decoded.",
-		Remedy:  "List them with 'cluster-ctl status --filter pin_error --all-namespaces'. Unpin them, or pin single blocks with mode direct."},
+		Remedy:  "Find each with 'cluster-ctl status --filter pin_error --all-namespaces' and unpin it, or pin single blocks with mode direct."},
 	{Name: "mount", Summary: "the FUSE mounts of PEER failed",
 		Meaning: "The FUSE mount failed.",
 		Remedy:  "Remove the cause; mounting is retried every minute."},
