@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // mfsMiddleware wraps the node's RPC handler so that the cluster pins the MFS tree after 'files
@@ -52,7 +52,7 @@ func (m mfsMiddleware) copy(w http.ResponseWriter, r *http.Request) {
 	rec := record(m.node, r, maxNodeResponse)
 	if rec.err() == nil {
 		// MFS belongs to the peer, whatever namespace the caller acts in.
-		if err := m.register(api.WithCaller(r.Context(), api.Caller{})); err != nil {
+		if err := m.register(caller.Self(r.Context())); err != nil {
 			maps.Copy(w.Header(), rec.header) // for CORS
 			w.Header().Del("Content-Length")
 			writeError(w, http.StatusInternalServerError, fmt.Sprintf("cp: the copy is in MFS, but the cluster has not pinned it yet: %v. "+

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
@@ -179,7 +180,7 @@ var routes = map[string]route{
 
 // ServeHTTP runs a command in the cluster, forwards it in normalized form to the node, or refuses it.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	r = withoutCredentials(r)
+	r = withoutCredentials(r.WithContext(caller.OrSelf(r.Context())))
 	if !strings.HasPrefix(r.URL.Path, kuborpc.Root+"/") {
 		p.serveWebUI(w, r)
 		return

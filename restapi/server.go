@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 
 	"github.com/gorilla/mux"
@@ -119,6 +120,7 @@ func (s *server) register(operations []operation) {
 
 // serve assigns a request ID, redirects paths with a trailing slash, and routes the request.
 func (s *server) serve(w http.ResponseWriter, r *http.Request) {
+	r = r.WithContext(caller.OrSelf(r.Context()))
 	began := time.Now()
 	rec := &recorder.Writer{ResponseWriter: w}
 	id := traceID(r)

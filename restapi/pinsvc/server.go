@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 
 	"github.com/gorilla/mux"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -85,7 +86,7 @@ func New(service Service, config Config) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Request-Id", rand.Text())
-		r.ServeHTTP(w, req)
+		r.ServeHTTP(w, req.WithContext(caller.OrSelf(req.Context())))
 	})
 }
 

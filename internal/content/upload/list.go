@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // listTimeout is how long a listing waits for the other peers.
@@ -25,6 +26,9 @@ func (s *Service) ListUploads(ctx context.Context, namespace string) ([]api.Uplo
 
 // SurveyUploads is like ListUploads, and also returns the peers whose uploads it omits.
 func (s *Service) SurveyUploads(ctx context.Context, namespace string) (uploads []api.Upload, silent []peer.ID, err error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return nil, nil, err
+	}
 	q := api.UploadQuery{Namespace: namespace}
 	uploads, silent = s.askOthers(ctx, q)
 	uploads = append(uploads, s.Local(q)...)

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // lostAfter is how long the peer of an upload may be down before clients are told to start again.
@@ -36,7 +37,7 @@ func (s *Service) relay(w http.ResponseWriter, r *http.Request, id string) error
 		sendAway(w)
 		return nil
 	}
-	request := api.UploadRequest{Caller: api.CallerOf(ctx), ID: id, Method: r.Method, Length: r.ContentLength, Header: http.Header{}}
+	request := api.UploadRequest{Caller: caller.Of(ctx), ID: id, Method: r.Method, Length: r.ContentLength, Header: http.Header{}}
 	for _, name := range relayedHeaders {
 		request.Header[name] = r.Header[name]
 	}
@@ -105,7 +106,7 @@ const unnamedIDLength = 26
 
 // search asks all other members for an upload.
 func (s *Service) search(ctx context.Context, id string) (peer.ID, error) {
-	found, silent := s.askOthers(ctx, api.UploadQuery{Namespace: api.CallerOf(ctx).In(), UploadID: id})
+	found, silent := s.askOthers(ctx, api.UploadQuery{Namespace: caller.Of(ctx).In(), UploadID: id})
 	if len(found) > 0 {
 		return found[0].Peer, nil
 	}

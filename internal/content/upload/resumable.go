@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // basePath precedes the ID in the path of a resumable upload.
@@ -24,6 +25,9 @@ var errStopping = api.Errorf(api.CodeUnavailable, "this peer is stopping; resume
 // the collection. If it returns an error, it has set only headers.
 func (s *Service) ServeResumable(w http.ResponseWriter, r *http.Request, id string) error {
 	w.Header().Set("Tus-Resumable", tusVersion)
+	if _, err := caller.Require(r.Context()); err != nil {
+		return err
+	}
 	if id != "" && s.store.find(id, s.ownerOf(r.Context())) == nil {
 		return s.relay(w, r, id)
 	}
@@ -86,7 +90,7 @@ func describe(h http.Header, r *http.Request, e *entry) {
 }
 
 // ownerOf identifies the caller's namespace.
-func (s *Service) ownerOf(ctx context.Context) owner { return s.ownerNamed(api.CallerOf(ctx).In()) }
+func (s *Service) ownerOf(ctx context.Context) owner { return s.ownerNamed(caller.Of(ctx).In()) }
 
 func (s *Service) ownerNamed(name string) owner {
 	if name == api.DefaultNamespace {

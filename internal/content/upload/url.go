@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // maxQueryBytes limits the stored options of an upload.
@@ -21,11 +22,15 @@ var errNoURL = api.Errorf(api.CodeForbidden, "this upload URL was already used, 
 // CreateURL issues a single-use URL through which its bearer can add content to the caller's
 // namespace. It expires after expiry, or with the caller's token if that is sooner.
 func (s *Service) CreateURL(ctx context.Context, grant api.UploadGrant, expiry time.Duration) (api.UploadURL, error) {
-	caller, now := api.CallerOf(ctx), s.deps.Wall().UTC()
-	grant.Parent = caller.Token
+	by, err := caller.Require(ctx)
+	if err != nil {
+		return api.UploadURL{}, err
+	}
+	now := s.deps.Wall().UTC()
+	grant.Parent = by.Token
 	id, secret, hash := auth.NewToken()
-	token := api.StoredToken{Hash: hash, Upload: &grant, Token: api.Token{ID: id, Namespace: caller.In(),
-		Scopes: api.NewScopes(api.ScopeAdd), Created: now, Creator: caller.Principal(), ExpiresAt: now.Add(expiry)}}
+	token := api.StoredToken{Hash: hash, Upload: &grant, Token: api.Token{ID: id, Namespace: by.In(),
+		Scopes: api.NewScopes(api.ScopeAdd), Created: now, Creator: by.Principal(), ExpiresAt: now.Add(expiry)}}
 	if grant.Parent != "" {
 		parent, _, err := s.deps.Pinset.APIToken(grant.Parent)
 		if err != nil {
@@ -36,7 +41,7 @@ func (s *Service) CreateURL(ctx context.Context, grant api.UploadGrant, expiry t
 		}
 	}
 	// Refuse now, while they can be corrected, options that the URL's user would not be allowed.
-	if err := s.checkOptions(api.WithCaller(ctx, holderOf(token, caller)), grant.Query, 0); err != nil {
+	if err := s.checkOptions(api.WithCaller(ctx, holderOf(token, by)), grant.Query, 0); err != nil {
 		return api.UploadURL{}, err
 	}
 	if err := s.deps.Cluster.PutAPIToken(ctx, token); err != nil {
@@ -71,9 +76,9 @@ func (s *Service) AddByURL(r *http.Request, secret, filename string) (api.AddedO
 	if err != nil {
 		return api.AddedOutput{}, err
 	}
-	caller := holderOf(token, api.CallerOf(r.Context()))
-	route.ReportCaller(r.Context(), caller)
-	ctx := api.WithCaller(r.Context(), caller)
+	by := holderOf(token, caller.Of(r.Context()))
+	route.ReportCaller(r.Context(), by)
+	ctx := api.WithCaller(r.Context(), by)
 	params, err := s.deps.Parse(token.Upload.Query)
 	if err != nil {
 		return api.AddedOutput{}, err

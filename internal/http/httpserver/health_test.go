@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Health routes work during startup and outside the cluster, while other routes return errors.
@@ -23,7 +24,7 @@ func TestHealthWhileUnavailable(t *testing.T) {
 	expect := func(when, path string, status int, word string) {
 		t.Helper()
 		w := httptest.NewRecorder()
-		f.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		f.ServeHTTP(w, httptest.NewRequestWithContext(caller.Self(t.Context()), http.MethodGet, path, nil))
 		if w.Code != status || !strings.Contains(w.Body.String(), word) {
 			t.Errorf("%s: %s: %d %s", when, path, w.Code, w.Body)
 		}

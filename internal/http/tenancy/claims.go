@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // ClaimsEnabled reports whether the cluster has been upgraded far enough to store claims, the pin
@@ -34,7 +35,7 @@ func (s *Service) ClaimsOn(ctx context.Context, c api.Cid) ([]api.Claim, error) 
 
 // ClaimStatus returns a pin request of the caller's namespace in the form of a pin, with its status.
 func (s *Service) ClaimStatus(ctx context.Context, claim api.Claim) (api.FoundPin, error) {
-	if claim.Namespace != api.CallerOf(ctx).In() {
+	if claim.Namespace != caller.Of(ctx).In() {
 		return api.FoundPin{}, errOtherNamespace(ctx)
 	}
 	return s.cluster.ClaimStatus(ctx, claim)

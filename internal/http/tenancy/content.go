@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // PermitRead returns how much of the DAG at root the caller may download: for an administrator all
@@ -16,7 +17,7 @@ func (s *Service) PermitRead(ctx context.Context, root api.Cid) (api.PinMode, er
 	pin, err := s.Allocation(ctx, root)
 	if api.CodeOf(err) == api.CodeNotFound {
 		return "", api.Errorf(api.CodeNotFound, "the namespace %s does not pin %s; pin it, or use a path that begins with a pinned CID",
-			api.CallerOf(ctx).In(), root)
+			caller.Of(ctx).In(), root)
 	}
 	return pin.Mode, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/eventfeed"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Events serves the events that the caller in each context may see.
@@ -23,7 +24,7 @@ func NewEvents(service *Service, feed *eventfeed.Feed) Events { return Events{se
 func (e Events) StreamEvents(ctx context.Context, q api.EventQuery) iter.Seq2[[]byte, error] {
 	s := e.service
 	var err error
-	if q.Types, err = permittedTypes(api.CallerOf(ctx), q.Types); err != nil {
+	if q.Types, err = permittedTypes(caller.Of(ctx), q.Types); err != nil {
 		return failed[[]byte](err)
 	}
 	if q.Namespace, err = s.readScope(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Explain reports which peers hold one of the caller's pins and, where the caller may know it, why
@@ -25,7 +26,7 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 		return api.Explanation{}, err
 	}
 	full, err := s.cluster.Explain(ctx, c)
-	own := api.CallerOf(ctx).In()
+	own := caller.Of(ctx).In()
 	if own == api.AllNamespaces {
 		own = view.Namespace
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 func requireAdmin(ctx context.Context) error {
@@ -19,7 +20,7 @@ func requireAdmin(ctx context.Context) error {
 // errOtherNamespace refuses access outside the caller's namespace. It does not reveal whether the
 // other namespace exists.
 func errOtherNamespace(ctx context.Context) error {
-	return api.Errorf(api.CodeForbidden, "this token is valid only in the namespace %q", api.CallerOf(ctx).In())
+	return api.Errorf(api.CodeForbidden, "this token is valid only in the namespace %q", caller.Of(ctx).In())
 }
 
 // CreateNamespace creates a namespace.
@@ -48,7 +49,7 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 
 // Namespace returns the named namespace. Only an administrator may name another than their own.
 func (s *Service) Namespace(ctx context.Context, name string) (api.Namespace, error) {
-	if !isAdmin(ctx) && name != api.CallerOf(ctx).In() {
+	if !isAdmin(ctx) && name != caller.Of(ctx).In() {
 		return api.Namespace{}, errOtherNamespace(ctx)
 	}
 	if err := s.catchUp(ctx); err != nil {
@@ -60,7 +61,7 @@ func (s *Service) Namespace(ctx context.Context, name string) (api.Namespace, er
 // Namespaces returns the namespaces that the caller may see, sorted by name.
 func (s *Service) Namespaces(ctx context.Context) ([]api.Namespace, error) {
 	if !isAdmin(ctx) {
-		own, err := s.Namespace(ctx, api.CallerOf(ctx).In())
+		own, err := s.Namespace(ctx, caller.Of(ctx).In())
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +104,7 @@ func (s *Service) Audit(ctx context.Context, query api.AuditQuery) iter.Seq2[api
 	if isAdmin(ctx) {
 		return s.pinset.Audit(ctx, query)
 	}
-	own, err := s.Namespace(ctx, cmp.Or(query.Namespace, api.CallerOf(ctx).In()))
+	own, err := s.Namespace(ctx, cmp.Or(query.Namespace, caller.Of(ctx).In()))
 	if err != nil {
 		return failed[api.AuditRecord](err)
 	}

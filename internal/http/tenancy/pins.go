@@ -5,11 +5,12 @@ import (
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Pin pins a CID in the caller's namespace. As for every write, the cluster takes that from ctx.
 func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, error) {
-	result, err := s.cluster.Pin(ctx, req)
+	result, err := identified(ctx, s.cluster.Pin, req)
 	if api.CodeOf(err) == api.CodeOverQuota {
 		s.overQuota()
 	}
@@ -18,12 +19,12 @@ func (s *Service) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, e
 
 // Allocate returns the peers that a pin with these options would be allocated to. No route exposes it.
 func (s *Service) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
-	return s.cluster.Allocate(ctx, options)
+	return identified(ctx, s.cluster.Allocate, options)
 }
 
 // Unpin unpins a CID in the caller's namespace. The content stays if another namespace pins it.
 func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, error) {
-	result, err := s.cluster.Unpin(ctx, req)
+	result, err := identified(ctx, s.cluster.Unpin, req)
 	if err == nil && result.Pin.Claimed && result.Warning == "" {
 		if others := s.pinnedElsewhere(ctx, req.Cid); others != "" {
 			result.Warning = req.Cid.String() + " stays in the cluster, because " + others
@@ -35,6 +36,14 @@ func (s *Service) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResul
 // Bulk executes a stream of pin and unpin requests in the caller's namespace, and yields their results.
 func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.Seq[api.BulkResult] {
 	return func(yield func(api.BulkResult) bool) {
+		if _, err := caller.Require(ctx); err != nil {
+			for line := range lines {
+				if !yield(api.BulkResult{Line: line.Line, Cid: line.Cid, Err: api.AsError(err)}) {
+					break
+				}
+			}
+			return
+		}
 		for result := range s.cluster.Bulk(ctx, lines) {
 			if result.Err != nil && result.Err.Code == api.CodeOverQuota {
 				s.overQuota()
@@ -49,7 +58,7 @@ func (s *Service) Bulk(ctx context.Context, lines iter.Seq[api.BulkLine]) iter.S
 
 // ConfirmUnpins allows a mass unpin that was refused as a possible accident. token comes from that refusal.
 func (s *Service) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
-	return s.cluster.ConfirmUnpins(ctx, token)
+	return identified(ctx, s.cluster.ConfirmUnpins, token)
 }
 
 // PreviewUnpins yields what each line would unpin in the caller's namespace.
@@ -104,7 +113,7 @@ func (s *Service) Changes(ctx context.Context, since uint64, follow bool) iter.S
 		return failed[api.PinChange](err)
 	}
 	changes := s.cluster.ChangesIn(ctx, namespace, since, follow)
-	if !follow || api.CallerOf(ctx).Token == "" {
+	if !follow || caller.Of(ctx).Token == "" {
 		return changes
 	}
 	// A client can follow the changes for days; end the stream once its token is no longer valid.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -22,7 +23,8 @@ type Deps struct {
 }
 
 // Service implements the service interfaces of the REST API, the proxy and the Pinning Service API
-// for the caller in each context (api.CallerOf). The routes check the caller's scopes.
+// for the caller in each context, and refuses a context without one. The routes check the
+// caller's scopes.
 //
 // It does not embed the cluster, so that a method added there is not exposed until it is scoped here.
 type Service struct {
@@ -38,18 +40,30 @@ func New(deps Deps) *Service {
 	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, updates: deps.Updates, overQuota: deps.OverQuota, wall: deps.Wall}
 }
 
-func isAdmin(ctx context.Context) bool { return api.CallerOf(ctx).May(api.ScopeAdmin) }
+func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }
+
+// identified calls a method of the cluster if ctx has a caller. The cluster is also a library, and as
+// such takes a missing caller for the peer itself.
+func identified[In, Out any](ctx context.Context, method func(context.Context, In) (Out, error), in In) (out Out, err error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return out, err
+	}
+	return method(ctx, in)
+}
 
 // readScope returns the namespace that the caller reads, which may be api.AllNamespaces.
 func (s *Service) readScope(ctx context.Context) (string, error) {
-	name := api.CallerOf(ctx).In()
+	by, err := caller.Require(ctx)
+	name := by.In()
 	switch {
+	case err != nil:
+		return "", err
 	case name == api.DefaultNamespace, name == api.AllNamespaces && isAdmin(ctx):
 		return name, nil
 	case name == api.AllNamespaces:
 		return "", api.Errorf(api.CodeForbidden, "reading all namespaces needs the scope admin")
 	}
-	_, err := s.existing(ctx, name)
+	_, err = s.existing(ctx, name)
 	return name, err
 }
 
@@ -84,9 +98,9 @@ func (s *Service) supported() error {
 		"upgrade every peer and unset cluster.hold_version", api.NamespacesSince, s.pinset.Version())
 }
 
-// catchUp waits until the pinset has the writes that were made through this peer.
+// catchUp precedes a caller's reads. It waits until the pinset has the writes that were made through this peer.
 func (s *Service) catchUp(ctx context.Context) error {
-	_, err := s.cluster.ReadAt(ctx, api.ReadPoint{})
+	_, err := identified(ctx, s.cluster.ReadAt, api.ReadPoint{})
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // The functions in this file tell administrators, and nobody else, which namespaces share a CID.
@@ -53,7 +54,7 @@ const maxNamed = 5
 
 // pinnedElsewhere says which namespaces besides the caller's pin c. It returns "" if none is known.
 func (s *Service) pinnedElsewhere(ctx context.Context, c api.Cid) string {
-	names, err := s.otherNamespaces(ctx, api.CallerOf(ctx).In(), c)
+	names, err := s.otherNamespaces(ctx, caller.Of(ctx).In(), c)
 	if err != nil || len(names) == 0 {
 		return ""
 	}
@@ -67,7 +68,7 @@ func (s *Service) pinnedElsewhere(ctx context.Context, c api.Cid) string {
 func (s *Service) explainAbsence(ctx context.Context, c api.Cid, err *api.Error) *api.Error {
 	if err != nil && err.Code == api.CodeNotFound && c.Defined() {
 		if others := s.pinnedElsewhere(ctx, c); others != "" {
-			return api.Errorf(err.Code, "%s (in the namespace %s; %s)", err.Message, api.CallerOf(ctx).In(), others)
+			return api.Errorf(err.Code, "%s (in the namespace %s; %s)", err.Message, caller.Of(ctx).In(), others)
 		}
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // maxTokenName is the maximum length of a token's name in bytes.
@@ -22,9 +23,9 @@ func (s *Service) CreateToken(ctx context.Context, wanted api.Token) (api.Token,
 	if err := requireAdmin(ctx); err != nil {
 		return api.Token{}, err
 	}
-	caller := api.CallerOf(ctx)
-	token := api.Token{Name: wanted.Name, Namespace: cmp.Or(wanted.Namespace, caller.In()), Scopes: wanted.Scopes,
-		Created: s.wall().UTC().Truncate(time.Second), Creator: caller.Principal(),
+	by := caller.Of(ctx)
+	token := api.Token{Name: wanted.Name, Namespace: cmp.Or(wanted.Namespace, by.In()), Scopes: wanted.Scopes,
+		Created: s.wall().UTC().Truncate(time.Second), Creator: by.Principal(),
 		ExpiresAt: wanted.ExpiresAt.UTC().Truncate(time.Second)} // tokens are stored with a precision of seconds
 	if err := validateToken(token, s.wall()); err != nil {
 		return api.Token{}, err
@@ -63,7 +64,7 @@ func validateToken(token api.Token, now time.Time) error {
 // checkLifetime refuses a token that would outlive the caller's. Its scopes need no such check,
 // because the caller has admin, which includes all others.
 func (s *Service) checkLifetime(ctx context.Context, token api.Token) error {
-	if api.CallerOf(ctx).Token == "" {
+	if caller.Of(ctx).Token == "" {
 		return nil
 	}
 	own, err := s.callerToken(ctx)
@@ -76,7 +77,7 @@ func (s *Service) checkLifetime(ctx context.Context, token api.Token) error {
 
 // callerToken returns the caller's token if it is still valid.
 func (s *Service) callerToken(ctx context.Context) (api.Token, error) {
-	stored, exists, err := s.pinset.APIToken(api.CallerOf(ctx).Token)
+	stored, exists, err := s.pinset.APIToken(caller.Of(ctx).Token)
 	if err == nil && (!exists || !stored.ExpiresAt.IsZero() && !s.wall().Before(stored.ExpiresAt)) {
 		err = api.Errorf(api.CodeUnauthorized, "the token has expired or was revoked; use another")
 	}
@@ -86,7 +87,10 @@ func (s *Service) callerToken(ctx context.Context) (api.Token, error) {
 // Tokens yields the API tokens of a namespace, or of all if it is "" or api.AllNamespaces. It omits
 // the single-use tokens behind upload URLs.
 func (s *Service) Tokens(ctx context.Context, namespace string) iter.Seq2[api.Token, error] {
-	err := cmp.Or(requireAdmin(ctx), s.catchUp(ctx), s.supported())
+	if err := requireAdmin(ctx); err != nil {
+		return failed[api.Token](err)
+	}
+	err := cmp.Or(s.catchUp(ctx), s.supported())
 	if namespace == api.AllNamespaces {
 		namespace = ""
 	}

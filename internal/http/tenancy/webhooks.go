@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/webhook"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Webhooks implements restapi.Webhooks for the caller in each context.
@@ -34,18 +35,22 @@ func missingScope(caller api.Caller, w api.Webhook) api.Scope {
 // CreateWebhook stores a webhook with the URL, name and events of wanted in the caller's namespace, and
 // returns it with its secret.
 func (w Webhooks) CreateWebhook(ctx context.Context, wanted api.Webhook) (api.Webhook, error) {
-	s, caller := w.service, api.CallerOf(ctx)
-	created := api.Webhook{Name: wanted.Name, Namespace: caller.In(), URL: wanted.URL, Types: wanted.Types, AllNamespaces: wanted.AllNamespaces,
-		Created: s.wall().UTC().Truncate(time.Second), Creator: caller.Principal(), Status: api.WebhookStatus{State: api.WebhookActive}}
+	s := w.service
+	by, err := caller.Require(ctx)
+	if err != nil {
+		return api.Webhook{}, err
+	}
+	created := api.Webhook{Name: wanted.Name, Namespace: by.In(), URL: wanted.URL, Types: wanted.Types, AllNamespaces: wanted.AllNamespaces,
+		Created: s.wall().UTC().Truncate(time.Second), Creator: by.Principal(), Status: api.WebhookStatus{State: api.WebhookActive}}
 	if len(created.Types) == 0 {
 		created.Types = api.WebhookEventTypes()
 	}
 	if err := created.ValidateNew(); err != nil {
 		return api.Webhook{}, err
 	}
-	if scope := missingScope(caller, created); scope != "" {
+	if scope := missingScope(by, created); scope != "" {
 		return api.Webhook{}, api.Errorf(api.CodeForbidden, "forbidden: a webhook for these events also needs the scope %s, and token %s has %s",
-			scope, caller.Token, caller.Scopes)
+			scope, by.Token, by.Scopes)
 	}
 	if err := w.sender.CheckURL(created.URL); err != nil {
 		return api.Webhook{}, err
@@ -65,13 +70,13 @@ func (w Webhooks) CreateWebhook(ctx context.Context, wanted api.Webhook) (api.We
 
 // visible yields the webhooks of a namespace that the caller may see.
 func (w Webhooks) visible(ctx context.Context, namespace string) iter.Seq2[api.StoredWebhook, error] {
-	caller := api.CallerOf(ctx)
-	if !caller.May(api.ScopeAdmin) {
-		namespace = caller.In()
+	by := caller.Of(ctx)
+	if !by.May(api.ScopeAdmin) {
+		namespace = by.In()
 	}
 	return func(yield func(api.StoredWebhook, error) bool) {
 		for stored, err := range w.service.pinset.Webhooks(namespace) {
-			if (err != nil || missingScope(caller, stored.Webhook) == "") && !yield(stored, err) {
+			if (err != nil || missingScope(by, stored.Webhook) == "") && !yield(stored, err) {
 				return
 			}
 		}

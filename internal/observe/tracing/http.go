@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // maxRequestedTraces is how many traces per second clients may request beyond the sample ratio.
@@ -41,8 +42,8 @@ func (t *Tracer) startRequest(r *http.Request) *recording {
 	if isProbe(r.URL.Path) || span.FromContext(r.Context()) != nil {
 		return nil
 	}
-	caller, parent := api.CallerOf(r.Context()), parseTraceParent(r.Header.Get(headerTraceParent))
-	trusted := !auth.IsUnauthenticated(caller)
+	by, parent := caller.Of(r.Context()), parseTraceParent(r.Header.Get(headerTraceParent))
+	trusted := !auth.IsUnauthenticated(by)
 	sampled := rand.Float64() < t.cfg.SampleRatio
 	if trusted && parent.IsValid() {
 		sampled = parent.IsSampled() && (sampled || t.requested.Allow())
@@ -51,7 +52,7 @@ func (t *Tracer) startRequest(r *http.Request) *recording {
 	case !sampled:
 		return nil
 	case trusted:
-		return t.start(parent, "", server, trace.WithAttributes(attribute.String("holdfast.namespace", caller.In())))
+		return t.start(parent, "", server, trace.WithAttributes(attribute.String("holdfast.namespace", by.In())))
 	default: // an unknown client must not add spans to someone else's trace
 		return t.start(trace.SpanContext{}, "", server, trace.WithLinks(trace.Link{SpanContext: parent}))
 	}

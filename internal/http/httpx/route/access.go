@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // Special values of Route.Scope, which no API token can have.
@@ -64,17 +65,17 @@ func Admit(r *http.Request, scope api.Scope, reach Reach) (*http.Request, *api.E
 	if _, isWebhook := r.Header["Webhook-Signature"]; isWebhook {
 		return r, api.Errorf(api.CodeForbidden, "forbidden: the cluster's APIs do not accept webhook deliveries; use the URL of your own server")
 	}
-	caller := api.CallerOf(r.Context())
-	if err := Permit(caller, scope); err != nil || scope == Public {
+	by := caller.Of(r.Context())
+	if err := Permit(by, scope); err != nil || scope == Public {
 		return r, err
 	}
 	name, err := namedNamespace(r)
 	switch {
-	case err != nil || name == "" || name == caller.In():
+	case err != nil || name == "" || name == by.In():
 		return r, err
-	case !caller.May(api.ScopeAdmin):
+	case !by.May(api.ScopeAdmin):
 		return r, api.Errorf(api.CodeForbidden, "forbidden: token %s can act only in its own namespace, %s; omit the namespace parameter",
-			caller.Token, caller.In())
+			by.Token, by.In())
 	case reach == NoNamespace:
 		return r, nil
 	case name == api.AllNamespaces && reach != AnyNamespace:
@@ -84,9 +85,9 @@ func Admit(r *http.Request, scope api.Scope, reach Reach) (*http.Request, *api.E
 			return r, api.AsError(err)
 		}
 	}
-	caller.Namespace = name
-	ReportCaller(r.Context(), caller)
-	return r.WithContext(api.WithCaller(r.Context(), caller)), nil
+	by.Namespace = name
+	ReportCaller(r.Context(), by)
+	return r.WithContext(api.WithCaller(r.Context(), by)), nil
 }
 
 // namedNamespace returns the namespace parameter of r, or "". It is strict, because a request that
