@@ -16,7 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 func TestOtherCollector(t *testing.T) {
@@ -94,7 +94,7 @@ func TestOneCollectsAtATime(t *testing.T) {
 		var all sync.WaitGroup
 		for id := range 10 {
 			s, c := newFakeMonitor(b, id)
-			go backoff.Every(ctx, 2*time.Second, func() { _ = s.Report(ctx) })
+			go worker.Every(ctx, 2*time.Second, func(ctx context.Context) error { _ = s.Report(ctx); return nil })
 			chance := rand.New(rand.NewPCG(11, uint64(id)))
 			all.Go(func() {
 				end := c.Turn(t.Context(), false)

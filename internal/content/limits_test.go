@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -38,7 +39,7 @@ func TestFrozenPeers(t *testing.T) {
 		}
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			if _, err := content.New(w.deps).Stat(t.Context(), path); api.CodeOf(err) != want || time.Since(began) > 20*time.Second {
+			if _, err := content.New(w.deps).Stat(caller.Self(t.Context()), path); api.CodeOf(err) != want || time.Since(began) > 20*time.Second {
 				t.Errorf("after %s: %v, want code %q", time.Since(began), err, want)
 			}
 		})
@@ -66,7 +67,7 @@ func TestLocalNodeFails(t *testing.T) {
 		{api.Errorf(api.CodeInternal, "blocked by the node's denylist"), present, api.CodeInternal},
 	} {
 		w.deps.Node = brokenNode{w, test.local}
-		if _, err := content.New(w.deps).Stat(t.Context(), test.path); api.CodeOf(err) != test.want {
+		if _, err := content.New(w.deps).Stat(caller.Self(t.Context()), test.path); api.CodeOf(err) != test.want {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}
@@ -108,7 +109,7 @@ func TestEndlessShardsAreRefused(t *testing.T) {
 		w.must(err)
 		node = w.linking(merkledag.NodeWithData(data), named{"00", node})
 	}
-	if _, err := collect(content.New(w.deps).List(t.Context(), api.Path(pathOf(node)), api.Page{})); api.CodeOf(err) != api.CodeInvalid {
+	if _, err := collect(content.New(w.deps).List(caller.Self(t.Context()), api.Path(pathOf(node)), api.Page{})); api.CodeOf(err) != api.CodeInvalid {
 		t.Error(err)
 	}
 }
@@ -125,13 +126,13 @@ func FuzzUnixFS(f *testing.F) {
 		child := w.linking(merkledag.NodeWithData(data), named{second, w.file([]byte("ab"))})
 		path := api.Path(pathOf(w.linking(merkledag.NodeWithData(data), named{first, child}, named{second, child})))
 		reader := content.New(w.deps)
-		_, listErr := collect(reader.List(t.Context(), path, api.Page{}))
-		_, statErr := reader.Stat(t.Context(), path+"/a/a")
-		for _, err := range []error{listErr, statErr, reader.WriteArchive(t.Context(), path, api.ArchiveTar, io.Discard)} {
+		_, listErr := collect(reader.List(caller.Self(t.Context()), path, api.Page{}))
+		_, statErr := reader.Stat(caller.Self(t.Context()), path+"/a/a")
+		for _, err := range []error{listErr, statErr, reader.WriteArchive(caller.Self(t.Context()), path, api.ArchiveTar, io.Discard)} {
 			if api.CodeOf(err) == api.CodeInternal {
 				t.Error(err)
 			}
 		}
-		w.must(reader.WriteArchive(t.Context(), path, api.ArchiveCAR, io.Discard))
+		w.must(reader.WriteArchive(caller.Self(t.Context()), path, api.ArchiveCAR, io.Discard))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -112,7 +113,11 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	if len(path) > maxPathBytes {
 		return nil, api.Errorf(api.CodeInvalid, "the path has %d bytes; the limit is %d", len(path), maxPathBytes)
 	}
-	leave, err := r.admit(api.CallerOf(ctx))
+	by, err := caller.Require(ctx)
+	if err != nil {
+		return nil, err
+	}
+	leave, err := r.admit(by)
 	if err != nil {
 		return nil, err
 	}

@@ -7,11 +7,12 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // isOperator reports whether the caller is an administrator who names no particular namespace.
 func isOperator(ctx context.Context) bool {
-	in := api.CallerOf(ctx).In()
+	in := caller.Of(ctx).In()
 	return isAdmin(ctx) && (in == api.DefaultNamespace || in == api.AllNamespaces)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 func TestAlertOfFormerLeader(t *testing.T) {
@@ -15,7 +16,7 @@ func TestAlertOfFormerLeader(t *testing.T) {
 	}, func(t *testing.T, w *world, s *Service) {
 		expect := func(status api.HealthStatus, problems int) {
 			t.Helper()
-			got, err := s.CheckHealth(t.Context())
+			got, err := s.CheckHealth(caller.Self(t.Context()))
 			if err != nil || got.Status != status || len(got.Problems) != problems || problems > 0 && got.Problems[0].Name != api.AlertStuck {
 				t.Errorf("want %s: %+v, %v", status, got, err)
 			}

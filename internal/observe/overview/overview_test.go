@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -159,11 +160,11 @@ func TestVerdicts(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			run(t, test.change, func(t *testing.T, _ *world, s *Service) {
 				began := time.Now()
-				overview, err := s.Overview(t.Context(), "")
+				overview, err := s.Overview(caller.Self(t.Context()), "")
 				if took := time.Since(began); err != nil || overview.Health.Status != test.overview || took >= 100*time.Millisecond {
 					t.Errorf("overview after %s: %+v, %v", took, overview.Health, err)
 				}
-				verdict, err := s.CheckHealth(t.Context())
+				verdict, err := s.CheckHealth(caller.Self(t.Context()))
 				if took := time.Since(began); err != nil || verdict.Status != test.checked || !strings.Contains(verdict.Summary, test.summary) || took > 3*time.Second {
 					t.Errorf("check after %s: %+v, %v", took, verdict, err)
 				}
@@ -185,7 +186,7 @@ func TestFigures(t *testing.T) {
 		old.Workload, old.PinsKnown, old.PinQueue, old.Held.Other.Pins = nil, new(uint64(11)), 3, 6 // so 2 have failed
 		w.down(2)
 	}, func(t *testing.T, _ *world, s *Service) {
-		got, err := s.Overview(t.Context(), api.HistoryNone)
+		got, err := s.Overview(caller.Self(t.Context()), api.HistoryNone)
 		if want := (api.ReplicaCounts{Allocated: 37, Pinned: 11, Pinning: 2, Queued: 6, Failed: 3, Unavailable: 15}); err != nil || got.Replicas != want || got.Pins != 16 {
 			t.Errorf("%d pins, %+v, %v", got.Pins, got.Replicas, err)
 		}
@@ -224,12 +225,12 @@ func TestActivities(t *testing.T) {
 			t.Errorf("the leader was asked %d times", w.repairCalls)
 		}
 		w.leader = "a"
-		if got, err := s.Overview(t.Context(), ""); err != nil || got.Repair != nil {
+		if got, err := s.Overview(caller.Self(t.Context()), ""); err != nil || got.Repair != nil {
 			t.Errorf("progress of the former leader: %+v, %v", got.Repair, err)
 		}
 		w.leader, w.frozen = "b", "b"
 		time.Sleep(repairMaxAge)
-		if got, err := s.Overview(t.Context(), ""); err != nil || got.Repair != nil {
+		if got, err := s.Overview(caller.Self(t.Context()), ""); err != nil || got.Repair != nil {
 			t.Errorf("stale progress: %+v, %v", got.Repair, err)
 		}
 	})
@@ -300,7 +301,7 @@ func TestTenantProblemsAreApart(t *testing.T) {
 	}, func(t *testing.T, w *world, s *Service) {
 		check := func(want api.HealthStatus) {
 			t.Helper()
-			if got, err := s.CheckHealth(t.Context()); err != nil || got.Status != want || len(got.TenantProblems) != 3 {
+			if got, err := s.CheckHealth(caller.Self(t.Context())); err != nil || got.Status != want || len(got.TenantProblems) != 3 {
 				t.Errorf("want %s: %+v, %v", want, got, err)
 			}
 			synctest.Wait()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -89,6 +90,9 @@ const (
 
 // Overview returns the current summary of the cluster. It works without a leader.
 func (s *Service) Overview(ctx context.Context, span api.HistoryRange) (api.Overview, error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return api.Overview{}, err
+	}
 	samples, err := s.sharedHistory(ctx, span)
 	if err != nil {
 		return api.Overview{}, err
@@ -107,6 +111,9 @@ func (s *Service) Overview(ctx context.Context, span api.HistoryRange) (api.Over
 // CheckHealth returns the verdict on the cluster. Reports are seconds old, so it also calls every
 // peer, and has the leader confirm its quorum.
 func (s *Service) CheckHealth(ctx context.Context) (api.Verdict, error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return api.Verdict{}, err
+	}
 	wait, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	var (
@@ -143,7 +150,7 @@ func (s *Service) repairProgress(ctx context.Context) *api.Repair {
 		return nil
 	}
 	repair := s.repair.get(ctx)
-	if repair != nil && !api.CallerOf(ctx).May(api.ScopeAdmin) {
+	if repair != nil && !caller.Of(ctx).May(api.ScopeAdmin) {
 		for i := range repair.Sources {
 			repair.Sources[i].Blocked = nil // these can name the pins of any namespace
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -101,7 +102,9 @@ func (g *Guard) Run(ctx context.Context) error {
 		if !active && (!due || began.Before(nextIdlePoll)) {
 			continue
 		}
-		if _, err := g.refresh(ctx, lagging); err != nil {
+		_, err := g.refresh(ctx, lagging)
+		worker.Report(ctx, err)
+		if err != nil {
 			g.deps.Logger.Debug("cannot poll pending pins", "err", err)
 		}
 		took := time.Since(began)

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 const (
@@ -36,7 +37,7 @@ type Allocator interface {
 func Spares(ctx context.Context, allocator Allocator, options api.PinOptions,
 	working, failed []peer.ID) (spares, stillUp []peer.ID, err error) {
 	// The queries ask for more peers than the pin gets, which the quota of the caller's namespace may forbid.
-	ctx = api.WithCaller(ctx, api.Caller{})
+	ctx = caller.Self(ctx)
 	missing := Wanted(options) - len(working)
 	everywhere := options.ReplicationFactorMin == api.Everywhere
 	offered := 0
