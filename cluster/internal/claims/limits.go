@@ -60,31 +60,6 @@ func Completed(claim api.Claim, bytes uint64) api.Claim {
 	return claim
 }
 
-// CompleteSize returns the size of a pin according to the peers that have all of it, and whether there is one.
-func CompleteSize(info api.GlobalPinInfo) (bytes uint64, complete bool) {
-	for _, short := range info.PeerMap {
-		if short.Trusted() == api.StatusPinned {
-			bytes, complete = max(bytes, short.Bytes), true
-		}
-	}
-	return bytes, complete
-}
-
-// SizeOf returns the size of a claim at its own depth, given the status of its pin, and whether a peer
-// has completed and measured it.
-func SizeOf(claim api.Claim, pin api.Pin, info api.GlobalPinInfo) (bytes uint64, known bool) {
-	mode := claim.Options.Mode
-	for _, short := range info.PeerMap {
-		if !mode.Covers(pin.Mode) {
-			short = short.AtDepth(mode)
-		}
-		if have, shallow := short.ShallowCopyOf(mode); short.Trusted() == api.StatusPinned && (!shallow || have.Measured && have.Mode == mode) {
-			bytes, known = max(bytes, short.Bytes), true
-		}
-	}
-	return bytes, known
-}
-
 // CapReplication lowers the replication factors of options to the quota's maximum.
 func CapReplication(options *api.PinOptions, quota api.Quota) {
 	for _, factor := range []*int{&options.ReplicationFactorMin, &options.ReplicationFactorMax} {

@@ -21,8 +21,6 @@ const (
 // StateOf classifies a report.
 func StateOf(report api.PinInfoShort) State {
 	switch report.Status {
-	case api.StatusUndefined:
-		return Absent
 	case api.StatusRemote:
 		return Remote
 	case api.StatusPinned:
@@ -46,10 +44,17 @@ func StateOf(report api.PinInfoShort) State {
 type Holder struct {
 	Peer string // its ID as text
 	api.PinInfoShort
+
+	absent bool
 }
 
 // State classifies the report.
-func (h Holder) State() State { return StateOf(h.PinInfoShort) }
+func (h Holder) State() State {
+	if h.absent {
+		return Absent
+	}
+	return StateOf(h.PinInfoShort)
+}
 
 // Complete reports whether the peer has a copy that can be relied on.
 func (h Holder) Complete() bool { return h.State() == Complete }

@@ -28,8 +28,6 @@ func In(info api.GlobalPinInfo) Reports {
 	r := Reports{info: info}
 	for _, report := range info.PeerMap {
 		switch StateOf(report) {
-		case Absent:
-			continue
 		case Remote:
 			r.Remote++
 			continue
@@ -68,7 +66,8 @@ func (r Reports) Possible() int { return r.Complete + r.Unproven + r.Unreachable
 // Holder returns the report of one peer. Its state is Absent if there is none.
 func (r Reports) Holder(id peer.ID) Holder {
 	name := id.String()
-	return Holder{name, r.info.PeerMap[name]}
+	report, listed := r.info.PeerMap[name]
+	return Holder{Peer: name, PinInfoShort: report, absent: !listed}
 }
 
 // ForPlacement returns one peer's status for choosing the holders to keep. An unproven copy ranks with an
@@ -91,7 +90,7 @@ func (r Reports) Holders() []Holder {
 // each yields the holders in no particular order.
 func (r Reports) each(yield func(Holder) bool) {
 	for name, report := range r.info.PeerMap {
-		if state := StateOf(report); state != Absent && state != Remote && !yield(Holder{name, report}) {
+		if StateOf(report) != Remote && !yield(Holder{Peer: name, PinInfoShort: report}) {
 			return
 		}
 	}
