@@ -17,16 +17,6 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Every calls do immediately and then interval after each return, until ctx is cancelled.
-func Every(ctx context.Context, interval time.Duration, do func()) {
-	for {
-		do()
-		if !Sleep(ctx, interval) {
-			return
-		}
-	}
-}
-
 // Exponential is a capped exponential backoff. The caller owns the retry loop. It is not safe for
 // concurrent use.
 type Exponential struct {

@@ -25,18 +25,6 @@ func TestSleep(t *testing.T) {
 	})
 }
 
-func TestEvery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
-		defer cancel()
-		count := 0
-		Every(ctx, time.Minute, func() { count++ })
-		if count != 3 { // at once, after one minute and after two
-			t.Errorf("done %d times", count)
-		}
-	})
-}
-
 func TestExponential(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := New(20*time.Millisecond, 100*time.Millisecond)

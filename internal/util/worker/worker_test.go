@@ -139,3 +139,15 @@ func TestLongErrorIsCut(t *testing.T) {
 		t.Errorf("got %d bytes: %q", len(text), text)
 	}
 }
+
+func TestEvery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
+		defer cancel()
+		count := 0
+		Every(ctx, time.Minute, func(context.Context) error { count++; return nil })
+		if count != 3 { // at once, after one minute and after two
+			t.Errorf("done %d times", count)
+		}
+	})
+}
