@@ -73,6 +73,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "corrupt blocks were found on {{ $labels.instance }}: check its disk"
+      - alert: HoldfastWorkerFails
+        expr: holdfast_worker_failing == 1 and ignoring (result) increase(holdfast_worker_rounds_total{result="failed"}[15m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the worker {{ $labels.worker }} of {{ $labels.instance }} keeps failing; 'cluster-ctl workers --failing' shows why"
       - alert: HoldfastErrors
         expr: sum by (instance, listener) (rate(holdfast_http_requests_total{code=~"5.."}[5m])) > 1
         for: 10m

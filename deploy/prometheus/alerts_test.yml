@@ -148,3 +148,14 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="HoldfastWebhooksFail",alertstate="firing"})
         eval_time: 365m
         exp_samples: [{labels: '{instance="tenants"}', value: 1}]
+  - name: a worker that keeps failing, and one that failed once and has had no work since
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_worker_failing{worker="backups",instance="bad"}', values: 1x40}
+      - {series: 'holdfast_worker_rounds_total{worker="backups",result="failed",instance="bad"}', values: 0+1x40}
+      - {series: 'holdfast_worker_failing{worker="scrub",instance="good"}', values: 1x40}
+      - {series: 'holdfast_worker_rounds_total{worker="scrub",result="failed",instance="good"}', values: 0 1x39}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HoldfastWorkerFails",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
