@@ -13,7 +13,7 @@ type layer struct {
 }
 
 // common lists the packages that every layer may import.
-var common = []string{
+var common = []string{"internal/operation",
 	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff",
 	"internal/util/caller", "internal/util/worker", "internal/observe/alerts", "internal/version/oldtext",
 }
@@ -48,6 +48,7 @@ const (
 
 var layers = []layer{
 	{pkg: "api", why: "the shared types are at the bottom"},
+	{pkg: "internal/operation", may: []string{"internal/http/httpx/route"}, why: "the client imports the declarations"},
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "internal/replica/copies", why: "the summary is pure"},
 	{pkg: "allocator", why: "placement is pure"},
@@ -88,7 +89,7 @@ var layers = []layer{
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/http/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/http/spool", "internal/content/kuborpc", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
-	{pkg: "client", may: []string{"internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
+	{pkg: "client", may: []string{"internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/http/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx"}, why: "it reaches the cluster only through the REST API"},
 	{pkg: "internal/http/httpserver", may: []string{"internal/http/auth", "internal/http/httpx", "internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},

@@ -1,0 +1,25 @@
+package ops
+
+import (
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+)
+
+// All lists the operations, for the references.
+var All = []operation.Declaration{
+	Drain, Repair, Maintain, Rebalance, Policy,
+	Scrub, Prove, Usage, RepoGC, NodePins, RemoveNodePin, HandOver,
+	ID, Version, Peers, RemovePeer, Promote, Demote, AutoRole, TransferLeadership,
+	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview,
+	Namespaces, Namespace, CreateNamespace, UpdateNamespace, ImportNamespace, RemoveNamespace, UsageReport, UsageReports,
+	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken,
+	Audit, RecordAudit,
+	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
+	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,
+	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],
+	Publish, Publications, Unpublish,
+	Name, PublishName,
+	PinOrbitDB, OrbitDBs, OrbitDB, UnpinOrbitDB,
+	ConfirmUnpins, RecoverAll, Recover, Status, Allocation, Explain,
+	Allocations, Statuses, Changes,
+}

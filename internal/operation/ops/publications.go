@@ -1,0 +1,31 @@
+package ops
+
+import (
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+)
+
+var publicationErrors = route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported)
+
+// Publish publishes a pinset.
+var Publish = operation.Op[operation.None, api.Publication]{
+	Method: "POST", Path: "/publications", Scope: api.ScopeAdmin, Reach: route.OneNamespace, Audited: true,
+	Summary: "Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes " +
+		"of its pins become public; their metadata does not. If it is published already, nothing changes.",
+	Errors: route.WithCodes(publicationErrors, api.CodeOverQuota),
+}
+
+// Publications lists the published pinsets.
+var Publications = operation.List[operation.None, api.Publication]{
+	Method: "GET", Path: "/publications", Scope: api.ScopeRead, Reach: route.AnyNamespace, Freshness: operation.ReadPoint,
+	Summary: "Lists the published pinsets, of which a namespace has at most one.",
+}
+
+// Unpublish ends a publication.
+var Unpublish = operation.Op[operation.None, operation.None]{
+	Method: "DELETE", Path: "/publications", Scope: api.ScopeAdmin, Reach: route.OneNamespace, Audited: true,
+	Summary: "Stops publishing the namespace's pinset. Followers keep the last version.",
+	Errors:  publicationErrors,
+	Retry:   operation.Removal,
+}
