@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // Add uploads a multipart/form-data body in Kubo's format: one part per file, directory or symbolic
@@ -13,9 +15,9 @@ import (
 // aborts the add and is returned. Once any of body has been read, the request is not retried.
 func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, params api.AddParams,
 	emit func(api.AddedOutput) error) error {
-	k := call{method: http.MethodPost, path: "/add", query: addQuery(params),
-		upload: &upload{r: body}, contentType: contentType, optional: []string{"partial"}} // an older peer refuses only a CAR that is a part
-	setBool(k.query, "partial", params.Partial)
+	k := call{method: http.MethodPost, path: "/add", query: ops.AddParams.Values(params),
+		upload: &upload{r: body}, contentType: contentType, optional: ops.AddPartial.Ignorable()}
+	maps.Copy(k.query, ops.AddPartial.Values(params.Partial))
 	if !params.StreamChannels {
 		return c.addBuffered(ctx, k, emit)
 	}

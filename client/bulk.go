@@ -11,11 +11,10 @@ import (
 	"io"
 	"iter"
 	"net/http"
-	"net/url"
-	"strconv"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -148,8 +147,7 @@ func (b *bulkWrite) session(ctx context.Context, t target) error {
 	defer cancel()
 	body, first := b.window.open(b.limit)
 	defer body.Close()
-	query := url.Values{"line": {strconv.Itoa(first)}}
-	setBool(query, "dry-run", b.dry)
+	query := ops.BulkParams.Values(ops.BulkRequest{FirstLine: first, DryRun: b.dry})
 	k := call{method: http.MethodPost, path: "/pins", query: query,
 		upload: &upload{r: body}, contentType: "application/x-ndjson"}
 	unanswered := time.AfterFunc(bulkPatience, body.endSoon)

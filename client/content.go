@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // contentCall returns the call of a content route for a CID or path.
@@ -42,8 +44,7 @@ func (c *Client) List(ctx context.Context, path string, page api.Page) iter.Seq2
 	if err != nil {
 		return func(yield func(api.Entry, error) bool) { yield(api.Entry{}, err) }
 	}
-	k.query.Set("offset", strconv.Itoa(page.Offset))
-	k.query.Set("limit", strconv.Itoa(page.Limit))
+	maps.Copy(k.query, ops.DirectoryParams.Values(page))
 	return listing[api.Entry](ctx, c.sender, k)
 }
 

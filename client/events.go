@@ -5,10 +5,10 @@ import (
 	"errors"
 	"iter"
 	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -82,16 +82,7 @@ func (s *subscription) run(ctx context.Context) error {
 }
 
 func (s *subscription) call() call {
-	q := url.Values{}
-	setText(q, "type", api.JoinEventTypes(s.query.Types, ","))
-	setText(q, "cid", joinCommas(s.query.Cids))
-	setText(q, namespaceParam, s.query.Namespace)
-	setText(q, "after", s.query.After.String())
-	setBool(q, "oldest", s.query.Oldest)
-	if s.query.NoFollow {
-		q.Set("follow", "false")
-	}
-	return call{method: http.MethodGet, path: "/events", query: q, recent: true}
+	return call{method: http.MethodGet, path: "/events", query: ops.EventParams.Values(s.query), recent: true}
 }
 
 // connect reads one response. It returns nil only if the peer marked the end of the stream.

@@ -10,16 +10,18 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // ID describes the queried peer.
 func (c *Client) ID(ctx context.Context) (api.ID, error) {
-	return fetch[api.ID](ctx, c.sender, call{method: http.MethodGet, path: "/id"})
+	return invoke(ctx, c.sender, ops.ID, operation.None{})
 }
 
 // Version returns the version of the queried peer.
 func (c *Client) Version(ctx context.Context) (api.Version, error) {
-	return fetch[api.Version](ctx, c.sender, call{method: http.MethodGet, path: "/version"})
+	return invoke(ctx, c.sender, ops.Version, operation.None{})
 }
 
 // Ready returns nil if the queried peer can accept writes. Otherwise the error has code unavailable
@@ -35,13 +37,12 @@ func (c *Client) Health(ctx context.Context) error {
 
 // Alerts returns the active alerts, newest first.
 func (c *Client) Alerts(ctx context.Context) ([]api.Alert, error) {
-	return fetch[[]api.Alert](ctx, c.sender, call{method: http.MethodGet, path: "/health/alerts"})
+	return invoke(ctx, c.sender, ops.Alerts, false)
 }
 
 // AlertHistory returns the active and resolved alerts that the queried peer has seen, newest first.
 func (c *Client) AlertHistory(ctx context.Context) ([]api.AlertRecord, error) {
-	return fetch[[]api.AlertRecord](ctx, c.sender,
-		call{method: http.MethodGet, path: "/health/alerts", query: url.Values{"history": {"true"}}})
+	return invokeAs[[]api.AlertRecord](ctx, c.sender, ops.Alerts, true)
 }
 
 // Pin adds a CID to the pinset and returns the stored pin.
@@ -61,7 +62,9 @@ func (c *Client) PinPath(ctx context.Context, path string, options api.PinOption
 		return api.PinResult{}, err
 	}
 	q := options.Query()
-	setBool(q, "force", force)
+	if force {
+		q.Set("force", "true")
+	}
 	return c.write(ctx, call{method: http.MethodPost, path: at, query: q, optional: overrides})
 }
 
@@ -85,16 +88,14 @@ func (c *Client) UnpinPath(ctx context.Context, path string, o UnpinOptions) (ap
 	if key := api.RequestKey(path); key != nil {
 		at += "." + *key
 	}
-	q := url.Values{}
-	setBool(q, "force", o.Force)
-	setText(q, "confirm", o.Confirm)
+	q := ops.UnpinOverrides.Values(api.UnpinRequest{Force: o.Force, Confirm: o.Confirm})
 	return c.write(ctx, call{method: http.MethodDelete, path: at, query: q, optional: overrides})
 }
 
 // ConfirmUnpins allows the unpins that were refused as a possible mass unpin; token is from that
 // error. All unpins of that user are then allowed for a while.
 func (c *Client) ConfirmUnpins(ctx context.Context, token string) (api.UnpinsConfirmed, error) {
-	return fetch[api.UnpinsConfirmed](ctx, c.sender, call{method: http.MethodPost, path: "/unpins/" + url.PathEscape(token)})
+	return invoke(ctx, c.sender, ops.ConfirmUnpins, token)
 }
 
 func (s *sender) write(ctx context.Context, k call) (api.PinResult, error) {
@@ -124,35 +125,36 @@ func pinURLPath(path string) (string, error) {
 
 // Allocation returns the pinset entry of a CID, or an error with code not_found.
 func (c *Client) Allocation(ctx context.Context, id api.Cid) (api.Pin, error) {
-	return fetch[api.Pin](ctx, c.sender, call{method: http.MethodGet, path: "/allocations/" + id.String()})
+	return invoke(ctx, c.sender, ops.Allocation, id)
 }
 
 // Allocations yields the pins that a filter selects.
 func (c *Client) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
-	return listing[api.Pin](ctx, c.sender, call{method: http.MethodGet, path: "/allocations", query: listQuery(filter)})
+	return list(ctx, c.sender, ops.Allocations, allocationsRequest(filter))
 }
 
 // Count returns the number of pins that filter selects, ignoring After and Limit.
 func (c *Client) Count(ctx context.Context, filter api.PinFilter) (uint64, error) {
-	return c.count(ctx, "/allocations", filterQuery(filter, "filter"))
+	req := allocationsRequest(filter)
+	req.Page = ops.Page{Count: true}
+	return count(ctx, c.sender, ops.Allocations, req)
 }
 
 // CountStatuses returns the number of statuses that query selects, ignoring After and Limit.
 func (c *Client) CountStatuses(ctx context.Context, query api.StatusQuery) (uint64, error) {
-	return c.count(ctx, "/pins", statusQuery(query))
+	return count(ctx, c.sender, ops.Statuses, ops.StatusesRequest{Query: query, Page: ops.Page{Count: true}})
 }
 
-func (s *sender) count(ctx context.Context, path string, q url.Values) (uint64, error) {
-	q.Set("count", "true")
-	var out struct {
+func count[In, Item any](ctx context.Context, s *sender, op operation.List[In, Item], in In) (uint64, error) {
+	type counted struct {
 		Count *uint64 `json:"count"`
 	}
-	k := call{method: http.MethodGet, path: path, query: q}
-	if _, err := s.doJSON(ctx, k, &out); err != nil {
+	out, err := invokeAs[counted](ctx, s, op, in)
+	if err != nil {
 		return 0, err
 	}
 	if out.Count == nil {
-		return 0, api.Errorf(api.CodeUnsupported, "the peer does not support counting on %s", path)
+		return 0, api.Errorf(api.CodeUnsupported, "the peer does not support counting on %s", op.Path)
 	}
 	return *out.Count, nil
 }
@@ -162,29 +164,23 @@ func (s *sender) count(ctx context.Context, path string, q url.Values) (uint64, 
 // disconnect resume from the last index that was followed by a higher one. An error with code gone
 // means that the feed no longer reaches back to since.
 func (c *Client) Changes(ctx context.Context, since uint64, follow bool) iter.Seq2[api.PinChange, error] {
-	q := url.Values{"since": {strconv.FormatUint(since, 10)}}
-	setBool(q, "follow", follow)
-	return listing[api.PinChange](ctx, c.sender, call{method: http.MethodGet, path: "/changes", query: q})
+	return list(ctx, c.sender, ops.Changes, ops.ChangesRequest{Since: &since, Follow: follow})
 }
 
 // Status returns the status of a CID on all relevant peers, or with local only on the queried peer.
 func (c *Client) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return fetch[api.GlobalPinInfo](ctx, c.sender, call{method: http.MethodGet, path: "/pins/" + id.String(), query: localQuery(local)})
+	return invoke(ctx, c.sender, ops.Status, ops.StatusRequest{Cid: id, Local: local})
 }
 
 // Explain describes a pin's placement and each peer's activity.
 func (c *Client) Explain(ctx context.Context, id api.Cid) (api.Explanation, error) {
-	return fetch[api.Explanation](ctx, c.sender, call{method: http.MethodGet, path: "/pins/" + id.String() + "/explain"})
+	return invoke(ctx, c.sender, ops.Explain, id)
 }
 
 // StatusAll yields the statuses that a query selects. An older peer ignores OmitRemote, so the client
 // then removes those entries itself.
 func (c *Client) StatusAll(ctx context.Context, query api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
-	q := statusQuery(query)
-	setText(q, "after", query.After.String())
-	setInt(q, "limit", query.Limit)
-	setBool(q, "omit-remote", query.OmitRemote)
-	all := listing[api.GlobalPinInfo](ctx, c.sender, call{method: http.MethodGet, path: "/pins", query: q, optional: []string{"omit-remote"}})
+	all := list(ctx, c.sender, ops.Statuses, ops.StatusesRequest{Query: query, Page: ops.Page{After: query.After, Limit: query.Limit}})
 	if !query.OmitRemote || query.Shows(api.StatusRemote) {
 		return all
 	}
@@ -200,11 +196,10 @@ func (c *Client) StatusAll(ctx context.Context, query api.StatusQuery) iter.Seq2
 
 // Recover retries a failed pin immediately.
 func (c *Client) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
-	return fetch[api.GlobalPinInfo](ctx, c.sender,
-		call{method: http.MethodPost, path: "/pins/" + id.String() + "/recover", query: localQuery(local)})
+	return invoke(ctx, c.sender, ops.Recover, ops.StatusRequest{Cid: id, Local: local})
 }
 
 // RecoverAll retries all failed pins and yields their statuses.
 func (c *Client) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.GlobalPinInfo, error] {
-	return listing[api.GlobalPinInfo](ctx, c.sender, call{method: http.MethodPost, path: "/pins/recover", query: localQuery(local)})
+	return list(ctx, c.sender, ops.RecoverAll, local)
 }

@@ -3,10 +3,10 @@ package client
 import (
 	"context"
 	"iter"
-	"net/http"
-	"net/url"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // PinOrbitDB pins an OrbitDB database, or adds heads to a pinned one. It returns once the peer has
@@ -17,10 +17,7 @@ func (c *Client) PinOrbitDB(ctx context.Context, request api.OrbitDBRequest) (ap
 		return api.OrbitDB{}, err
 	}
 	request.Options.Mode = "" // always recursive
-	q := request.Options.Query()
-	setText(q, "head", joinCommas(request.Heads))
-	setText(q, "access-head", joinCommas(request.AccessHeads))
-	return fetch[api.OrbitDB](ctx, c.sender, call{method: http.MethodPost, path: api.OrbitDBAddress(request.Manifest), query: q, recent: true})
+	return invoke(ctx, c.sender, ops.PinOrbitDB, request)
 }
 
 // OrbitDB returns a pinned database with its heads. The address is /orbitdb/CID.
@@ -29,12 +26,12 @@ func (c *Client) OrbitDB(ctx context.Context, address string) (api.OrbitDB, erro
 	if err != nil {
 		return api.OrbitDB{}, err
 	}
-	return fetch[api.OrbitDB](ctx, c.sender, call{method: http.MethodGet, path: api.OrbitDBAddress(manifest), recent: true})
+	return invoke(ctx, c.sender, ops.OrbitDB, manifest)
 }
 
 // OrbitDBs yields the pinned databases in the order of their addresses.
 func (c *Client) OrbitDBs(ctx context.Context) iter.Seq2[api.OrbitDB, error] {
-	return listing[api.OrbitDB](ctx, c.sender, call{method: http.MethodGet, path: "/orbitdb", recent: true})
+	return list(ctx, c.sender, ops.OrbitDBs, operation.None{})
 }
 
 // UnpinOrbitDB unpins the database with the address /orbitdb/CID.
@@ -43,8 +40,5 @@ func (c *Client) UnpinOrbitDB(ctx context.Context, address string, o UnpinOption
 	if err != nil {
 		return err
 	}
-	q := url.Values{}
-	setBool(q, "force", o.Force)
-	setText(q, "confirm", o.Confirm)
-	return c.exec(ctx, call{method: http.MethodDelete, path: api.OrbitDBAddress(manifest), query: q, removes: true, recent: true})
+	return perform(ctx, c.sender, ops.UnpinOrbitDB, api.UnpinRequest{Cid: manifest, Force: o.Force, Confirm: o.Confirm})
 }

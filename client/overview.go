@@ -3,11 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // healthCheckTimeout is how long CheckHealth waits for each peer if Config.Timeout is 0. A peer
@@ -19,14 +18,11 @@ const healthCheckTimeout = 6 * time.Second
 func (c *Client) CheckHealth(ctx context.Context) (api.Verdict, error) {
 	config := c.config
 	config.Timeout = cmp.Or(config.Timeout, healthCheckTimeout)
-	k := call{method: http.MethodGet, path: "/health/check", query: url.Values{"always-ok": {"true"}}, recent: true}
-	return fetch[api.Verdict](ctx, c.derive(config).sender, k)
+	return invoke(ctx, c.derive(config).sender, ops.CheckHealth, true)
 }
 
 // Overview returns the cluster's health, peers, capacity, replica counts and recent history. It
 // is cheap for a pinset of any size, and needs the scope metrics.
 func (c *Client) Overview(ctx context.Context, history api.HistoryRange) (api.Overview, error) {
-	q := url.Values{}
-	setText(q, "history", string(history))
-	return fetch[api.Overview](ctx, c.sender, call{method: http.MethodGet, path: "/overview", query: q, recent: true})
+	return invoke(ctx, c.sender, ops.Overview, history)
 }

@@ -5,22 +5,22 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // CreateUploadURL returns a URL with which anyone can add content once, with the options in params.
 // params.MaxSize, if set, limits the bytes of file content. The upload must begin within expiry; 0
 // means 15 minutes.
 func (c *Client) CreateUploadURL(ctx context.Context, params api.AddParams, expiry time.Duration) (api.UploadURL, error) {
-	q := deferredAddQuery(params)
-	if expiry != 0 {
-		q.Set("expiry", expiry.String())
-	}
+	q := ops.UploadParams.Values(params)
+	maps.Copy(q, ops.UploadExpiry.Values(expiry))
 	// A retry is harmless: it leaves a URL that is known to no one and expires.
 	link, err := fetch[api.UploadURL](ctx, c.sender, call{method: http.MethodPost, path: "/upload-urls", query: q, recent: true})
 	// The peer may not know that a proxy adds TLS or a path prefix.
@@ -31,14 +31,6 @@ func (c *Client) CreateUploadURL(ctx context.Context, params api.AddParams, expi
 	return link, err
 }
 
-// deferredAddQuery encodes the add options of an upload URL or resumable upload, which stream no output.
-func deferredAddQuery(params api.AddParams) url.Values {
-	q := addQuery(params)
-	q.Del("stream-channels")
-	q.Del("progress")
-	return q
-}
-
 // UploadTo adds one file through an upload URL and returns its root. link is api.UploadURL.URL, or
 // its Path to use the client's own peer. filename may be empty. No credentials are sent, and the
 // request is not retried, because it may have used up the URL.
@@ -47,9 +39,7 @@ func (c *Client) UploadTo(ctx context.Context, link, filename string, content io
 	if err != nil || api.RedactPath(to.Path) == to.Path {
 		return api.AddedOutput{}, api.Errorf(api.CodeInvalid, "not an upload URL; expected one that ends in %sSECRET", api.UploadURLPrefix)
 	}
-	q := url.Values{}
-	setText(q, "filename", filename)
-	to.RawQuery = q.Encode()
+	to.RawQuery = ops.UploadName.Values(filename).Encode()
 	t := c.targets[c.last.Load()]
 	if to.IsAbs() {
 		t = target{http: cmp.Or(c.config.HTTPClient, &http.Client{Transport: newTransport(c.config.TLS, dialTCP), CheckRedirect: noRedirects})}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -56,9 +58,9 @@ const (
 // It continues after broken connections and restarts of the peer. If the peer stays unreachable, it
 // starts over on another one. After an error, a call with the last UploadRef continues the upload.
 func (c *Client) AddResumable(ctx context.Context, file Resumable, params api.AddParams) (api.AddedOutput, error) {
-	u := &resumer{sender: c.sender, file: file, query: deferredAddQuery(params), chunkBytes: resumeChunk,
+	u := &resumer{sender: c.sender, file: file, query: ops.UploadParams.Values(params), chunkBytes: resumeChunk,
 		peer: c.peerOf(file.Upload), id: file.Upload.ID}
-	setText(u.query, "filename", file.Name)
+	maps.Copy(u.query, ops.UploadName.Values(file.Name))
 	root, err := u.run(ctx)
 	if err != nil && u.unreachable && u.id != "" && len(c.targets) > 1 && ctx.Err() == nil {
 		c.last.Store(int32((u.peer + 1) % len(c.targets)))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
@@ -24,7 +25,8 @@ const mediaNDJSON = "application/x-ndjson"
 // bulk serves POST /pins. Results are streamed in order while lines are still arriving. A client
 // that does not read its results gets backpressure. Behind a proxy they are spooled until the last line.
 func (s *server) bulk(w http.ResponseWriter, r *http.Request, q *query) {
-	first, dry := max(q.count("line"), 1), q.boolean("dry-run", false)
+	req := read(q, ops.BulkParams, ops.BulkRequest{})
+	first, dry := max(req.FirstLine, 1), req.DryRun
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // Content reads files, directories and DAGs for the caller in each context. Paths come from
@@ -22,30 +23,27 @@ type Content interface {
 	WriteArchive(context.Context, api.Path, api.ArchiveFormat, io.Writer) error
 }
 
-func (s *server) contentOperations() []operation {
+func (s *server) contentOperations() []entry {
 	if s.config.Content == nil {
 		return nil
 	}
-	get := func(name string, serve contentHandler, r route.Route) operation {
+	get := func(name string, serve contentHandler, r route.Route) entry {
 		r.Scope, r.Reach = api.ScopeRead, route.AnyNamespace
 		r.Errors = []api.Code{api.CodeNotFound, api.CodeGone}
 		return op("GET", "/content/"+name+"/{space:ipfs|ipns}/{path:.+}", s.refreshed(s.withContentPath(serve)), r)
 	}
-	download := func(name string, serve contentHandler, summary string) operation {
+	download := func(name string, serve contentHandler, summary string) entry {
 		return get(name, serve, route.Route{Summary: summary, Responses: []any{""}, Media: mediaBytes,
-			Params: []route.Param{{Name: "filename", Kind: route.Text, Description: "name of the attachment; default: the last segment of the path"}}})
+			Params: ops.DownloadParams.Docs()})
 	}
-	return []operation{
+	return []entry{
 		get("stat", s.statContent, route.Route{
 			Summary: "Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` " +
 				"can use only paths that begin with a CID that its namespace pins. See [downloads](../guides/download.md).",
 			Responses: []any{api.Entry{}}}),
 		get("ls", s.listContent, route.Route{
-			Summary: "Lists a directory in its stored order. Other content lists itself.",
-			Params: []route.Param{
-				{Name: "offset", Kind: route.Count, Description: "number of entries to skip"},
-				{Name: "limit", Kind: route.Count, Description: "maximum number of entries; default: all"},
-			},
+			Summary:   "Lists a directory in its stored order. Other content lists itself.",
+			Params:    ops.DirectoryParams.Docs(),
 			Responses: []any{api.Entry{}}, Stream: true, Example: "limit=100"}),
 		download("file", s.downloadFile, "Downloads a file, or with a `Range` header one part of it (status 206). "+
 			"If a block turns out to be unavailable, the connection is aborted."),
@@ -80,7 +78,7 @@ func (s *server) statContent(w http.ResponseWriter, r *http.Request, _ *query, p
 }
 
 func (s *server) listContent(w http.ResponseWriter, r *http.Request, q *query, path api.Path) {
-	page := api.Page{Offset: q.count("offset"), Limit: q.count("limit")}
+	page := read(q, ops.DirectoryParams, api.Page{})
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -99,7 +97,7 @@ func (s *server) downloadFile(w http.ResponseWriter, r *http.Request, q *query, 
 		r = r.Clone(r.Context())
 		r.Header.Del("Range")
 	}
-	out, in := newAttachment(w, q.text("filename"), entry.Name), &watchedFile{ReadSeeker: file}
+	out, in := newAttachment(w, read(q, ops.DownloadParams, ""), entry.Name), &watchedFile{ReadSeeker: file}
 	out.Header().Set("Etag", `"`+entry.Cid.String()+`"`)
 	http.ServeContent(out, r, "", time.Time{}, in)
 	if out.status == http.StatusRequestedRangeNotSatisfiable {
@@ -136,7 +134,7 @@ func (s *server) downloadArchive(format api.ArchiveFormat) contentHandler {
 			s.fail(w, r, err)
 			return
 		}
-		out := newAttachment(w, q.text("filename"), entry.Name+"."+string(format))
+		out := newAttachment(w, read(q, ops.DownloadParams, ""), entry.Name+"."+string(format))
 		out.estimate = entry.Size
 		if r.Method != http.MethodHead {
 			buffered := bufio.NewWriterSize(out, 64<<10) // also lets an early error have its own status

@@ -359,3 +359,6 @@ func (e *encoder) addresses(id string, addrs []multiaddr.Multiaddr) {
 	}
 	e.raw(known.json)
 }
+
+// encodeValue encodes an item of a listing with encoding/json.
+func encodeValue[T any](e *encoder, item T) { e.value(item) }

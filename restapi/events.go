@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
-	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // Events serves the events that the caller in the context may see.
@@ -19,51 +19,27 @@ type Events interface {
 	StreamEvents(ctx context.Context, q api.EventQuery) iter.Seq2[[]byte, error]
 }
 
-const (
-	mediaEvents = "text/event-stream"
-	// maxEventCids limits the cid parameter, because each event is compared with each CID.
-	maxEventCids = 100
-)
+const mediaEvents = "text/event-stream"
 
-func (s *server) eventOperations() []operation {
+func (s *server) eventOperations() []entry {
 	if s.config.Events == nil {
 		return nil
 	}
-	return []operation{op("GET", "/events", s.refreshed(s.events), route.Route{
+	return []entry{op("GET", "/events", s.refreshed(s.events), route.Route{
 		Scope: api.ScopeRead, OrScope: api.ScopeMetrics, Reach: route.AnyNamespace,
 		Summary: "Streams events as server-sent events, starting with the next one. The header `Last-Event-ID` resumes a stream " +
 			"through any peer, and takes precedence over `after`. Pin and quota events need the scope `read`, alert events `metrics`, " +
 			"and peer and repair events `admin`.",
-		Params: []route.Param{
-			{Name: "type", Kind: route.Names, Description: "only these types or groups, such as `pin.pinned,alert`; default: all that the caller may see"},
-			{Name: "cid", Kind: route.Cids, Description: fmt.Sprintf("only pin events about these CIDs, at most %d", maxEventCids)},
-			{Name: "after", Kind: route.Text, Description: "start after the event with this ID"},
-			{Name: "oldest", Kind: route.Bool, Description: "without an event ID, start with the oldest event that is kept"},
-			{Name: "follow", Kind: route.Bool, Description: "wait for new events instead of ending after the latest; default: `true`"},
-		},
+		Params:    ops.EventParams.Docs(),
 		Responses: []any{""}, Media: mediaEvents, Example: "type=pin.pinned&oldest=true&follow=false",
 		Errors: []api.Code{api.CodeGone, api.CodeNoLeader, api.CodeUnsupported}})}
 }
 
 // eventQuery parses the parameters of GET /events. A browser that reconnects repeats its URL and adds the header.
 func (q *query) eventQuery(r *http.Request) api.EventQuery {
-	for _, name := range []string{"type", "cid"} { // a repeated parameter adds to the list
-		if values := q.values[name]; len(values) > 1 {
-			q.values.Set(name, strings.Join(values, ","))
-		}
-	}
-	out := api.EventQuery{Oldest: q.boolean("oldest", false), NoFollow: !q.boolean("follow", true)}
-	if n := strings.Count(q.text("cid"), ",") + 1; n > maxEventCids {
-		q.rejectWith("cid", fmt.Errorf("%d CIDs are more than the limit of %d; omit the parameter and filter in the client", n, maxEventCids))
-		return out
-	}
-	var err error
-	out.Cids = q.cids("cid")
-	out.Types, err = api.ParseEventTypes(q.text("type"))
-	q.rejectWith("type", err)
-	out.After, err = api.ParseEventID(q.text("after"))
-	q.rejectWith("after", err)
+	out := read(q, ops.EventParams, api.EventQuery{})
 	if last := r.Header.Get("Last-Event-ID"); last != "" && q.err == nil {
+		var err error
 		if out.After, err = api.ParseEventID(last); err != nil {
 			q.err = api.Errorf(api.CodeInvalid, "header Last-Event-ID invalid: %w", err)
 		}

@@ -2,15 +2,33 @@ package restapi
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // ErrorBody is the JSON of an error.
 type ErrorBody = errorBody
 
-// Routes returns the route table.
-func Routes() []route.Route {
+// Routes returns the route table of a peer.
+func Routes() []route.Route { return routes(Wired(nil)) }
+
+// Wired returns the declared routes that this package does not bind. They respond with err or their samples.
+func Wired(err error) (endpoints []operation.Endpoint) {
+	own := routes(nil)
+	for _, declared := range ops.All {
+		for _, e := range declared.Sampled(err).Endpoints() {
+			if !slices.ContainsFunc(own, func(r route.Route) bool { return r.Method == e.Method && r.Path == e.Path }) {
+				endpoints = append(endpoints, e)
+			}
+		}
+	}
+	return endpoints
+}
+
+func routes(wired []operation.Endpoint) []route.Route {
 	var out []route.Route
 	config := Config{Metrics: http.NotFoundHandler(), Observer: struct{ Observer }{}, Tenancy: struct{ Tenancy }{},
 		Uploads: struct {
@@ -28,7 +46,8 @@ func Routes() []route.Route {
 	config.Webhooks = struct{ webhooks }{}
 	type follows = Follows
 	config.Follows = struct{ follows }{}
-	for _, o := range (&server{config: config}).operations() {
+	config.Operations = wired
+	for _, o := range (&server{service: struct{ Service }{}, config: config}).operations() {
 		out = append(out, o.Route)
 	}
 	return out

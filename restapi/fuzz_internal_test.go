@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // Every query string is either rejected as invalid or unsupported, or yields valid options.
@@ -16,7 +18,7 @@ func FuzzQuery(f *testing.F) {
 		"user-allocations=12D3KooWGRUVh7vKjCTiUzvEgYd9Z6DNxqVSqaGeFrMJyC8Mpnn5&replication-min=-1&replication-max=-1", "shard=true&nocopy=1"} {
 		f.Add(seed)
 	}
-	known := newParamSet(append(pinParams.Params, addParams...))
+	known := newParamSet(route.Route{Params: ops.AddParams.Docs(), Sets: ops.AddParams.Sets()}.All())
 	now := time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC)
 	f.Fuzz(func(t *testing.T, raw string) {
 		q := parseQuery(&http.Request{URL: &url.URL{RawQuery: raw}}, known)

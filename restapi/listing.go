@@ -6,28 +6,18 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
-func (s *server) listAllocations(w http.ResponseWriter, r *http.Request, q *query) {
-	filter := q.pinFilter()
-	if types := q.types("filter"); len(types) > 0 {
-		if len(filter.Types) > 0 {
-			q.rejectWith("type", api.Errorf(api.CodeInvalid, "type and filter are synonyms; use only one"))
-		}
-		filter.Types = types
-	}
-	filter.After, filter.Limit = q.cid("after"), q.count("limit")
-	count, sized := q.boolean("count", false), q.boolean("size", false)
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
-	if count || r.Method == http.MethodHead {
+func (s *server) listAllocations(w http.ResponseWriter, r *http.Request, req ops.AllocationsRequest) {
+	filter := req.Filter
+	filter.Types, filter.After, filter.Limit = append(filter.Types, req.Types...), req.Page.After, req.Page.Limit
+	if count := req.Page.Count; count || r.Method == http.MethodHead {
 		n, err := s.service.Count(r.Context(), filter)
 		s.respondCount(w, r, count, n, err)
 		return
 	}
-	if sized {
+	if req.Sizes {
 		stream(s.responder, w, r, s.service.Sizes(r.Context(), filter), (*encoder).sizedPin)
 		return
 	}
@@ -35,16 +25,9 @@ func (s *server) listAllocations(w http.ResponseWriter, r *http.Request, q *quer
 }
 
 // changes streams the pinset changes after a log index.
-func (s *server) changes(w http.ResponseWriter, r *http.Request, q *query) {
-	since, follow := q.index("since"), q.boolean("follow", false)
-	if q.err == nil && q.text("since") == "" {
-		q.err = api.Errorf(api.CodeInvalid, "parameter since is required: the log index after which to list changes, or 0 for all if the feed has never been trimmed")
-	}
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
-	if !follow || r.Method == http.MethodHead {
+func (s *server) changes(w http.ResponseWriter, r *http.Request, req ops.ChangesRequest) {
+	since := *req.Since
+	if !req.Follow || r.Method == http.MethodHead {
 		stream(s.responder, w, r, s.service.Changes(r.Context(), since, false), (*encoder).change)
 		return
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
 )
 
 // pin serves POST /pins/{cid} and its path form. It validates the options before it resolves a
 // path, so that validation errors do not depend on the network.
 func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
-	options, force := q.pinOptions(s.now()), q.boolean("force", false)
+	options, force := q.pinOptions(s.now()), q.boolean("force")
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -37,7 +38,7 @@ func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 }
 
 func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
-	force, dry, confirm := q.boolean("force", false), q.boolean("dry-run", false), q.text("confirm")
+	req, dry := read(q, ops.UnpinOverrides, api.UnpinRequest{}), read(q, ops.DryRun, false)
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -59,16 +60,11 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, AnyProtects: claim != nil,
-		RequestID: id, Force: force, Confirm: confirm})
+		RequestID: id, Force: req.Force, Confirm: req.Confirm})
 	if api.CodeOf(err) == api.CodeNotFound {
 		s.hintOtherForm(w, r, c)
 	}
 	s.respondWrite(w, r, result, nothingToUnpin(err, claim))
-}
-
-func (s *server) confirmUnpins(w http.ResponseWriter, r *http.Request) {
-	confirmed, err := s.service.ConfirmUnpins(r.Context(), pathVar(r, "token"))
-	s.respond(w, r, confirmed, err)
 }
 
 func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, line api.BulkLine) {
@@ -100,12 +96,7 @@ func (s *server) resolve(r *http.Request) (api.Cid, error) {
 	return s.service.Resolve(r.Context(), path)
 }
 
-func (s *server) getAllocation(w http.ResponseWriter, r *http.Request) {
-	c, err := api.ParseCid(pathVar(r, "cid"))
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
+func (s *server) getAllocation(w http.ResponseWriter, r *http.Request, c api.Cid) {
 	pin, err := s.service.Allocation(r.Context(), c)
 	if err != nil {
 		s.hintOtherForm(w, r, c)

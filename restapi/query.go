@@ -1,22 +1,19 @@
 package restapi
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
 
-// query is a parsed query string. Each method parses one parameter and returns a default if it is
-// absent or empty. The first error is kept in err, so a handler checks once at the end.
+// query is a parsed query string. The first error is kept in err, so a handler checks once at the end.
 type query struct {
 	values url.Values
 	known  parameters
@@ -79,19 +76,6 @@ func normalizeName(name string) string {
 
 var separatorRemover = strings.NewReplacer("-", "", "_", "")
 
-func (q *query) reject(name, want string) {
-	if q.err == nil {
-		q.err = api.Errorf(api.CodeInvalid, "parameter %s invalid: %q is not %s", name, q.values.Get(name), want)
-	}
-}
-
-// rejectWith records err, if it is not nil, as the error of a parameter.
-func (q *query) rejectWith(name string, err error) {
-	if q.err == nil && err != nil {
-		q.err = api.Errorf(api.CodeInvalid, "parameter %s invalid: %w", name, err)
-	}
-}
-
 // text returns a query parameter. Reading one that the route does not declare fails the request,
 // which keeps the route table and the reference complete.
 func (q *query) text(name string) string {
@@ -101,88 +85,16 @@ func (q *query) text(name string) string {
 	return q.values.Get(name)
 }
 
-func (q *query) boolean(name string, unset bool) bool {
+func (q *query) boolean(name string) bool {
 	text := q.text(name)
 	if text == "" {
-		return unset
+		return false
 	}
-	out, err := strconv.ParseBool(text)
-	if err != nil {
-		q.reject(name, "true or false")
+	out, err := param.Bool.Parse(text)
+	if q.err == nil {
+		q.err = param.Invalid(name, err)
 	}
 	return out
-}
-
-func (q *query) integer(name string, unset int) int {
-	text := q.text(name)
-	if text == "" {
-		return unset
-	}
-	out, err := strconv.Atoi(text)
-	if err != nil {
-		q.reject(name, "an integer")
-	}
-	return out
-}
-
-func (q *query) count(name string) int {
-	out := q.integer(name, 0)
-	if out < 0 {
-		q.reject(name, "a non-negative integer")
-	}
-	return out
-}
-
-func (q *query) peer(name string) peer.ID {
-	text := q.text(name)
-	if text == "" {
-		return ""
-	}
-	id, err := api.DecodePeer(text)
-	q.rejectWith(name, err)
-	return id
-}
-
-// duration parses a positive duration. It returns 0 if the parameter is absent.
-func (q *query) duration(name string) time.Duration {
-	text := q.text(name)
-	if text == "" {
-		return 0
-	}
-	d, err := syntax.Duration(text)
-	if err != nil || d <= 0 {
-		q.reject(name, "a duration, such as 2h")
-	}
-	return d
-}
-
-func (q *query) cid(name string) api.Cid {
-	text := q.text(name)
-	if text == "" {
-		return api.Cid{}
-	}
-	out, err := api.ParseCid(text)
-	q.rejectWith(name, err)
-	return out
-}
-
-func (q *query) cids(name string) []api.Cid {
-	var out []api.Cid
-	for _, text := range q.commas(name) {
-		c, err := api.ParseCid(text)
-		q.rejectWith(name, err)
-		out = append(out, c)
-	}
-	return out
-}
-
-// commas splits a comma-separated list.
-func (q *query) commas(name string) []string {
-	text := q.text(name)
-	if text == "" {
-		return nil
-	}
-	return strings.Split(text, ",")
 }
 
 // pinOptions parses the pin options in the query. expire-in is relative to now.
@@ -194,58 +106,34 @@ func (q *query) pinOptions(now time.Time) api.PinOptions {
 	return o
 }
 
-func (q *query) types(name string) []api.PinType {
-	var out []api.PinType
-	for _, text := range q.commas(name) {
-		t, err := api.ParsePinType(text)
-		q.rejectWith(name, err)
-		out = append(out, t)
+// read parses declared parameters over their defaults. They must not include relative times.
+func read[In any](q *query, params param.List[In], in In) In {
+	if q.err == nil {
+		q.err = params.Read(&in, param.Source{Query: q.values})
 	}
-	return out
+	return in
 }
 
-// index parses a Raft log index. It returns 0 if the parameter is absent.
-func (q *query) index(name string) uint64 {
-	text := q.text(name)
-	if text == "" {
-		return 0
+// rejectUnread fails a request that has a body, or a parameter that is undeclared, empty or
+// repeated. Other routes ignore these, but here ignoring them could create a namespace without its
+// quota or a token without its expiry.
+func (q *query) rejectUnread(r *http.Request) {
+	if q.err == nil && r.ContentLength != 0 {
+		var first [1]byte
+		if n, _ := r.Body.Read(first[:]); n > 0 {
+			q.err = api.Errorf(api.CodeInvalid, "this request takes no body; give its parameters in the query string")
+		}
 	}
-	out, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		q.reject(name, "a log index (a non-negative integer)")
-	}
-	return out
-}
-
-// pinFilter parses the query parameters that select pins by name, metadata, peer, type and time.
-func (q *query) pinFilter() api.PinFilter {
-	f := api.PinFilter{Name: q.text("name"), NamePrefix: q.text("name-prefix"), Types: q.types("type"),
-		Peer: q.peer("peer"), CreatedAfter: q.timestamp("created-after"), CreatedBefore: q.timestamp("created-before")}
-	for name, values := range q.values {
-		key, isMeta := strings.CutPrefix(name, "meta-")
-		switch {
-		case !isMeta:
-			continue
-		case key == "":
-			q.rejectWith(name, api.Errorf(api.CodeInvalid, "missing key; use meta-KEY=VALUE"))
+	for _, name := range slices.Sorted(maps.Keys(q.values)) {
+		switch values := q.values[name]; {
+		case q.err != nil:
+		case !q.known[name] && name != route.NamespaceParam: // a client may send its namespace with every request
+			q.err = api.Errorf(api.CodeInvalid, "unknown parameter %q; the parameters are %s",
+				name, strings.Join(slices.Sorted(maps.Keys(q.known)), ", "))
 		case len(values) > 1:
-			q.rejectWith(name, api.Errorf(api.CodeInvalid, "given %d times; a key can have only one value", len(values)))
+			q.err = api.Errorf(api.CodeInvalid, "parameter %s is given %d times; give it once", name, len(values))
+		case values[0] == "":
+			q.err = api.Errorf(api.CodeInvalid, "parameter %s is empty; give it a value or omit it", name)
 		}
-		if f.Meta == nil {
-			f.Meta = map[string]string{}
-		}
-		f.Meta[key] = values[0]
 	}
-	return f
-}
-
-// timestamp parses a time in one of the formats of api.ParseTime.
-func (q *query) timestamp(name string) time.Time {
-	text := q.text(name)
-	if text == "" {
-		return time.Time{}
-	}
-	at, err := api.ParseTime(text)
-	q.rejectWith(name, err)
-	return at
 }

@@ -149,25 +149,24 @@ func TestParametersAreRead(t *testing.T) {
 			src.Write(data)
 		}
 	}
-	for _, r := range restapi.Routes() {
-		list := r.Params
-		for _, set := range r.Sets {
-			if set.Name != "pin options" { // covered by TestPinOptions
-				list = append(list, set.Params...)
+	// A parameter of ops is read by its declaration, if the handler uses that.
+	for declared, read := range map[string]string{`\{Name: "([\w-]+)"`: `q\.\w+\("%s"`, `(ops\.\w+)\.Docs\(\)`: `read\(q, %s,|%[1]s\.Read\(`} {
+		for _, found := range regexp.MustCompile(declared).FindAllStringSubmatch(src.String(), -1) {
+			name := strings.Replace(found[1], "UploadParams", "AddParams", 1) // a subset, which ParseAddQuery reads
+			if !regexp.MustCompile(fmt.Sprintf(read, name)).MatchString(src.String()) {
+				t.Errorf("nothing reads %s", name)
 			}
 		}
-		for _, p := range list {
-			read := `q\.\w+\("` + p.Name + `"`
-			if prefix, many := strings.CutSuffix(p.Name, "KEY"); many {
-				read = `CutPrefix\(name, "` + prefix + `"`
+	}
+	server := serve(t, exampleService())
+	for _, r := range restapi.Routes() {
+		for _, p := range r.All() {
+			if p.Kind == route.Text || p.Kind == route.Names || strings.HasPrefix(r.Path, "/upload") {
+				continue
 			}
-			for _, option := range api.Options { // each option parses its own parameters
-				if slices.ContainsFunc(option.Params, func(own api.Param) bool { return own.Name == p.Name }) {
-					read += `|api\.ReadPinOptions\(q\.values`
-				}
-			}
-			if !regexp.MustCompile(read).MatchString(src.String()) {
-				t.Errorf("%s: nothing reads the parameter %s", name(r), p.Name)
+			r.Example = p.Name + "=bad"
+			if got := call(t, server, r); got.status != http.StatusBadRequest || !strings.Contains(got.body, p.Name) {
+				t.Errorf("%s?%s: %d %s", name(r), r.Example, got.status, got.body)
 			}
 		}
 	}
@@ -179,6 +178,10 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = io.WriteString(w, "holdfast_pinset_pins 1\n")
 	})
+	var failure error
+	if service.OnID != nil {
+		_, failure = service.OnID()
+	}
 	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
 		OrbitDB:  fakeOrbitDB{service},
 		Events:   exampleEvents(service),
@@ -187,6 +190,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		Names:        fakeNames{fakeContent{service}},
 		Webhooks:     fakeWebhooks{service},
 		Follows:      fakeFollows{service},
+		Operations:   restapi.Wired(failure),
 		AlertHistory: func() []api.AlertRecord { return nil }}))
 	t.Cleanup(server.Close)
 	return server.URL

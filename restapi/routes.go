@@ -7,19 +7,21 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
-// operation is an entry of the route table, from which the router, docs/reference/rest.md and
+// entry is a row of the route table, from which the router, docs/reference/rest.md and
 // openapi.yaml are built.
-type operation struct {
+type entry struct {
 	route.Route
 	serve handler
 }
 
-// op builds an operation from its handler and its description.
-func op(method, path string, serve handler, r route.Route) operation {
+// op builds the entry of a route that ops does not declare: one that is not plain JSON, or a single pin or unpin.
+func op(method, path string, serve handler, r route.Route) entry {
 	r.Method, r.Path = method, path
-	return operation{r, serve}
+	return entry{r, serve}
 }
 
 // handler serves a request with its parsed query.
@@ -30,19 +32,9 @@ func noParams(h http.HandlerFunc) handler {
 	return func(w http.ResponseWriter, r *http.Request, _ *query) { h(w, r) }
 }
 
-// Error codes shared by groups of routes.
-var (
-	writeErrors      = []api.Code{api.CodeConflict, api.CodeNoLeader, api.CodeUnknownOutcome}
-	allocateErrors   = withCodes(writeErrors, api.CodeNotEnoughPeers, api.CodeOverQuota)
-	targetErrors     = withCodes(writeErrors, api.CodeNotFound)
-	leaderReadErrors = []api.Code{api.CodeNoLeader, api.CodeUnsupported}
-)
-
-func withCodes(codes []api.Code, more ...api.Code) []api.Code { return slices.Concat(codes, more) }
-
-func (s *server) operations() []operation {
+func (s *server) operations() []entry {
 	return slices.Concat(s.pinOperations(), s.unpinOperations(), s.listOperations(), s.peerOperations(), s.nodeOperations(),
-		s.repairOperations(), s.storageOperations(), s.policyOperations(), s.healthOperations(), s.monitorOperations(),
+		s.replicaOperations(), s.healthOperations(), s.monitorOperations(),
 		s.orbitDBOperations(),
 		s.eventOperations(),
 		s.overviewOperations(), s.contentOperations(),
@@ -50,11 +42,11 @@ func (s *server) operations() []operation {
 		s.nameOperations(),
 		s.webhookOperations(),
 		s.followOperations(),
-		s.tenancyOperations(), s.uploadOperations())
+		s.tenancyOperations(), s.uploadOperations(), s.endpoints(s.config.Operations))
 }
 
-func (s *server) healthOperations() []operation {
-	out := []operation{
+func (s *server) healthOperations() []entry {
+	out := []entry{
 		op("GET", "/health", noParams(serveLiveness), route.Route{
 			Scope:   route.Public,
 			Summary: "Liveness probe: succeeds while the process is serving. Needs no credentials."}),
@@ -63,13 +55,7 @@ func (s *server) healthOperations() []operation {
 			Summary: "Readiness probe: 200 if the peer can accept writes, otherwise 503 with the reasons. " +
 				"Callers without the `metrics` scope get only their names.",
 			Responses: []any{api.Readiness{}}, Errors: []api.Code{api.CodeUnavailable}}),
-		op("GET", "/health/alerts", s.alerts, route.Route{
-			Scope:   api.ScopeMetrics,
-			Summary: "Lists the active alerts, newest first.",
-			Params: []route.Param{
-				{Name: "history", Kind: route.Bool, Description: "list the last 1,000 alerts that this peer has seen, including resolved ones"},
-			},
-			Responses: []any{[]api.Alert{}, []api.AlertRecord{}}}),
+		custom(s, ops.Alerts, s.alerts, []api.AlertRecord{}),
 	}
 	out = append(out, op("POST", "/token", noParams(s.rejectTokenRequest), route.Route{
 		Scope: api.ScopeAdmin,
@@ -85,87 +71,33 @@ func (s *server) healthOperations() []operation {
 	return out
 }
 
-func (s *server) peerOperations() []operation {
-	return []operation{
-		s.withReadPoint(op("GET", "/id", noParams(s.id), route.Route{
-			Scope:     route.AnyCredential,
-			Summary:   "Describes this peer. A token without the `metrics` scope gets only its identity and version.",
-			Responses: []any{api.ID{}}})),
-		op("GET", "/version", noParams(s.version), route.Route{
-			Scope:   route.AnyCredential,
-			Summary: "Returns this peer's version.", Responses: []any{api.Version{}}}),
+func (s *server) peerOperations() []entry {
+	return slices.Concat(s.bound(ops.ID.Bind(s.id), ops.Version.Bind(s.version)), []entry{
 		op("GET", "/capabilities", noParams(s.capabilities), route.Route{
 			Scope: route.AnyCredential,
 			Summary: "Lists this peer's routes and the query parameters that each supports. " +
 				"Unknown parameters are ignored, so check here before you rely on a new one.",
 			Responses: []any{api.Capabilities{}}}),
-		s.withReadPoint(op("GET", "/peers", noParams(s.listPeers), route.Route{
-			Scope:     api.ScopeAdmin,
-			Summary:   "Lists the peers. A peer that does not respond has an `error`.",
-			Responses: []any{api.ID{}}, Stream: true})),
+		custom(s, ops.Peers, s.listPeers),
 		op("POST", "/peers", noParams(s.addPeer), route.Route{
 			Scope:   api.ScopeAdmin,
 			Summary: "Always fails, with instructions for joining a peer with a token.", Errors: []api.Code{api.CodeUnsupported}}),
-		op("DELETE", "/peers/{peer}", s.removePeer, route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Removes a peer from the cluster and reallocates its pins.",
-			Params: []route.Param{
-				{Name: "force", Kind: route.Bool, Description: "remove it even if pins would be lost or the remaining voters are not a quorum"},
-			},
-			Errors: targetErrors}),
-		op("POST", "/peers/{peer}/promote", noParams(s.setRole(api.RoleVoter)), route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Requests that a peer be a Raft voter.", Errors: targetErrors}),
-		op("POST", "/peers/{peer}/demote", noParams(s.setRole(api.RoleLearner)), route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Requests that a peer be a learner, which never votes.", Errors: targetErrors}),
-		op("POST", "/peers/{peer}/auto", noParams(s.setRole(api.RoleAuto)), route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Lets the leader decide whether a peer votes.", Errors: targetErrors}),
-		op("POST", "/peers/{peer}/lead", noParams(s.transferLeadership), route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Transfers leadership to a voter.", Errors: targetErrors}),
-		op("GET", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{})), route.Route{
-			Scope:     api.ScopeAdmin,
-			Summary:   "Shows the progress of a drain, which moves a peer's pins to other peers so that it can be removed.",
-			Responses: []any{api.Drain{}}, Errors: targetErrors}),
-		op("POST", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{Begin: true})), route.Route{
-			Scope:     api.ScopeAdmin,
-			Summary:   "Starts draining a peer and returns the progress.",
-			Responses: []any{api.Drain{}}, Errors: withCodes(targetErrors, api.CodeUnsupported)}),
-		op("DELETE", "/peers/{peer}/drain", noParams(s.drain(api.DrainRequest{Cancel: true})), route.Route{
-			Scope:     api.ScopeAdmin,
-			Summary:   "Cancels a drain. The peer keeps the pins that it still has.",
-			Responses: []any{api.Drain{}}, Errors: withCodes(targetErrors, api.CodeUnsupported)}),
-	}
+	}, s.bound(
+		ops.RemovePeer.Bind(operation.NoResponse(s.service.RemovePeer)),
+		ops.Promote.Bind(s.setRole(api.RoleVoter)),
+		ops.Demote.Bind(s.setRole(api.RoleLearner)),
+		ops.AutoRole.Bind(s.setRole(api.RoleAuto)),
+		ops.TransferLeadership.Bind(operation.NoResponse(s.service.TransferLeadership)),
+		ops.Drain.Bind(s.service.Drain),
+	))
 }
 
-func (s *server) nodeOperations() []operation {
-	return []operation{
-		op("POST", "/ipfs/gc", s.repoGC, route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Runs garbage collection on the IPFS nodes, one at a time. If the client disconnects, the run stops.",
-			Params: []route.Param{
-				localParam,
-				{Name: "progress", Kind: route.Bool, Description: "stream progress: first the waiting peers, then the current peer's progress every " +
-					"second"},
-			},
-			Responses: []any{api.GlobalRepoGC{}, api.RepoGCStep{}}}),
-		op("GET", "/ipfs/pins", noParams(s.listNodePins), route.Route{
-			Scope: api.ScopeAdmin,
-			Summary: "Lists the pre-existing pins of this peer's IPFS node: " +
-				"those that the cluster did not create, such as the pins of a repository taken over from Kubo.",
-			Responses: []any{api.NodePin{}}, Stream: true}),
-		op("DELETE", "/ipfs/pins/{cid}", noParams(s.removeNodePin), route.Route{
-			Scope:   api.ScopeAdmin,
-			Summary: "Removes a pre-existing pin from this peer's IPFS node. Content in the cluster's pinset is not affected.",
-			Errors:  []api.Code{api.CodeNotFound}}),
-		op("POST", "/ipfs/pins/handover", noParams(s.handOver), route.Route{
-			Scope: api.ScopeAdmin,
-			Summary: "Removes the pre-existing pins that the cluster now covers, " +
-				"either on this peer or with enough complete copies on other peers.",
-			Responses: []any{api.Handover{}}, Errors: []api.Code{api.CodeNoLeader}}),
-	}
+func (s *server) nodeOperations() []entry {
+	return append([]entry{custom(s, ops.RepoGC, s.repoGC, api.RepoGCStep{})}, s.bound(
+		ops.NodePins.Bind(operation.Unfiltered(s.service.NodePins)),
+		ops.RemoveNodePin.Bind(operation.NoResponse(s.service.RemoveNodePin)),
+		ops.HandOver.Bind(operation.NoRequest(s.service.HandOver)),
+	)...)
 }
 
 // The two ways to name what is pinned or unpinned.
@@ -174,122 +106,81 @@ const (
 	byPath = "/pins/{space:ipfs|ipns|ipld}/{path:.+}"
 )
 
-func (s *server) pinOperations() []operation {
-	return []operation{
+var forcePinParam = route.Param{Name: "force", Kind: route.Bool,
+	Description: "remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too"}
+
+// formerly returns e under the path that it once had in IPFS Cluster.
+func formerly(path string, e entry) entry {
+	e.Path, e.Summary = path, "Former IPFS Cluster name of `"+e.Method+" "+e.Path+"`."
+	return e
+}
+
+func (s *server) pinOperations() []entry {
+	recoverAll, recoverOne := custom(s, ops.RecoverAll, s.recoverAll), custom(s, ops.Recover, s.recoverOne)
+	return []entry{
 		// Routes are matched in order, so the most frequent come first, except where a more specific route
 		// must precede them.
-		op("POST", "/pins/recover", s.recoverAll, route.Route{
-			Scope: api.ScopePin, Reach: route.OneNamespace,
-			Summary: "Retries all failed pins now and lists them.",
-			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
-		op("POST", "/pins/sync", s.recoverAll, route.Route{
-			Scope: api.ScopePin, Reach: route.OneNamespace,
-			Summary: "Former IPFS Cluster name of `POST /pins/recover`.",
-			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}, Stream: true}),
+		recoverAll,
+		formerly("/pins/sync", recoverAll),
 		op("POST", byCid, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.",
-			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
-			Errors: withCodes(allocateErrors, api.CodeProtected), Example: "name=docs&replication-min=2&meta-project=a"}),
+			Params:  []route.Param{forcePinParam}, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
+			Errors: route.WithCodes(route.AllocateErrors, api.CodeProtected), Example: "name=docs&replication-min=2&meta-project=a"}),
 		op("POST", "/pins", s.bulk, route.Route{
 			Scope: api.ScopePin, OrScope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Pins or unpins one CID or path per line, and returns one pin or error per line, in order. " +
 				"Each line needs the scope of its operation. See [bulk operations](../guides/bulk.md).",
-			Params: []route.Param{
-				{Name: "line", Kind: route.Count, Description: "number of the first line, when an input is sent in several requests; default: 1"},
-				dryRunParam,
-			},
+			Params:    ops.BulkParams.Docs(),
 			Body:      &route.Body{Media: mediaNDJSON, Description: "one pin or unpin per line", Schema: api.BulkLine{}, Example: bulkExample},
 			Responses: []any{api.Pin{}, api.UnpinPreview{}, bulkError{}}, Stream: true, Media: mediaNDJSON}),
 		op("POST", "/add", s.add, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace,
 			Summary: "Adds files and pins them. Each file and directory is reported when it is complete, the root last.",
-			Params:  append([]route.Param{partialParam}, addParams...), Sets: []route.Set{pinParams},
+			Params:  slices.Concat(ops.AddPartial.Docs(), ops.AddParams.Docs()), Sets: ops.PinOptions.Sets,
 			Body: &route.Body{Media: "multipart/form-data", Description: "one part per file and directory, with its path as the file name",
 				Example: "-F file=@hello.txt"},
 			Responses: []any{api.AddedOutput{}, []api.AddedOutput{}}, Stream: true,
-			Errors: withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}),
+			Errors: route.WithCodes(route.AllocateErrors, api.CodeNoSpace, api.CodeTooLarge, api.CodeUnsupported)}),
 		// Everything after /pins is a content path, such as /ipfs/CID/name.
 		op("POST", byPath, s.pin, route.Route{
 			Scope: api.ScopePin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and pins the resulting CID.",
-			Params:  []route.Param{forcePinParam}, Sets: []route.Set{pinParams}, Responses: []any{api.Pin{}},
-			Errors: withCodes(allocateErrors, api.CodeNotFound, api.CodeProtected)}),
-		op("POST", "/pins/{cid}/recover", s.refreshed(s.recoverOne), route.Route{
-			Scope: api.ScopePin, Reach: route.OneNamespace,
-			Summary: "Retries a pin now.",
-			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
-		op("POST", "/pins/{cid}/sync", s.refreshed(s.recoverOne), route.Route{
-			Scope: api.ScopePin, Reach: route.OneNamespace,
-			Summary: "Former IPFS Cluster name of `POST /pins/{cid}/recover`.",
-			Params:  []route.Param{localParam}, Responses: []any{api.GlobalPinInfo{}}}),
+			Params:  []route.Param{forcePinParam}, Sets: ops.PinOptions.Sets, Responses: []any{api.Pin{}},
+			Errors: route.WithCodes(route.AllocateErrors, api.CodeNotFound, api.CodeProtected)}),
+		recoverOne,
+		formerly("/pins/{cid}/sync", recoverOne),
 	}
 }
 
-func (s *server) unpinOperations() []operation {
-	return []operation{
+func (s *server) unpinOperations() []entry {
+	params := slices.Concat(ops.UnpinOverrides.Docs(), ops.DryRun.Docs())
+	return append([]entry{
 		op("DELETE", byCid, s.unpin, route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Unpins a CID and returns the removed pin.",
-			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},
-			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
+			Params:  params, Responses: []any{api.Pin{}, api.UnpinPreview{}},
+			Errors: route.WithCodes(route.TargetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
 		op("DELETE", byPath, s.unpin, route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
 			Summary: "Resolves a path and unpins the resulting CID.",
-			Params:  []route.Param{forceParam, confirmParam, dryRunParam}, Responses: []any{api.Pin{}, api.UnpinPreview{}},
-			Errors: withCodes(targetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
-		op("POST", "/unpins/{token}", noParams(s.confirmUnpins), route.Route{
-			Scope: api.ScopeUnpin, Reach: route.OneNamespace,
-			Summary: "Confirms unpins that the unpin guard refused with this token. " +
-				"All unpins of that user are then allowed for `unpins.window`, which helps clients that cannot send the token.",
-			Responses: []any{api.UnpinsConfirmed{}}, Errors: targetErrors}),
-	}
+			Params:  params, Responses: []any{api.Pin{}, api.UnpinPreview{}},
+			Errors: route.WithCodes(route.TargetErrors, api.CodeProtected, api.CodeUnconfirmed)}),
+	}, s.bound(ops.ConfirmUnpins.Bind(s.service.ConfirmUnpins))...)
 }
 
 const bulkExample = `{"cid":"bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy","name":"docs"}`
 
-func (s *server) listOperations() []operation {
-	pinset := func(path, does string) operation {
-		return s.withReadPoint(op("GET", path, s.listAllocations, route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary: does,
-			Params:  []route.Param{{Name: "filter", Kind: route.Names, Description: "synonym of `type`"}, sizeParam},
-			Sets:    []route.Set{filterParams, pageParams}, Responses: []any{api.Pin{}, api.SizedPin{}, countBody{}}, Stream: true,
-			Example: "limit=100"}))
-	}
-	return []operation{
-		pinset("/allocations", "Lists the pinset in CID byte order."),
-		pinset("/pinlist", "Former IPFS Cluster name of `GET /allocations`."),
-		s.withReadPoint(op("GET", "/allocations/{cid}", noParams(s.getAllocation), route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary:   "Returns the pinset entry of a CID.",
-			Responses: []any{api.Pin{}}, Errors: []api.Code{api.CodeNotFound}})),
-		s.withReadPoint(op("GET", "/pins", s.statusAll, route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary: "Lists the status of pins on their peers, in CID byte order.",
-			Params: []route.Param{
-				{Name: "filter", Kind: route.Names, Description: "only pins that have one of these statuses on some peer: " + api.StatusNames()},
-				{Name: "cids", Kind: route.Cids, Description: "only these CIDs"},
-				localParam, omitRemoteParam,
-			},
-			Sets: []route.Set{filterParams, pageParams}, Responses: []any{api.GlobalPinInfo{}, countBody{}}, Stream: true,
-			Example: "filter=error"})),
-		s.withReadPoint(op("GET", "/pins/{cid}", s.status, route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary: "Returns the status of a pin on its peers. A CID that is not in the pinset is `unpinned`.",
-			Params:  []route.Param{localParam, omitRemoteParam}, Responses: []any{api.GlobalPinInfo{}}})),
-		s.withReadPoint(op("GET", "/pins/{cid}/explain", s.explain, route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary:   "Explains a pin's placement and, for each peer, its current activity, last error and next retry.",
-			Responses: []any{api.Explanation{}}})),
-		s.withReadPoint(op("GET", "/changes", s.changes, route.Route{
-			Scope: api.ScopeRead, Reach: route.AnyNamespace,
-			Summary: "Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).",
-			Params: []route.Param{
-				{Name: "since", Kind: route.Count, Description: "log index (required); 0 works until the feed is first trimmed"},
-				{Name: "follow", Kind: route.Bool, Description: "keep the response open and stream new changes"},
-			},
-			Responses: []any{api.PinChange{}}, Stream: true, Errors: []api.Code{api.CodeGone}, Example: "since=0"})),
+func (s *server) listOperations() []entry {
+	pinset := custom(s, ops.Allocations, s.listAllocations, api.SizedPin{}, countBody{})
+	return []entry{
+		pinset,
+		formerly("/pinlist", pinset),
+		custom(s, ops.Allocation, s.getAllocation),
+		custom(s, ops.Statuses, s.statusAll, countBody{}),
+		custom(s, ops.Status, s.status),
+		custom(s, ops.Explain, s.explain),
+		custom(s, ops.Changes, s.changes),
 	}
 }
 
@@ -301,14 +192,14 @@ func (s *server) rejectTokenRequest(w http.ResponseWriter, r *http.Request) {
 
 // withReadPoint adds the parameters consistent and wait-index to an operation. The handler waits
 // for the requested consistency, and reports the applied log index in a header.
-func (s *server) withReadPoint(o operation) operation {
-	o.Sets = slices.Concat(o.Sets, []route.Set{readParams})
-	o.Errors = withCodes(o.Errors, api.CodeNoLeader)
+func (s *server) withReadPoint(o entry) entry {
+	o.Sets = slices.Concat(o.Sets, ops.Consistency.Sets())
+	o.Errors = route.WithCodes(o.Errors, api.CodeNoLeader)
 	handle := o.serve
 	o.serve = func(w http.ResponseWriter, r *http.Request, q *query) {
 		var at api.ReadPoint
 		if r.URL.RawQuery != "" {
-			at.Consistent, at.Index = q.boolean("consistent", false), q.index("wait-index")
+			at = read(q, ops.Consistency, at)
 			if q.err != nil {
 				s.fail(w, r, q.err)
 				return

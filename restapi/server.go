@@ -8,15 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gorilla/mux"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/share"
-
-	"github.com/gorilla/mux"
 )
 
 // Config holds the optional settings of New. The zero value is valid.
@@ -65,6 +66,8 @@ type Config struct {
 	Wall func() time.Time
 	// CheckClock returns an error while Wall may be wrong; clients are not told the time then. It may be nil.
 	CheckClock func() error
+	// Operations are further routes. It is for the packages of this module.
+	Operations []operation.Endpoint
 }
 
 type server struct {
@@ -81,6 +84,9 @@ type server struct {
 // authentication, CORS and Host checks. The handler checks the token scopes of the client, which it
 // gets from the request context with api.CallerOf.
 func New(service Service, adder Adder, config Config) http.Handler {
+	if service == nil { // the routes of config work without one, but binding the others takes its methods
+		service = struct{ Service }{}
+	}
 	s := &server{
 		responder:  newResponder(config.Logger, config.Spools),
 		service:    service,
@@ -102,7 +108,7 @@ func (s *server) now() time.Time {
 }
 
 // register adds the operations to the router.
-func (s *server) register(operations []operation) {
+func (s *server) register(operations []entry) {
 	for _, o := range operations {
 		known := newParamSet(o.All())
 		methods := []string{o.Method}

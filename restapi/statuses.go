@@ -5,19 +5,12 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
-func (s *server) statusAll(w http.ResponseWriter, r *http.Request, q *query) {
-	req := api.StatusQuery{Cids: q.cids("cids"), Local: q.boolean("local", false), After: q.cid("after"), Limit: q.count("limit"),
-		Pins: q.pinFilter(), OmitRemote: q.boolean("omit-remote", false)}
-	filter, err := api.ParseTrackerStatus(q.text("filter"))
-	q.rejectWith("filter", err)
-	req.Filter = filter
-	count := q.boolean("count", false)
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
+func (s *server) statusAll(w http.ResponseWriter, r *http.Request, in ops.StatusesRequest) {
+	req, count := in.Query, in.Page.Count
+	req.After, req.Limit = in.Page.After, in.Page.Limit
 	// Without status conditions, the pinset alone gives the count.
 	pinsetOnly := req.Filter == api.StatusUndefined && len(req.Cids) == 0 && !req.Local
 	if count || pinsetOnly && r.Method == http.MethodHead {
@@ -44,12 +37,12 @@ func (s *server) countStatuses(ctx context.Context, req api.StatusQuery, pinsetO
 	return n, nil
 }
 
-func (s *server) status(w http.ResponseWriter, r *http.Request, q *query) {
+func (s *server) status(w http.ResponseWriter, r *http.Request, req ops.StatusRequest) {
 	get := s.service.Status
-	if q.boolean("omit-remote", false) {
+	if req.OmitRemote {
 		get = s.statusWithoutRemote
 	}
-	s.statusOfOne(w, r, q, get)
+	s.statusOfOne(w, r, req, get)
 }
 
 // statusWithoutRemote is Service.Status without the remote entries. A query for one CID has one result.
@@ -60,45 +53,25 @@ func (s *server) statusWithoutRemote(ctx context.Context, c api.Cid, local bool)
 	return api.GlobalPinInfo{}, api.Errorf(api.CodeInternal, "the query for %s returned no status", c)
 }
 
-func (s *server) recoverOne(w http.ResponseWriter, r *http.Request, q *query) {
-	s.statusOfOne(w, r, q, s.service.Recover)
+func (s *server) recoverOne(w http.ResponseWriter, r *http.Request, req ops.StatusRequest) {
+	s.statusOfOne(w, r, req, s.service.Recover)
 }
 
-func (s *server) recoverAll(w http.ResponseWriter, r *http.Request, q *query) {
-	local := q.boolean("local", false)
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
+func (s *server) recoverAll(w http.ResponseWriter, r *http.Request, local bool) {
 	stream(s.responder, w, r, s.service.RecoverAll(r.Context(), local), (*encoder).status)
 }
 
 // statusOfOne responds with the result of get for the CID in the path.
-func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, q *query,
+func (s *server) statusOfOne(w http.ResponseWriter, r *http.Request, req ops.StatusRequest,
 	get func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) {
-	c, err := api.ParseCid(pathVar(r, "cid"))
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	local := q.boolean("local", false)
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
-	status, err := get(r.Context(), c, local)
+	status, err := get(r.Context(), req.Cid, req.Local)
 	if err == nil && status.Created.IsZero() {
-		s.hintOtherForm(w, r, c)
+		s.hintOtherForm(w, r, req.Cid)
 	}
 	s.respond(w, r, statusJSON(status), err)
 }
 
-func (s *server) explain(w http.ResponseWriter, r *http.Request, _ *query) {
-	c, err := api.ParseCid(pathVar(r, "cid"))
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
+func (s *server) explain(w http.ResponseWriter, r *http.Request, c api.Cid) {
 	explanation, err := s.service.Explain(r.Context(), c)
 	explanation.Pin, explanation.Peers = pinJSON(explanation.Pin), nonNil(explanation.Peers)
 	s.respond(w, r, explanation, err)

@@ -10,47 +10,12 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
-var reportParams = route.Set{Name: "usage report parameters", Params: []route.Param{
-	{Name: "since", Kind: route.Time, Description: "start with the day (UTC) of this time; default: the first recorded day"},
-	{Name: "format", Kind: route.Text, Description: "`json`, or `csv` with the columns `namespace`, `day` and `byte_hours`; default: `json`"},
-}}
-
-func (s *server) usageOperations() []operation {
-	return []operation{
-		s.withReadPoint(op("GET", "/namespaces/{name}/usage", s.usageReport, route.Route{
-			Scope:   api.ScopeRead,
-			Summary: "Returns the usage of a namespace, with byte-hours per day. Without the scope `admin`, a token can read only its own.",
-			Sets:    []route.Set{reportParams}, Responses: []any{api.UsageReport{}}, Errors: []api.Code{api.CodeNotFound},
-			Example: "since=2026-11-01"})),
-		s.withReadPoint(op("GET", "/usage/namespaces", s.usageReports, route.Route{
-			Scope: api.ScopeRead,
-			Summary: "Lists the usage of every namespace but `default`, for a billing run. " +
-				"Without the scope `admin`, a token gets only its own.",
-			Sets: []route.Set{reportParams}, Responses: []any{api.UsageReport{}}, Stream: true, Example: "since=2026-11-01"})),
-	}
-}
-
-// reportOptions parses the since and format parameters of a usage report.
-func (q *query) reportOptions() (since time.Time, csv bool) {
-	format := q.text("format")
-	if format != "" && format != "json" && format != "csv" {
-		q.reject("format", "json or csv")
-	}
-	return q.timestamp("since"), format == "csv"
-}
-
-func (s *server) usageReport(w http.ResponseWriter, r *http.Request, q *query) {
-	name := q.pathNamespace(r)
-	since, csv := q.reportOptions()
-	if q.err != nil {
-		s.fail(w, r, q.err)
-		return
-	}
-	report, err := s.config.Tenancy.UsageReport(r.Context(), name, since)
-	if csv {
+func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
+	report, err := s.config.Tenancy.UsageReport(r.Context(), req.Namespace, req.Since)
+	if req.Format == "csv" {
 		s.respondCSV(w, r, func(yield func(api.UsageReport, error) bool) { yield(report, err) })
 		return
 	}
@@ -62,15 +27,13 @@ func (s *server) usageReport(w http.ResponseWriter, r *http.Request, q *query) {
 	s.respond(w, r, report, err)
 }
 
-func (s *server) usageReports(w http.ResponseWriter, r *http.Request, q *query) {
-	switch since, csv := q.reportOptions(); {
-	case q.err != nil:
-		s.fail(w, r, q.err)
-	case csv:
-		s.respondCSV(w, r, s.allReports(r.Context(), since))
-	default:
-		stream(s.responder, w, r, s.allReports(r.Context(), since), encodeValue)
+func (s *server) usageReports(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
+	reports := s.allReports(r.Context(), req.Since)
+	if req.Format == "csv" {
+		s.respondCSV(w, r, reports)
+		return
 	}
+	stream(s.responder, w, r, reports, encodeValue)
 }
 
 // allReports yields the usage report of each namespace that the caller may see, except the default one.

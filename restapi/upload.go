@@ -3,7 +3,6 @@ package restapi
 import (
 	"cmp"
 	"context"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // Uploads implements upload URLs and resumable uploads.
@@ -41,19 +41,6 @@ func overrideMethod(r *http.Request) *http.Request {
 	return r
 }
 
-// Default and maximum time for which an upload URL is valid.
-const (
-	defaultURLExpiry = 15 * time.Minute
-	maxURLExpiry     = 7 * 24 * time.Hour
-)
-
-// dagParams are the parameters of POST /add that also apply to upload URLs and resumable uploads.
-var dagParams = slices.DeleteFunc(slices.Clone(addParams), func(p route.Param) bool {
-	return slices.Contains([]string{"progress", "stream-channels", "recursive", "hidden", "shard", "nocopy"}, p.Name)
-})
-
-var filenameParam = route.Param{Name: "filename", Kind: route.Text, Description: "name of the file; default: its CID"}
-
 // uploadAPI holds the handlers of the upload routes.
 type uploadAPI struct {
 	*responder
@@ -62,26 +49,25 @@ type uploadAPI struct {
 }
 
 // uploadOperations returns the upload routes, or none without Config.Uploads.
-func (s *server) uploadOperations() []operation {
+func (s *server) uploadOperations() []entry {
 	if s.config.Uploads == nil {
 		return nil
 	}
 	u := uploadAPI{s.responder, s.config.Uploads, s.now}
-	addErrors := withCodes(allocateErrors, api.CodeNoSpace, api.CodeTooLarge)
-	return append([]operation{
+	addErrors := route.WithCodes(route.AllocateErrors, api.CodeNoSpace, api.CodeTooLarge)
+	return append([]entry{
 		op("POST", "/upload-urls", u.createURL, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Creates a URL that adds content once, with the options given here and without other credentials. " +
 				"`max-size` limits the bytes of file content. See [uploads](../guides/uploads.md).",
-			Params: append([]route.Param{{Name: "expiry", Kind: route.Duration,
-				Description: "time within which the upload must begin, at most `7d`; default: `15m`"}}, dagParams...),
-			Sets: []route.Set{pinParams}, Responses: []any{api.UploadURL{}},
-			Errors: withCodes(writeErrors, api.CodeOverQuota, api.CodeUnsupported), Example: "max-size=10MiB&name=avatar"}),
+			Params: slices.Concat(ops.UploadExpiry.Docs(), ops.UploadParams.Docs()),
+			Sets:   ops.PinOptions.Sets, Responses: []any{api.UploadURL{}},
+			Errors: route.WithCodes(route.WriteErrors, api.CodeOverQuota, api.CodeUnsupported), Example: "max-size=10MiB&name=avatar"}),
 		op("POST", api.UploadURLPrefix+"{secret}", u.addByURL, route.Route{
 			Scope: route.Public, Audited: true,
 			Summary: "Uses an upload URL, from any origin, and returns the root that was added. " +
 				"A body of any other media type is the content of one file.",
-			Params: []route.Param{filenameParam},
+			Params: ops.UploadName.Docs(),
 			Body: &route.Body{Media: "multipart/form-data", Description: "one file, or several if the URL has `wrap-with-directory`",
 				Example: "-F file=@hello.txt"},
 			Responses: []any{api.AddedOutput{}}, Errors: addErrors}),
@@ -92,7 +78,7 @@ func (s *server) uploadOperations() []operation {
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Creates a resumable (tus) upload of `Upload-Length` bytes, and returns in `Location` its path, which every peer serves. " +
 				"The parameters may also be keys of `Upload-Metadata`. See [uploads](../guides/uploads.md).",
-			Params: append([]route.Param{filenameParam}, dagParams...), Sets: []route.Set{pinParams},
+			Params: slices.Concat(ops.UploadName.Docs(), ops.UploadParams.Docs()), Sets: ops.PinOptions.Sets,
 			Status: http.StatusCreated, Errors: []api.Code{api.CodeOverQuota, api.CodeNoSpace}}),
 		op("HEAD", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
@@ -103,7 +89,7 @@ func (s *server) uploadOperations() []operation {
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Appends to a resumable upload at `Upload-Offset`. The last byte is acknowledged, with `X-Cluster-Cid`, " +
 				"when the file is added; if the add fails, send that byte again.",
-			Errors: withCodes(addErrors, api.CodeNotFound)}),
+			Errors: route.WithCodes(addErrors, api.CodeNotFound)}),
 		op("DELETE", "/uploads/{id}", u.resumable, route.Route{
 			Scope: api.ScopeAdd, Reach: route.OneNamespace, Audited: true,
 			Summary: "Discards a resumable upload. If it was added, its pin stays.", Errors: []api.Code{api.CodeNotFound}}),
@@ -120,17 +106,13 @@ func ParseAddQueryAt(text string, now time.Time) (api.AddParams, error) {
 	if err != nil {
 		return api.AddParams{}, api.Errorf(api.CodeInvalid, "invalid query string: %w", err)
 	}
-	q := &query{values: values, known: newParamSet(addParams)}
-	maps.Copy(q.known, newParamSet(pinParams.Params))
+	q := &query{values: values}
 	params := q.addParams(now)
 	return params, q.err
 }
 
 func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
-	expiry := cmp.Or(q.duration("expiry"), defaultURLExpiry)
-	if expiry > maxURLExpiry {
-		q.reject("expiry", "a duration of at most 7 days")
-	}
+	expiry := read(q, ops.UploadExpiry, 0)
 	grant := api.UploadGrant{MaxBytes: uint64(q.pinOptions(u.now()).MaxSize)}
 	if q.err != nil {
 		u.fail(w, r, q.err)
@@ -147,7 +129,7 @@ func (u uploadAPI) createURL(w http.ResponseWriter, r *http.Request, q *query) {
 }
 
 func (u uploadAPI) addByURL(w http.ResponseWriter, r *http.Request, q *query) {
-	filename := q.text("filename")
+	filename := read(q, ops.UploadName, "")
 	if q.values.Del("filename"); q.err == nil && len(q.values) > 0 {
 		q.err = api.Errorf(api.CodeInvalid, "an upload URL takes no parameter except filename; its options were fixed when it was created")
 	}

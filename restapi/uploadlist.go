@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
 // UploadLister is optionally implemented by Config.Uploads. It enables GET /uploads, and the reserved
@@ -41,7 +42,7 @@ func listUploads(ctx context.Context, lister UploadLister, h http.Header) ([]api
 	return uploads, err
 }
 
-func (s *server) uploadListOperations() []operation {
+func (s *server) uploadListOperations() []entry {
 	lister, ok := s.config.Uploads.(UploadLister)
 	if !ok {
 		return nil
@@ -52,19 +53,9 @@ func (s *server) uploadListOperations() []operation {
 			return
 		}
 		uploads, err := listUploads(r.Context(), lister, w.Header())
-		if err != nil {
-			s.fail(w, r, err)
-			return
-		}
-		stream(s.responder, w, r, func(yield func(api.Upload, error) bool) {
-			for _, upload := range uploads {
-				if !yield(upload, nil) {
-					return
-				}
-			}
-		}, encodeValue)
+		stream(s.responder, w, r, operation.Items(uploads, err), encodeValue)
 	}
-	return []operation{op("GET", "/uploads", list, route.Route{
+	return []entry{op("GET", "/uploads", list, route.Route{
 		Scope: api.ScopeRead, Reach: route.AnyNamespace,
 		Summary: "Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted " +
 			"with a warning, and reserve no quota.",
