@@ -22,6 +22,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/cluster/proving"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -200,6 +202,8 @@ type Deps struct {
 	DrainWarnings func(context.Context, peer.ID) []string
 	// LeaderChanged returns a channel that is closed when the leader next changes. It is optional.
 	LeaderChanged func() <-chan struct{}
+	// Operations forwards leader operations with their callers. If it is nil, they go through the methods of Remote.
+	Operations operation.Remote
 }
 
 // Cluster is one peer's entry point to all cluster operations. It serves reads itself and forwards
@@ -225,6 +229,8 @@ type Cluster struct {
 	duties    *leading.Duties
 	leader    Leader
 	deps      *Deps
+
+	operations *operation.Registry
 }
 
 // New returns the Cluster of one peer. It starts nothing.
@@ -254,6 +260,7 @@ func New(cfg Config, deps Deps) (*Cluster, error) {
 		Reads: deps.Reads, LeaderWait: cfg.LeaderWait, HoldVersion: cfg.HoldVersion})
 
 	c := &Cluster{self: cfg.Self, agreement: agreed, peers: others, deps: &deps}
+	c.operations = operation.NewRegistry(leaderAccess{agreed, deps.State}, deps.Operations)
 	c.buildLocal(cfg, others)
 	c.Health = health.New(
 		health.Config{Self: cfg.Self, Name: cfg.Name, Version: cfg.Version, Tags: cfg.Tags, PinMost: cfg.PinMost,
@@ -310,7 +317,8 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 		leading.Deps{State: deps.State, Monitor: deps.Peers, Pins: decider, Seats: seats, Statuses: leaderStatuses{c.Statuses, decider},
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
 			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
-	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps}
+	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
+	c.registerOperations()
 }
 
 // conditions returns the alerts from the leader's work, failed storage proofs and Deps.Conditions.
@@ -350,7 +358,7 @@ func (c *Cluster) Repairs() leading.RepairStats { return c.duties.Repairs() }
 // Errors: not_found; conflict, if the cluster cannot do without the peer; unsupported, while the
 // cluster has peers of an earlier version.
 func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, error) {
-	drain, err := agreement.Ask(ctx, c.agreement, req, c.leader.Drain, c.deps.Remote.Drain)
+	drain, err := askUnchecked(ctx, c, ops.Drain, req)
 	if err == nil && req.Begin && c.deps.DrainWarnings != nil {
 		drain.Warnings = c.deps.DrainWarnings(ctx, req.Peer)
 	}
@@ -360,31 +368,27 @@ func (c *Cluster) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 // Repair returns the leader's progress with every kind of replica movement. Errors: no_leader;
 // unsupported, if the leader is of an earlier version.
 func (c *Cluster) Repair(ctx context.Context) (api.Repair, error) {
-	return agreement.Ask(ctx, c.agreement, struct{}{},
-		func(ctx context.Context, _ struct{}) (api.Repair, error) { return c.leader.Repair(ctx) },
-		func(ctx context.Context, to peer.ID, _ struct{}) (api.Repair, error) {
-			return c.deps.Remote.Repair(ctx, to)
-		})
+	return askUnchecked(ctx, c, ops.Repair, operation.None{})
 }
 
 // Maintain lists the maintenance windows, after starting or ending one if req says so. Errors:
 // invalid; not_found; unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Maintain(ctx context.Context, req api.MaintenanceRequest) ([]api.Maintenance, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Maintain, c.deps.Remote.Maintain)
+	return askUnchecked(ctx, c, ops.Maintain, req)
 }
 
 // Rebalance returns the usage of the peers, after planning, starting or cancelling a rebalance if
 // req says so. Errors: invalid; unavailable, until all peers have reported their usage;
 // unsupported, while the cluster has peers of an earlier version.
 func (c *Cluster) Rebalance(ctx context.Context, req api.RebalanceRequest) (api.Rebalance, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Rebalance, c.deps.Remote.Rebalance)
+	return askUnchecked(ctx, c, ops.Rebalance, req)
 }
 
 // Policy returns the progress of applying the leader's defaults to existing pins, after previewing,
 // starting or cancelling that if req says so. Errors: invalid; not_enough_peers; unsupported, while
 // the cluster has peers of an earlier version.
 func (c *Cluster) Policy(ctx context.Context, req api.PolicyRequest) (api.PolicyChange, error) {
-	return agreement.Ask(ctx, c.agreement, req, c.leader.Policy, c.deps.Remote.Policy)
+	return askUnchecked(ctx, c, ops.Policy, req)
 }
 
 // Drains returns this peer's drain statistics.

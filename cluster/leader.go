@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/deciding"
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
@@ -20,6 +21,8 @@ type Leader struct {
 	duties    *leading.Duties
 	agreement *agreement.Agreement
 	deps      *Deps
+
+	operations *operation.Registry
 }
 
 // Drain is Cluster.Drain on the leader.

@@ -4,74 +4,44 @@ import (
 	"context"
 	"errors"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
-
-// TenancyRemote is a Remote that can forward changes to namespaces and API tokens. With any other
-// Remote they work only on the leader.
-type TenancyRemote interface {
-	Manage(ctx context.Context, to peer.ID, in api.ManageRequest) (api.ManageResult, error)
-}
-
-// manage runs a namespace, token or audit request on the leader for the caller in ctx. certain
-// lists the error codes that are definite even after a retry; see agreement.Ask.
-func (c *Cluster) manage(ctx context.Context, req api.ManageRequest, certain ...api.Code) (api.Namespace, error) {
-	if err := c.agreement.AllowsVersion(ctx, api.NamespacesSince); err != nil {
-		return api.Namespace{}, err
-	}
-	req.RequestID, req.By = agreement.NewRequestID(), api.CallerOf(ctx)
-	forward := func(ctx context.Context, to peer.ID, req api.ManageRequest) (api.ManageResult, error) {
-		if remote, ok := c.deps.Remote.(TenancyRemote); ok {
-			return remote.Manage(ctx, to, req)
-		}
-		return api.ManageResult{}, api.Errorf(api.CodeUnsupported, "this peer cannot forward changes to namespaces; use the leader")
-	}
-	result, err := agreement.Ask(ctx, c.agreement, req, c.leader.Manage, forward, certain...)
-	if err == nil {
-		c.agreement.SawWrite(result.Index)
-		c.agreement.CatchUp(ctx) // authentication reads this peer's pinset without waiting
-	}
-	return result.Namespace, err
-}
 
 // CreateNamespace creates a namespace. Like the other operations on namespaces and tokens, it takes the
 // caller from ctx and fails with unsupported while the cluster has peers of an earlier version. Errors:
 // invalid; forbidden; conflict, if it exists.
 func (c *Cluster) CreateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	return c.manage(ctx, api.ManageRequest{Op: api.ManageCreateNamespace, Name: name, Change: change}, api.CodeConflict)
+	return ask(ctx, c, ops.CreateNamespace, ops.NamespaceRequest{Name: name, Change: change})
 }
 
 // UpdateNamespace changes the settings of a namespace. A lower quota removes no pins. Errors: invalid,
 // forbidden, not_found.
 func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	return c.manage(ctx, api.ManageRequest{Op: api.ManageUpdateNamespace, Name: name, Change: change})
+	return ask(ctx, c, ops.UpdateNamespace, ops.NamespaceRequest{Name: name, Change: change})
 }
 
 // ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
 // because they are computed from its pins. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
-	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageImportNamespace, Name: namespace.Name, Created: namespace.Created, Days: days,
+	return tell(ctx, c, ops.ImportNamespace, ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
 		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
 			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}})
-	return err
 }
 
 // RemoveNamespace removes a namespace with its tokens and its usage history. With force it first revokes
 // the tokens and unpins everything, protected or not; if that is interrupted, repeat the call. Errors:
 // invalid; forbidden; not_found; conflict, if the namespace has pins.
 func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) error {
-	req := api.ManageRequest{Op: api.ManageRemoveNamespace, Name: name}
-	_, err := c.manage(ctx, req, api.CodeConflict)
+	req := ops.NamespaceRemoval{Name: name}
+	err := tell(ctx, c, ops.RemoveNamespace, req)
 	// Requests that were authenticated before the tokens were revoked may still add pins.
 	for attempt := 0; force && errors.Is(err, api.ErrConflict) && attempt < maxEmptyAttempts; attempt++ {
 		if err = c.emptyNamespace(ctx, name); err != nil {
 			return err
 		}
-		_, err = c.manage(ctx, req, api.CodeConflict)
+		err = tell(ctx, c, ops.RemoveNamespace, req)
 	}
 	return err
 }
@@ -126,20 +96,17 @@ func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error 
 			return err
 		}
 	}
-	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManagePutToken, Token: &token})
-	return err
+	return tell(ctx, c, ops.PutToken, token)
 }
 
 // RemoveAPIToken revokes a token, or uses up an upload token if the caller presented that one. Of
 // concurrent calls only one succeeds. Errors: not_found, also for another namespace's token unless the
 // caller is an administrator.
 func (c *Cluster) RemoveAPIToken(ctx context.Context, id string) error {
-	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageRemoveToken, Name: id}, api.CodeNotFound)
-	return err
+	return tell(ctx, c, ops.RemoveToken, id)
 }
 
 // RecordAudit adds a record of the caller's action to the audit log. Errors: invalid.
 func (c *Cluster) RecordAudit(ctx context.Context, action, detail string) error {
-	_, err := c.manage(ctx, api.ManageRequest{Op: api.ManageAudit, Name: action, Detail: detail})
-	return err
+	return tell(ctx, c, ops.RecordAudit, ops.AuditEntry{Action: action, Detail: detail})
 }

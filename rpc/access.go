@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
 // Role is a caller's role in the cluster, as the called peer sees it.
@@ -45,6 +46,9 @@ var (
 	everyone = []Role{Stranger, Learner, Voter, Leader}
 )
 
+// operationRoles gives the roles as the declarations of operations name them.
+var operationRoles = map[Role]operation.Roles{Learner: operation.Learners, Voter: operation.Voters, Leader: operation.Voters}
+
 // accessRules lists every method. Calls to any other are refused.
 var accessRules = map[string]rule{
 	// User requests, which members forward to the leader. Any other peer rejects them.
@@ -65,6 +69,7 @@ var accessRules = map[string]rule{
 	"Cluster.Rebalance":          {roles: members, doc: "reports, plans, starts or cancels a rebalance"},
 	"Cluster.CreateToken":        {roles: members, doc: "registers a join token"},
 	"Cluster.Join":               {roles: members, doc: "forwards a join request to the leader"},
+	"Operations.Call":            {roles: members, doc: "runs one of the [leader operations](#leader-operations), if that admits the role of the calling peer"},
 	"Follows.Do":                 {roles: members, doc: "adds, checks or removes a follow, or reports the results of the latest checks"},
 	// Messages from a member to the leader about itself.
 	"Cluster.Decline":   {roles: members, selfOnly: true, doc: "reports that the caller cannot hold a pin, so that it is reallocated"},

@@ -121,7 +121,7 @@ func TestAccess(t *testing.T) {
 	transport := NewTransport(caller)
 	open := map[Role]int{}
 	seen := 0
-	for name, object := range stubServices().objects() {
+	for name, object := range stubServices().objects(nil) {
 		typ := reflect.TypeOf(object)
 		for i := range typ.NumMethod() {
 			method := typ.Method(i)

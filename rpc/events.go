@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
 // Events are optional callbacks for metrics; they must not block. A method is a known name such as
@@ -44,7 +45,11 @@ func (o observed) Call(ctx context.Context, to peer.ID, service, method string, 
 	o.events.Calls()
 	start := time.Now()
 	err := o.transport.Call(ctx, to, service, method, in, out)
-	o.events.Called(methodLabel(service+"."+method), CodeOfCall(err, out), time.Since(start))
+	label := methodLabel(service + "." + method)
+	if request, ok := in.(operation.Envelope); ok {
+		label = request.Header.Name
+	}
+	o.events.Called(label, CodeOfCall(err, out), time.Since(start))
 	return err
 }
 
@@ -89,7 +94,15 @@ type methodKey struct{}
 
 // TagRPC stores the method name for HandleRPC.
 func (s statsHandler) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.Context {
-	return context.WithValue(ctx, methodKey{}, methodLabel(strings.TrimPrefix(info.FullMethodName, "/")))
+	method := methodLabel(strings.TrimPrefix(info.FullMethodName, "/"))
+	return context.WithValue(ctx, methodKey{}, &method)
+}
+
+// relabel changes the name under which the call that ctx belongs to is reported.
+func relabel(ctx context.Context, name string) {
+	if method, ok := ctx.Value(methodKey{}).(*string); ok {
+		*method = name
+	}
 }
 
 func (s statsHandler) HandleRPC(ctx context.Context, event stats.RPCStats) {
@@ -97,7 +110,6 @@ func (s statsHandler) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	case *stats.Begin:
 		s.events.Serves()
 	case *stats.End:
-		method, _ := ctx.Value(methodKey{}).(string)
-		s.events.Served(method, what.Error != nil, what.EndTime.Sub(what.BeginTime))
+		s.events.Served(*ctx.Value(methodKey{}).(*string), what.Error != nil, what.EndTime.Sub(what.BeginTime))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
 // Cluster handles the calls of the "Cluster" service. Every member answers those of Directory; only
@@ -118,6 +119,8 @@ type Services struct {
 	Follows Follows // may be nil
 	Reads   Reads   // may be nil
 	Relay   Relay   // may be nil
+	// Operations is for the packages of this module. If it is nil, peers forward through Cluster and Follows.
+	Operations *operation.Registry
 	// Workers lists this peer's background workers. It may be nil.
 	Workers func() api.PeerWorkers
 }

@@ -41,7 +41,7 @@ func Serve(h host.Host, services Services, roleOf func(peer.ID) Role) (Transport
 		options = append(options, rpc.WithServerStatsHandler(statsHandler{services.Events}))
 	}
 	server := rpc.NewServer(guarded, protocol.ID(api.RPCProtocol), options...)
-	for name, object := range services.objects() {
+	for name, object := range services.objects(roleOf) {
 		if name == serviceJoiner || name == serviceReads {
 			continue
 		}
@@ -125,18 +125,19 @@ func isUnknownMethod(err error) bool {
 }
 
 // objects returns the service implementations by wire name.
-func (s Services) objects() map[string]any {
+func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 	return map[string]any{
-		serviceCluster: &clusterService{handler: s.Cluster, joiner: s.Joiner, tracing: s.Tracing},
-		serviceJoiner:  &joinerService{joiner: s.Joiner},
-		serviceTracker: &trackerService{handler: s.Tracker},
-		serviceMonitor: &monitorService{handler: s.Monitor},
-		serviceNode:    &nodeService{handler: s.Node},
-		serviceTracing: &tracingService{handler: s.Tracing},
-		serviceFollows: &followsService{handler: s.Follows},
-		serviceWorkers: &workersService{list: s.Workers},
-		serviceRelay:   &relayService{handler: s.Relay},
-		serviceReads:   &readsService{handler: s.Reads},
+		serviceCluster:    &clusterService{handler: s.Cluster, joiner: s.Joiner, tracing: s.Tracing},
+		serviceJoiner:     &joinerService{joiner: s.Joiner},
+		serviceTracker:    &trackerService{handler: s.Tracker},
+		serviceMonitor:    &monitorService{handler: s.Monitor},
+		serviceNode:       &nodeService{handler: s.Node},
+		serviceTracing:    &tracingService{handler: s.Tracing},
+		serviceFollows:    &followsService{handler: s.Follows},
+		serviceWorkers:    &workersService{list: s.Workers},
+		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
+		serviceRelay:      &relayService{handler: s.Relay},
+		serviceReads:      &readsService{handler: s.Reads},
 	}
 }
 

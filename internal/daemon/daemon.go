@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/webhook"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
@@ -107,6 +108,7 @@ type Daemon struct {
 	webhooks      *webhook.Dispatcher
 	webhookSender *webhook.Sender
 	followLeader  *follow.Leader
+	endpoints     []operation.Endpoint // see openOperations
 	follows       *follow.Service
 	trust         *swarm.Trust
 	traffic       swarm.Traffic

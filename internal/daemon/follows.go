@@ -2,12 +2,16 @@ package daemon
 
 import (
 	"context"
-	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
 )
@@ -20,9 +24,6 @@ type nameNode interface {
 }
 
 var _, _ nameNode = (*node.Node)(nil), (*remote.Node)(nil)
-
-// followLeaderWait is how long a request about a follow waits for a leader.
-const followLeaderWait = 10 * time.Second
 
 // openFollows builds the parts that follow names. The cluster must be open.
 func (d *Daemon) openFollows() {
@@ -40,8 +41,28 @@ func (d *Daemon) openFollows() {
 	}
 	d.followLeader = follow.NewLeader(deps)
 	d.alertSources = append(d.alertSources, d.followLeader.Conditions)
-	forwarder := agreement.New(agreement.Deps{Self: d.ID(), State: d.state, Log: d.log, Remote: d.remote, LeaderWait: followLeaderWait})
 	d.follows = follow.NewService(deps, func(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
-		return agreement.Ask(ctx, forwarder, req, d.followLeader.Do, d.remote.Follow)
+		return ops.FollowSteps[req.Op].Call(ctx, d.cluster.Operations(), req)
 	})
+}
+
+func (d *Daemon) followOperations() (bindings []operation.Binding) {
+	for step, op := range ops.FollowSteps {
+		bindings = append(bindings, op.Bind(func(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
+			req.Op, req.By = step, caller.Of(ctx) // what the registry has checked
+			return d.followLeader.Do(ctx, req)
+		}).WithFallback(d.followOnOlderLeader))
+	}
+	return bindings
+}
+
+// followOnOlderLeader calls Follows.Do. Its response has no log index, so a change needs a read barrier.
+func (d *Daemon) followOnOlderLeader(ctx context.Context, leader peer.ID, _ operation.Header, req api.FollowRequest) (api.FollowResult, uint64, error) {
+	result, err := d.remote.Follow(ctx, leader, req)
+	if err == nil && req.Op != api.FollowOpHealth {
+		if err = d.cluster.Barrier(ctx); err != nil {
+			err = agreement.Unknown(err)
+		}
+	}
+	return result, 0, err
 }

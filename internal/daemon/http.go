@@ -189,6 +189,7 @@ func (d *Daemon) openHandlers() {
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
+		Operations:   d.endpoints,
 		PermitProof:  d.permitProof,
 
 		Tenancy:  service,

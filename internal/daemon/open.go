@@ -314,6 +314,7 @@ func (d *Daemon) openCluster() (err error) {
 		Node:          d.node,
 		Remote:        d.remote,
 		Reads:         reads,
+		Operations:    d.remote,
 		Key:           d.opts.Identity.Key,
 		Addresses:     d.seams.Addresses,
 		Logger:        d.loggerFor("cluster"),
@@ -341,8 +342,15 @@ func (d *Daemon) openCluster() (err error) {
 	if err := d.openAdder(); err != nil {
 		return err
 	}
+	d.openOperations()
+	transport.Transport, err = d.serveRPC(events, warnings, reads)
+	return err
+}
+
+// serveRPC starts to answer other peers, and returns the transport to them.
+func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, reads rpc.Reads) (rpc.Transport, error) {
 	addrsOf := func(id peer.ID) api.Member { return swarm.ConnectedAddrs(d.host, d.trust, id) }
-	transport.Transport, err = d.seams.RPC(rpc.Services{
+	return d.seams.RPC(rpc.Services{
 		Cluster: clusterHandler{d.cluster.AsLeader(), d.cluster, addrsOf},
 		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest},
 		Tracker: d.cluster,
@@ -354,8 +362,9 @@ func (d *Daemon) openCluster() (err error) {
 		Reads:   reads,
 		Relay:   relayHandler{d},
 		Workers: d.localWorkers,
+
+		Operations: d.cluster.Operations(),
 	}, d.roleOf)
-	return err
 }
 
 // openAdder builds the adder and the service for resumable uploads. The adder counts the quota that

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -19,7 +20,11 @@ type Transport struct{ rpc.Transport }
 
 // Call implements rpc.Transport.
 func (t Transport) Call(ctx context.Context, to peer.ID, service, method string, in, out any) error {
-	call := startCall(ctx, to, service, method)
+	name := service + "." + method
+	if request, ok := in.(operation.Envelope); ok {
+		name = request.Header.Name
+	}
+	call := startCall(ctx, to, name)
 	if call == nil {
 		return t.Transport.Call(ctx, to, service, method, in, out)
 	}
@@ -30,7 +35,7 @@ func (t Transport) Call(ctx context.Context, to peer.ID, service, method string,
 
 // Stream implements rpc.Transport.
 func (t Transport) Stream(ctx context.Context, to peer.ID, service, method string, in, out any) error {
-	call := startCall(ctx, to, service, method)
+	call := startCall(ctx, to, service+"."+method)
 	err := t.Transport.Stream(ctx, to, service, method, in, out)
 	switch {
 	case call == nil:
@@ -43,12 +48,12 @@ func (t Transport) Stream(ctx context.Context, to peer.ID, service, method strin
 }
 
 // startCall starts the span of a call, or returns nil if the request is not traced.
-func startCall(ctx context.Context, to peer.ID, service, method string) *recording {
+func startCall(ctx context.Context, to peer.ID, name string) *recording {
 	parent, ok := span.FromContext(ctx).(*recording)
 	if !ok {
 		return nil
 	}
-	return parent.child(service+"."+method, trace.WithSpanKind(trace.SpanKindClient),
+	return parent.child(name, trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.Stringer("holdfast.remote_peer", to)))
 }
 
@@ -59,6 +64,9 @@ func withTraceParent(in any, parent string) any {
 		request.TraceParent = parent
 		return request
 	case api.UnpinRequest:
+		request.TraceParent = parent
+		return request
+	case operation.Envelope:
 		request.TraceParent = parent
 		return request
 	case []api.BulkLine:

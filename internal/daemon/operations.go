@@ -1,0 +1,13 @@
+package daemon
+
+import (
+	"slices"
+)
+
+// openOperations binds the operations of the applications and of the peer, which gives them their REST routes
+// and their calls to the leader. The cluster must be open.
+func (d *Daemon) openOperations() {
+	d.endpoints = d.cluster.Operations().Register(slices.Concat(
+		d.followOperations(),
+	)...)
+}
