@@ -112,6 +112,7 @@ func (p *program) commands() []*cli.Command {
 		maintenanceCommand(p),
 		rebalanceCommand(p),
 		scrubCommand(p),
+		workersCommand(p),
 		usageCommand(p),
 		proofCommand(p),
 		policyCommand(p),

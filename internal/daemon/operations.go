@@ -9,5 +9,6 @@ import (
 func (d *Daemon) openOperations() {
 	d.endpoints = d.cluster.Operations().Register(slices.Concat(
 		d.followOperations(),
+		d.workerOperations(),
 	)...)
 }

@@ -40,4 +40,25 @@ func TestBackupFailureAlert(t *testing.T) {
 			t.Errorf("%s: %s", p.name, out)
 		}
 	}
+	checkFailingBackupWorker(t, c.peers[0], failing, notFolder)
+}
+
+// checkFailingBackupWorker lists the workers through the only voter, and then kills it.
+func checkFailingBackupWorker(t *testing.T, leader, failing *testPeer, cause string) {
+	expect := func(out string, parts ...string) {
+		t.Helper()
+		for _, part := range parts {
+			if !strings.Contains(out, part) {
+				t.Errorf("no %q in:\n%s", part, out)
+			}
+		}
+	}
+	failure := failing.name + " | backups | failing | last success: - | last error: 2"
+	expect(leader.mustCtl(time.Minute, "workers"), failure, cause, " | voters | running | last success: 2")
+	if out := leader.mustCtl(time.Minute, "workers", "--failing", "--peer", failing.name); !strings.Contains(out, failure) || strings.Contains(out, "| running") {
+		t.Errorf("the failing workers are:\n%s", out)
+	}
+	failing.waitMetric(`holdfast_worker_failing{worker="backups"}`, 1)
+	leader.kill()
+	expect(failing.mustCtl(time.Minute, "workers"), failure, leader.name+" | - | unknown")
 }
