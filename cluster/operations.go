@@ -26,6 +26,7 @@ func (c *Cluster) registerOperations() {
 		ops.Maintain.Bind(c.duties.Maintain).WithFallback(byMethod(remote, Remote.Maintain)),
 		ops.Rebalance.Bind(c.duties.Rebalance).WithFallback(byMethod(remote, Remote.Rebalance)),
 		ops.Policy.Bind(c.duties.Policy).WithFallback(byMethod(remote, Remote.Policy)),
+		ops.ChangeRecord.Bind(operation.NoResponse(l.changeRecord)),
 
 		ops.CreateNamespace.Bind(l.putNamespace(state.PutCreate)).WithFallback(manageCreateNamespace.via(remote)),
 		ops.UpdateNamespace.Bind(l.putNamespace(state.PutUpdate)).WithFallback(manageUpdateNamespace.via(remote)),

@@ -9,32 +9,31 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
-
-// recordRequest carries the arguments of ChangeRecord to the leader.
-type recordRequest struct {
-	Change      state.RecordChange
-	Claim       *api.ClaimID `codec:",omitempty"`
-	PinRevision uint64
-}
 
 // ChangeRecord commits a compare-and-swap of a record for the caller in ctx, which must have one. If claim is
 // defined, the same command deletes that claim of the record's namespace, whose pin must have pinRevision.
 // It checks the caller's namespace; the scope that a kind needs is up to its feature. Errors: forbidden,
 // unsupported, and those of state.RecordCommand.
 func (c *Cluster) ChangeRecord(ctx context.Context, change state.RecordChange, claim api.ClaimID, pinRevision uint64) error {
-	req := recordRequest{Change: change, PinRevision: pinRevision}
+	req := ops.RecordRequest{Kind: change.Key.Kind, Namespace: change.Key.Namespace, Name: change.Key.Name, Expect: change.Expect,
+		Remove: change.Remove, Value: change.Value, Secret: change.Secret, Limit: change.Limit, Action: change.Action, PinRevision: pinRevision}
 	if claim.Defined() {
 		req.Claim = &claim
 	}
-	return c.leader.changeRecord(ctx, req)
+	_, err := ops.ChangeRecord.Call(ctx, c.operations, req)
+	return err
 }
 
 // changeRecord proposes even a change that is out of date, because it may be the retry of one that succeeded.
-func (l Leader) changeRecord(ctx context.Context, req recordRequest) (err error) {
-	cmd := state.RecordCommand{RecordChange: req.Change, By: caller.Of(ctx), At: l.deps.Wall()}
+func (l Leader) changeRecord(ctx context.Context, req ops.RecordRequest) (err error) {
+	cmd := state.RecordCommand{By: caller.Of(ctx), At: l.deps.Wall(), RequestID: operation.RequestID(ctx), RecordChange: state.RecordChange{
+		Key: state.RecordKey{Kind: req.Kind, Namespace: req.Namespace, Name: req.Name}, Expect: req.Expect,
+		Remove: req.Remove, Value: req.Value, Secret: req.Secret, Limit: req.Limit, Action: req.Action}}
 	switch {
 	case cmd.Key.Namespace != cmd.By.In() && !cmd.By.May(api.ScopeAdmin):
 		err = api.Errorf(api.CodeForbidden, "only administrators can change %s", cmd.Key)
@@ -42,15 +41,15 @@ func (l Leader) changeRecord(ctx context.Context, req recordRequest) (err error)
 		cmd.Unclaim, err = l.unclaim(req)
 	}
 	if err == nil {
-		_, err = l.agreement.ProposeHere(ctx, cmd)
+		_, err = l.agreement.Propose(ctx, cmd)
 	}
 	return err
 }
 
 // unclaim returns the command that deletes the claim of a record. Other claims on its CID stay.
-func (l Leader) unclaim(req recordRequest) (*state.ClaimCommand, error) {
-	if req.Claim.Key != req.Change.Key.Kind {
-		return nil, api.Errorf(api.CodeInvalid, "pin request %s does not hold %s", req.Claim, req.Change.Key)
+func (l Leader) unclaim(req ops.RecordRequest) (*state.ClaimCommand, error) {
+	if req.Claim.Key != req.Kind {
+		return nil, api.Errorf(api.CodeInvalid, "pin request %s does not hold a %s", req.Claim, req.Kind)
 	}
 	set, err := claims.Read(l.deps.State, req.Claim.Cid)
 	if err != nil {
@@ -63,7 +62,7 @@ func (l Leader) unclaim(req recordRequest) (*state.ClaimCommand, error) {
 		}
 		return ids
 	}
-	cmd := set.Change(nil, []api.Claim{{Namespace: req.Change.Key.Namespace, ID: *req.Claim}}, memberIDs, l.deps.Wall())
+	cmd := set.Change(nil, []api.Claim{{Namespace: req.Namespace, ID: *req.Claim}}, memberIDs, l.deps.Wall())
 	if cmd.Action = "migrate"; cmd.Expect != req.PinRevision {
 		cmd.Expect = math.MaxUint64 // no pin has it
 	}

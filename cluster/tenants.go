@@ -49,7 +49,7 @@ func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) 
 // maxEmptyAttempts limits how often a forced removal unpins everything while new pins keep arriving.
 const maxEmptyAttempts = 10
 
-// emptyNamespace revokes the tokens of a namespace and unpins its pins.
+// emptyNamespace revokes the tokens of a namespace, removes its records and unpins its pins.
 func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 	if err := c.agreement.Barrier(ctx); err != nil {
 		return err
@@ -65,6 +65,9 @@ func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 		if err := c.RemoveAPIToken(ctx, id); err != nil && !errors.Is(err, api.ErrNotFound) {
 			return err
 		}
+	}
+	if err := c.removeRecords(ctx, name); err != nil {
+		return err
 	}
 	by := api.CallerOf(ctx)
 	by.Namespace = name
