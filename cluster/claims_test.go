@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
 const defaultNS = api.DefaultNamespace
@@ -449,9 +449,9 @@ func TestOtherClaimsDoNotRepeatAPin(t *testing.T) {
 func TestUpdateOfAPinThatBecomesClaimed(t *testing.T) {
 	for _, abandoned := range []bool{false, true} {
 		tenants(t, 3, nil, func(t *testing.T, w *tenantWorld) {
-			updates := pinupdate.Open("", w.cluster, slog.New(slog.DiscardHandler))
-			old := updates.Begin(t.Context(), w.pin(defaultNS, 1, named("ours", 1, 1)).Pin, testCid(2))
+			updates := replace.Open("", w.cluster, slog.New(slog.DiscardHandler))
 			w.pin(defaultNS, 2, api.PinOptions{})
+			old := updates.Begin(t.Context(), w.pin(defaultNS, 1, named("ours", 1, 1)).Pin, testCid(2))
 			for i := 1; i <= 2; i++ {
 				w.provide(i, 100)
 				w.pin("a", i, named("secret", 3, 3))
@@ -459,6 +459,7 @@ func TestUpdateOfAPinThatBecomesClaimed(t *testing.T) {
 			if abandoned {
 				w.unpin(defaultNS, 2)
 			}
+			defer w.lead()()
 			why := updates.Finish(t.Context(), old, testCid(2), time.Second)
 			if w.claim("a", 1); abandoned != (why != "") || abandoned != (len(w.claims(defaultNS, 1)) == 1) {
 				t.Fatalf("abandoned %t: %q, claims %+v", abandoned, why, w.claims(defaultNS, 1))

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
 // An unproven copy does not count as the copy that allows another peer to be removed.
@@ -166,7 +166,8 @@ func TestSuccessorOfALastCopy(t *testing.T) {
 					}
 				}
 				old := f.get(testCid(1))
-				list := pinupdate.Open("", f.cluster, slog.New(slog.DiscardHandler))
+				f.have(2, factors(1, 1), 0)
+				list := replace.Open("", f.cluster, slog.New(slog.DiscardHandler))
 				if marked := list.Begin(t.Context(), old, testCid(2)); marked.Revision == old.Revision || !slices.Equal(marked.Allocations, old.Allocations) {
 					t.Errorf("marked, the pin is on %v, before on %v", marked.Allocations, old.Allocations)
 				}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
 // maxPinName is Kubo's limit on a pin name, in bytes.
@@ -242,9 +243,6 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 	return nil
 }
 
-// removalPollInterval is how often replaceClaims checks whether the old pin is gone.
-const removalPollInterval = 50 * time.Millisecond
-
 // replaceClaims finishes 'pin update' for pins stored per namespace (api.Claim): the leader removes
 // the caller's old pin once the new one is complete. It waits up to timeout for that, because
 // clients expect the old pin to be gone.
@@ -256,23 +254,13 @@ func (p *proxy) replaceClaims(ctx context.Context, before api.Pin, claim *string
 	if now, err := p.deps.Service.Allocation(ctx, old); err == nil && !now.Timestamp.Equal(before.Timestamp) {
 		return nil // the old CID was pinned again while the new one was fetched, so it stays
 	}
-	result, err := p.deps.Service.Unpin(ctx, api.UnpinRequest{Cid: old, Claim: claim, After: &api.ClaimID{Cid: next.pin.Cid}})
+	result, err := replace.Record(ctx, p.deps.Service, api.UnpinRequest{Cid: old, Claim: claim, After: &api.ClaimID{Cid: next.pin.Cid}})
 	if err != nil && (claim != nil || !errors.Is(err, api.ErrNotFound)) {
 		return fmt.Errorf("%s is pinned, but %s could not be unpinned: %w", next.pin.Cid, old, err)
 	}
 	if claim != nil && result.Warning != "" { // other requests keep the old CID
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for ctx.Err() == nil {
-		if _, err := p.deps.Service.Allocation(ctx, old); errors.Is(err, api.ErrNotFound) {
-			break
-		}
-		select {
-		case <-time.After(removalPollInterval):
-		case <-ctx.Done():
-		}
-	}
+	replace.AwaitRemoval(ctx, p.deps.Service.Allocation, timeout, old)
 	return nil
 }

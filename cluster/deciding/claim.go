@@ -179,5 +179,5 @@ func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
 // ignores their creator, creation time and quota limit.
 func sameClaim(a, b api.Claim) bool {
 	return a.Options.Same(b.Options) && a.Inherited == b.Inherited && a.Pending == b.Pending && a.Bytes == b.Bytes &&
-		a.ReplacedBy == b.ReplacedBy
+		a.ReplacedBy == b.ReplacedBy && a.Fallback == b.Fallback
 }

@@ -113,6 +113,14 @@ func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, 
 	if req.After != nil && !req.After.Defined() {
 		req.After = nil
 	}
+	if req.Fallback || req.Withdraw {
+		if req.After == nil {
+			return api.PinResult{}, api.Errorf(api.CodeInvalid, "Fallback and Withdraw concern a replacement; name it in After")
+		}
+		if err := c.agreement.AllowsVersion(ctx, api.FallbackSince); err != nil { // an older leader would ignore them
+			return api.PinResult{}, err
+		}
+	}
 	if err := c.allowsClaims(ctx, req.After != nil || req.Claim != nil && *req.Claim != ""); err != nil {
 		return api.PinResult{}, err
 	}

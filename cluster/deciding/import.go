@@ -62,6 +62,9 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 			return state.ClaimCommand{}, err
 		}
 		claim, caller.Namespace = *saved, saved.Namespace
+		if claim.Fallback && c.deps.State.Version() < api.FallbackSince { // both versions stay
+			claim = claims.WithSuccessor(claim, api.ClaimID{})
+		}
 		c.lastRestore.Store(time.Now().UnixNano())
 	}
 	namespace, err := c.admitOptions(caller, line.Options, saved == nil)

@@ -25,13 +25,17 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 			c.Unpins.release(req.By, 1)
 		}
 	}()
-	return c.Decide(ctx, req.Cid, func(context.Context) (agreement.Command, error) {
+	result, err := c.Decide(ctx, req.Cid, func(context.Context) (agreement.Command, error) {
 		current, _, err := c.deps.State.Get(req.Cid.Cid)
 		if err != nil {
 			return nil, err
 		}
 		return c.planUnpin(req, current, c.deps.Wall(), &counted)
 	})
+	if errors.Is(err, agreement.ErrNothingToDo) {
+		return c.unchanged(ctx, req)
+	}
+	return result, err
 }
 
 // planUnpin returns the command for an unpin. There is one even if nothing is pinned, because the
@@ -73,6 +77,9 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
+	if req.Withdraw && req.After != nil {
+		return c.planWithdrawal(req, set, selected, now)
+	}
 	if req.Claim != nil && req.After == nil && req.Revision == 0 && len(selected) > 0 && selected[0].ID.IsRequest() && isReplaced(selected[0]) {
 		// It keeps the old content until the new one is complete.
 		return nil, api.Errorf(api.CodeNotFound, "pin request %s was replaced", selected[0].ID)
@@ -83,24 +90,16 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 			return nil, err
 		}
 	}
-	var put []api.Claim
-	action := actionUnpin
 	switch _, exists := set.Find(namespace.Name, key); {
 	case len(selected) == 0 && exists:
 		return nil, api.Errorf(api.CodeInvalid, "pin request %s cannot replace itself", req.After)
 	case len(selected) == 0:
 		selected = []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}
 	case req.After != nil:
-		if err := c.checkReplacement(selected, *req.After); err != nil {
-			return nil, err
-		}
-		put, selected, action = selected, nil, actionReplace
-		for i := range put {
-			put[i].ReplacedBy = *req.After
-		}
+		return c.planReplace(req, set, selected, now)
 	}
-	cmd := set.Change(put, selected, c.members, now)
-	cmd.Action, cmd.By, cmd.RequestID = action, req.By, req.RequestID
+	cmd := set.Change(nil, selected, c.members, now)
+	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
 	c.overReplicated.trackCommand(cmd)
 	return cmd, nil
 }
@@ -124,7 +123,7 @@ func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, l
 // RemoveClaim removes a claim for one of the leader's loops and records action in the audit log. It
 // does nothing, and returns false, if the claim is gone or its owner has changed it since it was read.
 func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error) {
-	if claim.Pending {
+	if action != claims.ActionReplaced && (claim.Pending || claim.ReplacedBy.Defined()) {
 		if err := c.releasePredecessors(ctx, claim); err != nil {
 			return false, err
 		}
@@ -140,56 +139,14 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 		}
 		cmd := set.Change(nil, []api.Claim{current}, c.members, c.deps.Wall())
 		cmd.Action, cmd.By = action, api.Caller{Namespace: claim.Namespace}
+		if action == claims.ActionReplaced && claim.Fallback {
+			err = c.requireSuccessor(&cmd, claim)
+		}
 		c.overReplicated.trackCommand(cmd)
-		return cmd, nil
+		return cmd, err
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// releasePredecessors keeps the claims that an incomplete claim was to replace, before the leader
-// removes it. They then wait for its own replacement, or stay if it has none. Otherwise they would
-// go too, and the namespace would have neither version.
-func (c *Decider) releasePredecessors(ctx context.Context, claim api.Claim) error {
-	var waiting []api.ClaimID
-	for other, err := range c.deps.State.ReplacedClaims() {
-		if err != nil {
-			return err
-		}
-		if other.Namespace == claim.Namespace && other.ReplacedBy == claim.ID {
-			waiting = append(waiting, other.ID)
-		}
-	}
-	for _, id := range waiting {
-		_, err := c.Decide(ctx, id.Cid, func(context.Context) (agreement.Command, error) {
-			set, err := claims.Read(c.deps.State, id.Cid)
-			if err != nil {
-				return nil, err
-			}
-			old, exists := set.Find(claim.Namespace, id.Key)
-			if !exists || old.ReplacedBy != claim.ID {
-				return nil, agreement.ErrNothingToDo
-			}
-			if old.ReplacedBy = claim.ReplacedBy; old.ReplacedBy == id {
-				old.ReplacedBy = api.ClaimID{}
-			}
-			return set.Change([]api.Claim{old}, nil, c.members, c.deps.Wall()), nil
-		})
-		if err != nil && !errors.Is(err, agreement.ErrNothingToDo) {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkReplacement rejects marking claims as replaced by one that does not exist, for example because it
-// has just expired. A retry, which finds the mark, passes.
-func (c *Decider) checkReplacement(selected []api.Claim, next api.ClaimID) error {
-	set, err := claims.Read(c.deps.State, next.Cid)
-	if _, exists := set.Find(selected[0].Namespace, next.Key); err != nil || exists || selected[0].ReplacedBy == next {
-		return err
-	}
-	return api.Errorf(api.CodeConflict, "%s stays pinned because its replacement %s is not pinned", selected[0].ID, next)
 }

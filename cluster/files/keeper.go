@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	// continue. Each pin costs a log write and a DAG traversal on its holders.
 	quietPeriod = 2 * time.Second
 	maxDebounce = 15 * time.Second
-	// After a change, the check whether older roots can be unpinned backs off from minRecheck to maxRecheck.
+	// Work that failed or was postponed is repeated with a delay that backs off from minRecheck to maxRecheck.
 	minRecheck = 5 * time.Second
 	maxRecheck = time.Minute
 	// idleRecheck is how often an unchanged root is checked, in case a user unpinned it.
@@ -65,6 +66,7 @@ type Keeper struct {
 	logger  *slog.Logger
 	busy    chan struct{}    // one-slot lock, held during reconcile
 	warned  map[cid.Cid]bool // roots of other repositories already logged; guarded by busy
+	current cid.Cid          // the root that is known not to be marked as replaced; guarded by busy
 }
 
 // New returns a Keeper. Call Run to start it.
@@ -76,7 +78,7 @@ func New(cfg Config, node Node, cluster Cluster, logger *slog.Logger) *Keeper {
 func (k *Keeper) Run(ctx context.Context) error {
 	for wait := minRecheck; ; {
 		waiting, err := k.reconcile(ctx, 0)
-		if err != nil && ctx.Err() == nil {
+		if worker.Report(ctx, err); err != nil && ctx.Err() == nil {
 			k.logger.Info("the current MFS root is not pinned in the cluster yet; will retry", "err", err)
 		}
 		wait = min(2*wait, maxRecheck)
@@ -127,8 +129,8 @@ func (k *Keeper) debounce(ctx context.Context) {
 	}
 }
 
-// reconcile pins the current root. If more than spare roots are pinned, it unpins the superseded
-// ones. waiting reports whether old roots remain.
+// reconcile pins the current root. If more than spare roots are pinned, it retires the older
+// ones. waiting reports that it must be called again.
 func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err error) {
 	select {
 	case k.busy <- struct{}{}:
@@ -150,17 +152,24 @@ func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err er
 	if err != nil {
 		return false, err
 	}
-	if root.Defined() && !slices.ContainsFunc(pins, func(p api.Pin) bool { return p.Cid.Cid == root }) {
-		pinned, err := k.pin(ctx, repo, root, pins)
+	others := slices.DeleteFunc(slices.Clone(pins), func(p api.Pin) bool { return p.Cid.Cid == root })
+	// If a change was undone, the root may be marked as replaced. Pinning it again cancels that.
+	if root.Defined() && (len(others) == len(pins) || len(others) > 0 && root != k.current) {
+		pinned, err := k.pin(ctx, repo, root, others)
 		if err != nil {
 			return false, err
 		}
-		pins = append(pins, pinned)
+		pins = append(others, pinned)
 	}
-	if len(pins) <= spare {
+	switch k.current = root; {
+	case len(pins) <= spare:
 		return len(pins) > 1, nil
+	case root.Defined():
+		waiting, err = k.retireOld(ctx, latestFirst(root, pins))
+	default:
+		waiting, err = k.unpin(ctx, pins)
 	}
-	if waiting, err = k.unpinOld(ctx, root, pins); err != nil {
+	if err != nil {
 		return waiting, unpinError{err}
 	}
 	return waiting, nil
@@ -203,22 +212,18 @@ func (k *Keeper) pin(ctx context.Context, repo string, root cid.Cid, before []ap
 		request.Options.PinUpdate = before[len(before)-1].Cid
 	}
 	result, err := k.cluster.Pin(ctx, request)
+	if errors.Is(err, api.ErrNotFound) && len(before) > 0 { // the leader has just removed that root
+		return k.pin(ctx, repo, root, before[:len(before)-1])
+	}
 	if err != nil {
 		return api.Pin{}, fmt.Errorf("pin the current MFS root: %w", err)
 	}
 	return result.Pin, nil
 }
 
-// unpinOld unpins the superseded roots, or all roots if MFS is empty.
-func (k *Keeper) unpinOld(ctx context.Context, root cid.Cid, pins []api.Pin) (waiting bool, err error) {
-	gone := pins
-	if root.Defined() {
-		if gone, err = k.superseded(ctx, latestFirst(root, pins)); err != nil {
-			return true, err
-		}
-		waiting = len(gone) < len(pins)-1
-	}
-	for _, pin := range gone {
+// unpin unpins roots at once. waiting reports that some remain.
+func (k *Keeper) unpin(ctx context.Context, roots []api.Pin) (waiting bool, err error) {
+	for _, pin := range roots {
 		primary := "" // remove only the keyless claim: others on the root are not this peer's
 		_, err := k.cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &primary, Revision: pin.Revision, Force: true})
 		switch {

@@ -88,6 +88,9 @@ func (w *world) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error) 
 }
 
 func (w *world) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
+	if r.After != nil { // the cluster is held below api.FallbackSince
+		return api.PinResult{}, api.Errorf(api.CodeUnsupported, "the command version is too low")
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.failing != nil {
@@ -120,7 +123,11 @@ func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo,
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	status := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{peer.ID("none").String(): {Status: api.StatusRemote}}}
-	for _, id := range w.holders {
+	holders := w.holders
+	if at := slices.IndexFunc(w.pins, func(p api.Pin) bool { return p.Cid == c }); at >= 0 && slices.Contains(w.pins[at].Allocations, "none") {
+		holders = w.pins[at].Allocations // "none" stays a member when it gets no new pins
+	}
+	for _, id := range holders {
 		short := api.PinInfoShort{Status: api.StatusPinning}
 		if id == w.down {
 			short.Status = api.StatusClusterError
@@ -198,7 +205,7 @@ func TestKeeper(t *testing.T) {
 		time.Sleep(2 * quietPeriod)
 		w.write(4)
 		time.Sleep(2 * quietPeriod)
-		expect("while the holders are behind", 1, 3, 4, 90)
+		expect("while only this peer has the new ones", 1, 4, 90)
 		w.do(func() { w.complete[tree(4)] = true })
 		time.Sleep(idleRecheck)
 		expect("the holders have it", 4, 90)

@@ -2,16 +2,19 @@ package files
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
-// latestFirst orders pins newest first, with the current root at the front. The current root can be
-// an old pin if a change was undone.
+// latestFirst orders pins newest first, with the current root at the front. The current root can seem
+// older if the leaders' clocks differ.
 func latestFirst(root cid.Cid, pins []api.Pin) []api.Pin {
 	trees := slices.Clone(pins)
 	slices.Reverse(trees)
@@ -20,61 +23,49 @@ func latestFirst(root cid.Cid, pins []api.Pin) []api.Pin {
 	return slices.Insert(slices.Delete(trees, at, at+1), 0, present)
 }
 
-// superseded returns the roots that can be unpinned, given trees ordered newest first. Every root
-// older than a fully replicated one can go. Until there is one, for example while a holder is down,
-// it keeps the newest two, the newest that another peer has, and the oldest, which was once fully
-// replicated. The files then survive the loss of this peer.
-func (k *Keeper) superseded(ctx context.Context, trees []api.Pin) ([]api.Pin, error) {
-	var out []api.Pin
-	elsewhere := false
-	for i, tree := range trees[:len(trees)-1] {
-		at, err := k.copies(ctx, tree, trees[i+1:])
-		if err != nil {
-			return nil, err
-		}
-		if at.all {
-			return append(out, trees[i+1:]...), nil
-		}
-		if i >= 2 && (at.others == 0 || elsewhere) {
-			out = append(out, tree)
-		}
-		elsewhere = elsewhere || at.others > 0
-	}
-	return out, nil
-}
-
-// copies is the replication state of an MFS root.
-type copies struct {
-	others int  // complete copies on other peers
-	all    bool // every holder has a complete copy, and that makes older roots unnecessary
-}
-
-// copies fetches the replication state of a root. A copy on this peer alone suffices only if no
-// other member holds an older root.
-func (k *Keeper) copies(ctx context.Context, tree api.Pin, older []api.Pin) (copies, error) {
-	status, err := k.cluster.Status(ctx, tree.Cid, false)
+// retireOld has each of trees, which are ordered newest first, replaced by the next newer one. waiting
+// reports that it must be called again.
+func (k *Keeper) retireOld(ctx context.Context, trees []api.Pin) (waiting bool, err error) {
+	kept, skipped, err := k.thin(ctx, trees)
 	if err != nil {
-		return copies{}, err
+		return true, err
 	}
-	self := k.cfg.Self.String()
-	others, missing := 0, 0
-	for name, short := range status.PeerMap {
+	next, primary := kept[0], ""
+	for _, old := range kept[1:] {
+		outcome, err := replace.Retire(ctx, k.cluster, replace.Request{Old: old, Next: next, Claim: &primary, Force: true})
 		switch {
-		case short.Status == api.StatusRemote:
-		case short.Status != api.StatusPinned:
-			missing++
-		case name != self:
-			others++
+		case errors.Is(err, api.ErrConflict) || errors.Is(err, api.ErrNotFound):
+			return true, nil // the leader may have removed it because a skipped root became complete
+		case err != nil:
+			return true, fmt.Errorf("replace an old MFS root: %w", err)
+		case outcome != replace.Removed:
+			next, waiting = old, waiting || outcome == replace.Postponed
 		}
 	}
-	enough := others > 0
-	if !enough && status.PeerMap[self].Status == api.StatusPinned {
-		enough = !slices.ContainsFunc(older, func(pin api.Pin) bool {
-			return slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
-				_, member := status.PeerMap[id.String()]
-				return member && id != k.cfg.Self
-			})
-		})
+	conflict, err := k.unpin(ctx, skipped)
+	return waiting || conflict, err
+}
+
+// thin bounds the number of roots while MFS changes faster than they are replicated. It keeps the newest two, the
+// oldest, which was once fully replicated, and those that have more copies than every newer one.
+func (k *Keeper) thin(ctx context.Context, trees []api.Pin) (kept, skipped []api.Pin, _ error) {
+	const newest = 2
+	oldest, most := len(trees)-1, 0
+	if oldest <= newest {
+		return trees, nil, nil
 	}
-	return copies{others: others, all: missing == 0 && enough}, nil
+	for i, tree := range trees[:oldest] {
+		status, err := k.cluster.Status(ctx, tree.Cid, false)
+		if err != nil {
+			return nil, nil, err
+		}
+		// This peer's own copy is lost together with its MFS.
+		others := copies.In(status).Count(func(h copies.Holder) bool { return h.Complete() && h.Peer != k.cfg.Self.String() })
+		if i < newest || others > most {
+			kept, most = append(kept, tree), max(most, others)
+		} else {
+			skipped = append(skipped, tree)
+		}
+	}
+	return append(kept, trees[oldest]), skipped, nil
 }

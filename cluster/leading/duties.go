@@ -205,7 +205,8 @@ func (c *Duties) Lead(ctx context.Context) {
 	if d := &c.deps; d.Claims != nil {
 		sizes := &meter.Meter{State: d.State, Log: d.Log, Watcher: d.Watcher, NoteSize: noteSize(d.Statuses), Members: d.Peers.Members,
 			Wall: d.Wall, Logger: d.Logger}
-		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Statuses: d.Statuses, Logger: d.Logger}
+		replaced := &expiry.Replacer{State: d.State, Claims: d.Claims, Pins: d.Pins, Watcher: d.Watcher, Members: d.Peers.Members,
+			Wall: d.Wall, Logger: d.Logger}
 		workers = append(workers, worker.Loop("meter", sizes.Run), worker.Loop("meter-review", sizes.Review))
 		workers = append(workers, worker.Loop("replacements", replaced.Run))
 	}

@@ -37,7 +37,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
@@ -96,7 +96,7 @@ type Daemon struct {
 	adder         *adder.Adder
 	uploads       *upload.Service
 	backups       *backup.Keeper // nil unless configured
-	updates       *pinupdate.List
+	updates       *replace.Updates
 	events        *eventfeed.Feed
 	rescue        *divergence.Rescue
 	checker       *divergence.Checker

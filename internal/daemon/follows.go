@@ -28,7 +28,7 @@ var _, _ nameNode = (*node.Node)(nil), (*remote.Node)(nil)
 // openFollows builds the parts that follow names. The cluster must be open.
 func (d *Daemon) openFollows() {
 	c := d.opts.Config
-	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Wall: d.now, Logger: d.loggerFor("follow")}
+	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Watcher: d.cluster.Watcher(), Wall: d.now, Logger: d.loggerFor("follow")}
 	deps.Pinsets = mirror.NewFollower(d.mirrorDeps())
 	if names, ok := d.node.(nameNode); ok {
 		deps.Names = names

@@ -185,7 +185,7 @@ func (d *Daemon) openHandlers() {
 		d.auth.SetClock(d.cluster.CredentialTime)
 		d.auth.SetDirectory(tokenDirectory{d.state, d.cluster, d.log})
 	}
-	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, Updates: d.updates, OverQuota: d.metrics.OverQuota, Wall: d.now})
+	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now})
 	adder := measuredAdder{d.adder, d.metrics}
 	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
@@ -229,11 +229,11 @@ func (d *Daemon) openHandlers() {
 		HoldOff:      d.protectPuts,
 		Wall:         d.now,
 		RegisterMFS:  d.files.Register,
-		Replacements: service.Updates(),
+		Replacements: d.updates,
 		Spools:       d.spools,
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
-	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: service.Updates(), Claims: service}))
+	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates, Claims: service}))
 	d.gateway.SetHandler(d.httpTraffic.Count(d.node.Gateway(d.blockSources().NewSession)))
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
@@ -142,7 +142,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	})
 	g.Go(worker.Essential("alerts", d.alerts.Run))
 	d.startOverview(g)
-	d.updates = pinupdate.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
+	d.updates = replace.Open(updatesFile, d.cluster, d.loggerFor("replacing"))
 	g.Go(worker.Essential("pin-updates", d.updates.Run))
 	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
 	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))

@@ -23,7 +23,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/asking"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 
 	"github.com/ipfs/go-cid"
@@ -81,6 +81,9 @@ func (f *fakeCluster) Pin(_ context.Context, r api.PinRequest) (api.PinResult, e
 }
 
 func (f *fakeCluster) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
+	if r.After != nil { // the cluster is held below api.FallbackSince
+		return api.PinResult{}, api.Errorf(api.CodeUnsupported, "the command version is too low")
+	}
 	f.requests = append(f.requests, r.RequestID)
 	if r.Revision != 0 && r.Revision != f.pins[r.Cid].Revision {
 		return api.PinResult{}, api.Errorf(api.CodeConflict, "changed meanwhile")
@@ -209,7 +212,7 @@ func do(t *testing.T, f *fakeCluster, method, target, body string, out any) *htt
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", "key")
-	later := pinupdate.Open("", f, slog.New(slog.DiscardHandler))
+	later := replace.Open("", f, slog.New(slog.DiscardHandler))
 	pinsvc.New(serviceOf(f), pinsvc.Config{Replacements: later}).ServeHTTP(w, r)
 	if out != nil {
 		if err := json.Unmarshal(w.Body.Bytes(), out); err != nil {

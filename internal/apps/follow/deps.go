@@ -11,13 +11,16 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // Cluster changes pins for the caller in the context, and reads their status.
 type Cluster interface {
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
-	ClaimStatus(context.Context, api.Claim) (api.FoundPin, error)
+	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	// StatusOfClaim returns the status of a pin as if the claim were its only one.
+	StatusOfClaim(api.Claim, api.Pin, api.GlobalPinInfo) api.GlobalPinInfo
 	// Barrier waits until this peer has applied every acknowledged write.
 	Barrier(context.Context) error
 	// CheckPlacement returns the error that the caller would get for a new pin with these options.
@@ -45,6 +48,7 @@ type Names interface {
 type Deps struct {
 	Cluster Cluster
 	Pinset  Pinset
+	Watcher *watch.Watcher
 	Records records.Table
 	Names   Names         // nil if the node cannot resolve names
 	DNS     LookupTXT     // nil if the peer must not query DNS

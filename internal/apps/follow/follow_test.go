@@ -87,6 +87,35 @@ func TestKeepsTheOldVersionUntilANewOneIsComplete(t *testing.T) {
 	})
 }
 
+func TestDoesNotTradeTwoCopiesForOne(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		w.locked(func() { w.lagging = content("b") })
+		w.publish(6, pathOf("b"))
+		w.after(2*nextCheck, w.name, api.FollowCurrent, "b", "a")
+		w.elect()
+		w.locked(func() { w.lagging = api.Cid{} })
+		w.after(time.Minute, w.name, api.FollowCurrent, "b")
+	})
+}
+
+func TestChoosesTheVersionThatTheLeaderRemoves(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		w.locked(func() { w.leaderReplaces = true })
+		retiring := func() []api.Claim { return w.claimsWhere(func(c api.Claim) bool { return c.Fallback }) }
+		for i, texts := range [][]string{{"b", "a"}, {"a", "b"}} {
+			w.publish(uint64(6+i), pathOf(texts[0]))
+			w.after(2*nextCheck, w.name, api.FollowCurrent, texts...)
+			if got := retiring(); len(got) != 1 || got[0].ID.Cid != content(texts[1]) || got[0].ReplacedBy.Cid != content(texts[0]) {
+				t.Errorf("with %q, these retire: %+v", texts, got)
+			}
+		}
+		w.add(api.FollowSpec{Name: w.name, Keep: 2})
+		if w.after(0, w.name, api.FollowCurrent, "a", "b"); len(retiring()) > 0 {
+			t.Error("a version retires although both are to be kept")
+		}
+	})
+}
+
 func TestWritesNothingWhileNothingChanges(t *testing.T) {
 	following(t, 1, func(t *testing.T, w *world) {
 		var before int

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
 // stallTime is how long a fetch may make no progress before its follow counts as failing.
@@ -20,8 +22,11 @@ type fetchProgress struct {
 }
 
 // reconcile takes the next steps to make the pins of a follow match its record. Each step is one write,
-// and any leader can continue after any of them. poll reports that the holders must be asked again soon.
+// and any leader can continue after any of them. poll reports that a step is due soon which no report of
+// the holders will announce.
 func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error) {
+	var awaited api.Cid
+	defer func() { w.await(awaited) }()
 	switch {
 	case !r.Target.Defined():
 		return false, nil
@@ -33,22 +38,30 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 		return false, err
 	}
 	newest := versions[0]
-	if newest.complete() && len(versions) <= r.Keep {
-		return false, w.deps.checkNotPinset(ctx, r)
-	}
-	size, complete, err := w.progressOf(ctx, r, newest)
-	if !complete {
-		return true, err
-	}
 	if !newest.complete() {
+		have, err := w.copiesOf(ctx, newest.claim)
+		if err != nil {
+			return false, err
+		}
+		size, complete, err := w.progressOf(r, newest, have)
+		if !complete {
+			awaited = newest.Cid
+			return err == nil && have.MinimumReached() && newest.claim.Pending, err
+		}
 		newest.Completed, newest.Bytes = w.deps.now(), size
 		if _, err := w.deps.pinVersion(ctx, r, newest); err != nil {
 			return false, err
 		}
 		w.deps.Logger.Info("a new version of a followed name is complete", "namespace", r.namespace, "name", r.name, "cid", newest.Cid)
 	}
-	if err := w.deps.unpinVersions(ctx, versions[min(r.Keep, len(versions)):]); err != nil {
+	var old []api.Claim
+	for _, v := range versions[min(r.Keep, len(versions)):] {
+		old = append(old, v.claim)
+	}
+	if postponed, err := replace.RetireClaims(ctx, w.deps.Cluster, w.deps.Pinset, old, newest.claim); err != nil {
 		return false, err
+	} else if postponed {
+		awaited = newest.Cid
 	}
 	return false, w.deps.checkNotPinset(ctx, r)
 }
@@ -87,7 +100,7 @@ func (w *worker) pinTarget(ctx context.Context, r *record) ([]version, error) {
 	}
 	versions := slices.Insert(older, 0, target)
 	for i, v := range versions {
-		if v.Options != digest(r.Options) || i == 0 && !isNewest {
+		if v.Options != digest(r.Options) || i == 0 && !isNewest || i < r.Keep && v.claim.ReplacedBy.Defined() {
 			if versions[i], err = w.deps.pinVersion(ctx, r, v); err != nil {
 				return nil, err
 			}
@@ -102,24 +115,20 @@ func (w *worker) settleOlder(ctx context.Context, r *record, v version) (version
 	if v.complete() {
 		return v, nil
 	}
-	found, err := w.deps.Cluster.ClaimStatus(ctx, v.claim)
+	have, err := w.copiesOf(ctx, v.claim)
 	if err != nil {
 		return v, err
 	}
-	if size, complete, _ := assess(found, v.claim); complete {
+	if size, complete, _ := assess(have, v.claim); complete {
 		v.Completed, v.Bytes = w.deps.now(), size
 		return w.deps.pinVersion(ctx, r, v)
 	}
 	return v, w.deps.unpinVersions(ctx, []version{v})
 }
 
-// progressOf asks the holders of a version whether it is complete. An error says why it cannot complete.
-func (w *worker) progressOf(ctx context.Context, r *record, v version) (size uint64, complete bool, err error) {
-	found, err := w.deps.Cluster.ClaimStatus(ctx, v.claim)
-	if err != nil {
-		return 0, false, err
-	}
-	if size, complete, err = assess(found, v.claim); complete || err != nil {
+// progressOf reports whether a version is complete. An error says why it cannot complete.
+func (w *worker) progressOf(r *record, v version, have copies.Summary) (size uint64, complete bool, err error) {
+	if size, complete, err = assess(have, v.claim); complete || err != nil {
 		return size, complete, err
 	}
 	if w.fetch.cid != v.Cid || w.fetch.bytes < size {
@@ -134,20 +143,13 @@ func (w *worker) progressOf(ctx context.Context, r *record, v version) (size uin
 
 // assess returns the most bytes that a holder has of a claim, and whether the claim has its minimum of
 // replicas and has been charged to its namespace. An error says why it has failed.
-func assess(found api.FoundPin, claim api.Claim) (size uint64, complete bool, err error) {
-	var failure api.PinInfoShort
-	for _, holder := range found.Status.PeerMap {
-		size = max(size, holder.Bytes)
-		if holder.Status == api.StatusPinError && holder.Error > failure.Error { // the same one each time
-			failure = holder
-		}
-	}
-	status, limit := api.ServiceStatusOf(found.Pin, found.Status), claim.Options.MaxSize
+func assess(have copies.Summary, claim api.Claim) (size uint64, complete bool, err error) {
+	size, status, limit := have.Bytes, have.Service(), claim.Options.MaxSize
 	switch {
 	case limit > 0 && size > uint64(limit): // also if another claim on the CID let the fetch go on
 		return size, false, api.Errorf(api.CodeTooLarge, "%s is larger than max-size %s; add the follow again with a higher limit", claim.ID.Cid, limit)
 	case status == api.ServiceFailed:
-		return size, false, fmt.Errorf("cannot fetch %s: %s", claim.ID.Cid, failure.Error)
+		return size, false, fmt.Errorf("cannot fetch %s: %s", claim.ID.Cid, have.Problem())
 	}
 	return size, status == api.ServicePinned && !claim.Pending, nil
 }

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
-	// The holders of an incomplete version are polled with a delay that grows from firstPoll to maxPoll.
+	// A step that no report of the holders announces is repeated with a delay that grows from firstPoll to maxPoll.
 	firstPoll, maxPoll = 50 * time.Millisecond, 5 * time.Second
 	// A failed check is repeated with a delay that grows from firstRetry to maxRetry, or to the follow's interval.
 	firstRetry, maxRetry = 2 * time.Second, 5 * time.Minute
@@ -44,6 +45,7 @@ type worker struct {
 	checkErr    error
 	poll, retry time.Duration
 	fetch       fetchProgress
+	awaited     awaited
 
 	mu      sync.Mutex
 	id      string // of the follow; empty until its record has been read
@@ -78,6 +80,8 @@ func (w *worker) status() (id string, health api.FollowHealth) {
 // run works until ctx is cancelled or the follow no longer exists.
 func (w *worker) run(ctx context.Context) {
 	ctx = api.WithCaller(ctx, api.Caller{Namespace: w.namespace, User: auditUser})
+	w.awaited.reports = w.deps.Watcher.Subscribe(watch.Options{})
+	defer w.awaited.reports.Close()
 	var republisher sync.WaitGroup
 	republisher.Go(func() { w.keepRecords(ctx) })
 	defer republisher.Wait()
@@ -97,6 +101,7 @@ func (w *worker) run(ctx context.Context) {
 		select {
 		case <-timer.C:
 		case <-w.wake:
+		case <-w.awaited.reports.Ready():
 		case <-ctx.Done():
 		}
 		timer.Stop()
@@ -134,7 +139,7 @@ func (w *worker) round(ctx context.Context, r *record) time.Duration {
 	if requested != nil {
 		close(requested)
 	}
-	return w.schedule(r.spec().Interval(), due, poll, w.checkErr != nil || err != nil && !poll)
+	return w.schedule(r.spec().Interval(), due, poll, w.checkErr != nil || err != nil && !poll && !w.awaited.cid.Defined())
 }
 
 // schedule sets the time of the next check, and returns the time until the next round.

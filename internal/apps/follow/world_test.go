@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -33,15 +34,17 @@ type world struct {
 	resign  func()
 	log     *recordtest.Log
 
-	mu        sync.Mutex
-	claims    map[api.ClaimID]api.Claim
-	revisions map[cid.Cid]uint64
-	writes    int
-	failEvery int              // if set, every nth write fails
-	missing   map[api.Cid]bool // content that cannot be fetched
-	offered   []byte           // the record that lookups of name find
-	put       [][]byte
-	txt       map[string][]string
+	mu             sync.Mutex
+	claims         map[api.ClaimID]api.Claim
+	revisions      map[cid.Cid]uint64
+	writes         int
+	leaderReplaces bool             // replacements are recorded, and never finished; otherwise the command version is held
+	failEvery      int              // if set, every nth write fails
+	missing        map[api.Cid]bool // content that cannot be fetched
+	lagging        api.Cid          // content that only one of the two holders has
+	offered        []byte           // the record that lookups of name find
+	put            [][]byte
+	txt            map[string][]string
 
 	duringLookup func() // if set, runs with the lock in each lookup of name
 }
@@ -65,7 +68,7 @@ func newWorld(t *testing.T) *world {
 // elect replaces the leader with one that remembers nothing.
 func (w *world) elect() {
 	w.resign()
-	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.Over(w, w.statusOf), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
 	w.leader, w.service = leader, NewService(deps, leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -134,26 +137,59 @@ func (w *world) write(c api.Cid, revision uint64, change func()) (err error) {
 
 func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error) {
 	claim := api.Claim{Namespace: api.DefaultNamespace, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: req.Options}
+	claim.Options.ReplicationFactorMin, claim.Options.ReplicationFactorMax = 1, 2
 	return api.PinResult{Claim: &claim}, w.write(req.Cid, req.Revision, func() { w.claims[claim.ID] = claim })
 }
 
 func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	if req.After != nil {
+		return api.PinResult{}, w.recordReplacement(req)
+	}
 	return api.PinResult{}, w.write(req.Cid, req.Revision, func() { delete(w.claims, api.ClaimID{Cid: req.Cid, Key: *req.Claim}) })
 }
 
-func (w *world) ClaimStatus(_ context.Context, claim api.Claim) (found api.FoundPin, _ error) {
-	holder := api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}
+func (w *world) recordReplacement(req api.UnpinRequest) error {
+	var supported bool
+	if w.locked(func() { supported = w.leaderReplaces }); !supported {
+		return api.Errorf(api.CodeUnsupported, "the command version is too low")
+	}
+	return w.write(req.Cid, req.Revision, func() {
+		claim := w.claims[api.ClaimID{Cid: req.Cid, Key: *req.Claim}]
+		claim.ReplacedBy, claim.Fallback = *req.After, req.Fallback
+		w.claims[claim.ID] = claim
+	})
+}
+
+func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
+	info := api.GlobalPinInfo{Cid: c, PeerMap: map[string]api.PinInfoShort{}}
 	w.locked(func() {
-		if w.missing[claim.ID.Cid] {
-			holder = api.PinInfoShort{Status: api.StatusPinning}
+		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.lagging == c} {
+			if info.PeerMap[holder] = (api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}); fetching {
+				info.PeerMap[holder] = api.PinInfoShort{Status: api.StatusPinning}
+			}
 		}
 	})
-	found.Status.PeerMap = map[string]api.PinInfoShort{"holder": holder}
-	return found, nil
+	return info, nil
 }
+
+func (w *world) statusOf(ctx context.Context, pins []api.Pin, _ api.StatusQuery) (infos []api.GlobalPinInfo) {
+	for _, pin := range pins {
+		info, _ := w.Status(ctx, pin.Cid, false)
+		infos = append(infos, info)
+	}
+	return infos
+}
+
+func (w *world) StatusOfClaim(_ api.Claim, _ api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
+	return info
+}
+
+func (w *world) Applied() uint64                               { return 0 }
+func (w *world) SomeChanges(uint64, int) ([]api.Change, error) { return nil, nil }
 
 func (w *world) Get(c cid.Cid) (pin api.Pin, exists bool, _ error) {
 	w.locked(func() { pin.Revision, exists = w.revisions[c] })
+	pin.Cid, pin.Allocations = api.NewCid(c), []peer.ID{"first", "second"}
 	return pin, exists, nil
 }
 

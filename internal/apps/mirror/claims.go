@@ -9,6 +9,9 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // Metadata keys that mark the pins of this package. The value is the key of the claim.
@@ -45,9 +48,9 @@ func (s claimSet) put(ctx context.Context, c cid.Cid, options api.PinOptions) er
 }
 
 // putIndex pins the root of an index. With the previous root as its base, the holders read only the
-// blocks that differ.
+// blocks that differ. A root that was retiring stays.
 func (s claimSet) putIndex(ctx context.Context, root, previous cid.Cid, options api.PinOptions) error {
-	if _, exists, err := s.get(root); exists || err != nil {
+	if claim, exists, err := s.get(root); exists && !claim.ReplacedBy.Defined() || err != nil {
 		return err
 	}
 	if previous.Defined() {
@@ -61,8 +64,8 @@ func (s claimSet) putIndex(ctx context.Context, root, previous cid.Cid, options 
 
 // complete reports whether some peer has all blocks of the pin of c.
 func (s claimSet) complete(ctx context.Context, c cid.Cid) (bool, error) {
-	sizes, err := s.sizes(ctx, s.namespace, []api.Cid{api.NewCid(c)})
-	return len(sizes) > 0, err
+	info, err := s.Cluster.Status(watch.Batched(ctx), api.NewCid(c), false)
+	return copies.In(info).HasCopy(), err
 }
 
 // remove removes the claim on c, if there is one. Naming the revision exempts the request from the guard
@@ -97,6 +100,29 @@ func (s claimSet) charged(ctx context.Context) (bytes uint64, err error) {
 		}
 	}
 	return bytes, nil
+}
+
+// retireExcept has the index current replace all others of the set but those on keep. If current is not pinned,
+// nothing reads them, and they go at once.
+func (s claimSet) retireExcept(ctx context.Context, current cid.Cid, keep ...cid.Cid) error {
+	var old []api.Claim
+	var next api.Claim
+	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+		switch {
+		case err != nil:
+			return err
+		case claim.ID.Key != s.key:
+		case claim.ID.Cid.Cid == current:
+			next = claim
+		case !slices.Contains(keep, claim.ID.Cid.Cid):
+			old = append(old, claim)
+		}
+	}
+	if !next.ID.Defined() {
+		return s.removeExcept(ctx, keep...)
+	}
+	_, err := replace.RetireClaims(ctx, s.Cluster, s.Pinset, old, next) // the next update repeats what is postponed
+	return err
 }
 
 // removeExcept removes all claims of the set but those on keep.

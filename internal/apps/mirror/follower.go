@@ -97,7 +97,7 @@ func (f Follower) Remove(ctx context.Context, followed api.Follow, _ string) err
 
 func (r *run) step(ctx context.Context, target version) error {
 	// Only the stored state shows that an index is no longer needed.
-	if err := r.indexes.removeExcept(ctx, r.Applied.Root.Cid, r.Next.Root.Cid, target.Root.Cid); err != nil {
+	if err := r.indexes.retireExcept(ctx, r.Applied.Root.Cid, r.Next.Root.Cid, target.Root.Cid); err != nil {
 		return err
 	}
 	if err := r.removeOversized(ctx); err != nil {
@@ -176,7 +176,7 @@ func (r *run) open(ctx context.Context, a, b version) (from, to pinindex.Selecti
 	return from, to, err
 }
 
-// advance applies Next. It unpins what Next drops only once the new entries are complete, unless the
+// advance applies Next. It unpins what Next drops only once the new entries have as many copies, unless the
 // budget cannot hold both or Next is superseded.
 func (r *run) advance(ctx context.Context, superseded bool) error {
 	if err := r.pinIndex(ctx, r.Next); err != nil {
@@ -199,6 +199,11 @@ func (r *run) advance(ctx context.Context, superseded bool) error {
 	}
 	if complete, err := u.check(ctx, !superseded); err != nil || !complete && !superseded {
 		return err
+	}
+	if !superseded {
+		if safe, err := u.mayDrop(ctx); !safe {
+			return err
+		}
 	}
 	if err := u.unpinDropped(ctx); err != nil {
 		return err

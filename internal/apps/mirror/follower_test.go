@@ -78,6 +78,21 @@ func (f *following) want(when string, complete bool, entries ...pinindex.Entry) 
 	}
 }
 
+func TestDroppedEntriesStayUntilTheNewOnesHaveAsManyCopies(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	old, next := f.entries(2, 1000), f.entries(2, 1000)
+	pinned := api.PinInfoShort{Status: api.StatusPinned, Bytes: 1000}
+	f.second = map[cid.Cid]api.PinInfoShort{old[0].Cid: pinned, next[0].Cid: pinned, next[1].Cid: {Status: api.StatusPinError}}
+	f.publish(old...)
+	_ = f.sync()
+	f.publish(next...)
+	_ = f.sync()
+	f.want("one copy of two", false, slices.Concat(old, next)...)
+	f.second[next[1].Cid] = pinned
+	_ = f.sync()
+	f.want("two copies", true, next...)
+}
+
 func TestFailedUpdatesUnpinNothing(t *testing.T) {
 	f := newFollowing(t, 1<<20)
 	old, next := f.entries(3, 1000), f.entries(2, 1000)

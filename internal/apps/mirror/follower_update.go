@@ -10,14 +10,14 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // maxFetching bounds the entries that wait to be fetched. With maxOversized, it limits what a publisher
 // who understates sizes can make a follower download.
 const (
 	maxFetching  = 1024
-	fetchingPoll = 500 * time.Millisecond
+	fetchingPoll = 5 * time.Second // the longest pause
 )
 
 // An update changes a follow's claims from one selection to another.
@@ -152,17 +152,13 @@ func (r *run) fetching(ctx context.Context, limit int) (n int, err error) {
 }
 
 func (r *run) awaitFetches(ctx context.Context) error {
-	for {
+	return watch.Repeat(ctx, fetchingPoll, func() (bool, error) {
 		if err := r.removeOversized(ctx); err != nil {
-			return err
+			return false, err
 		}
-		if n, err := r.fetching(ctx, maxFetching); err != nil || n < maxFetching {
-			return err
-		}
-		if !backoff.Sleep(ctx, fetchingPoll) {
-			return ctx.Err()
-		}
-	}
+		n, err := r.fetching(ctx, maxFetching)
+		return n < maxFetching, err
+	})
 }
 
 // removeOversized unpins the entries whose fetch stopped at their size limit, so that GC can remove their

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
@@ -20,7 +21,7 @@ const (
 	tick          = time.Second     // changes within this time share one update
 	scanInterval  = 5 * time.Second // between looks for publications that were stored as claims
 	retryInterval = 10 * time.Second
-	indexPoll     = 100 * time.Millisecond
+	indexPoll     = 5 * time.Second // the longest pause
 	indexTimeout  = 10 * time.Minute
 
 	// Followers keep a record available until it expires, so a long lifetime lets the name outlive the publisher.
@@ -155,10 +156,10 @@ func (w *worker) publish(ctx context.Context, publication api.Publication) error
 }
 
 // commit makes an index the current one, once a peer has pinned all of it. The previous index stays for
-// the followers that are reading it, and all earlier ones are unpinned.
+// the followers that are reading it, and it replaces all earlier ones.
 func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.Index) error {
 	indexes := w.indexes(w.namespace)
-	if err := indexes.removeExcept(ctx, previous, index.Root); err != nil {
+	if err := indexes.retireExcept(ctx, previous, index.Root); err != nil {
 		return err
 	}
 	if err := indexes.putIndex(ctx, index.Root, previous, api.PinOptions{Name: "published pinset"}); err != nil {
@@ -166,10 +167,11 @@ func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.In
 	}
 	waiting, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()
-	for complete := false; !complete; complete, _ = indexes.complete(waiting, index.Root) {
-		if !backoff.Sleep(waiting, indexPoll) {
-			return fmt.Errorf("no peer has pinned the index; see 'cluster-ctl status %s'", index.Root)
-		}
+	if watch.Repeat(waiting, indexPoll, func() (bool, error) {
+		complete, _ := indexes.complete(waiting, index.Root) // a failed query is repeated
+		return complete, nil
+	}) != nil {
+		return fmt.Errorf("no peer has pinned the index; see 'cluster-ctl status %s'", index.Root)
 	}
 	_, err := w.change(ctx, func(p *api.Publication) {
 		if p.Root.Cid == index.Root {

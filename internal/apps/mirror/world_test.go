@@ -80,6 +80,9 @@ func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error
 }
 
 func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, error) {
+	if req.After != nil { // the cluster is held below api.FallbackSince
+		return api.PinResult{}, api.Errorf(api.CodeUnsupported, "the command version is too low")
+	}
 	return w.write(req.Cid, func() { delete(w.claims, api.ClaimID{Cid: req.Cid, Key: *req.Claim}) })
 }
 
@@ -126,6 +129,13 @@ func (w *world) StatusAll(_ context.Context, q api.StatusQuery) iter.Seq2[api.Gl
 		defer w.lock()()
 		return api.GlobalPinInfo{Cid: claim.ID.Cid, PeerMap: replicas(claim)}
 	})
+}
+
+func (w *world) Status(ctx context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
+	for info, err := range w.StatusAll(ctx, api.StatusQuery{Cids: []api.Cid{c}}) {
+		return info, err
+	}
+	return api.GlobalPinInfo{Cid: c}, nil
 }
 
 func (w *world) Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error] {

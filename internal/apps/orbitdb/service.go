@@ -14,6 +14,7 @@ import (
 // Cluster reads and changes the pins of the caller's namespace. See tenancy.Service.
 type Cluster interface {
 	ReadAt(context.Context, api.ReadPoint) (uint64, error)
+	Allocation(context.Context, api.Cid) (api.Pin, error)
 	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
 	ClaimsEnabled() bool
 	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)

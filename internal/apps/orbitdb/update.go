@@ -1,6 +1,7 @@
 package orbitdb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -10,15 +11,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 const (
 	walkTimeout    = time.Hour
 	stallTimeout   = time.Minute // waiting for holders that make no progress
 	removalTimeout = 3 * time.Second
-	firstPoll      = 10 * time.Millisecond
-	maxPoll        = 250 * time.Millisecond
+	maxPoll        = 2 * time.Second
 	maxRounds      = 8
 )
 
@@ -220,30 +222,31 @@ func (u update) charge(ctx context.Context, x, base index) (uint64, error) {
 // awaitReplicas waits until a pin has its minimum number of complete replicas.
 func (u update) awaitReplicas(ctx context.Context, pin api.Pin) error {
 	var progress uint64
-	why := "its holders make no progress"
-	for wait, deadline := firstPoll, time.Now().Add(stallTimeout); time.Now().Before(deadline); wait = min(2*wait, maxPoll) {
-		info, err := u.deps.Cluster.Status(ctx, pin.Cid, false)
-		if err == nil && api.ServiceStatusOf(pin, info) == api.ServicePinned {
-			return nil
+	why, deadline, stalled := "its holders make no progress", time.Now().Add(stallTimeout), false
+	err := watch.Repeat(ctx, maxPoll, func() (bool, error) {
+		info, err := u.deps.Cluster.Status(watch.Batched(ctx), pin.Cid, false)
+		have := copies.Of(pin, info)
+		if err == nil && have.Service() == api.ServicePinned {
+			return true, nil
 		}
 		if pins, err := u.pinsOf(ctx, u.address); err == nil && !slices.ContainsFunc(pins, func(p api.Pin) bool { return p.Cid == pin.Cid }) {
 			if len(pins) == 0 {
-				return api.Errorf(api.CodeConflict, "%s was unpinned during this request", u.address)
+				return true, api.Errorf(api.CodeConflict, "%s was unpinned during this request", u.address)
 			}
-			return errBaseReplaced
+			return true, errBaseReplaced
 		}
 		var blocks uint64
-		for _, holder := range info.PeerMap {
-			if blocks += holder.Blocks; holder.Error != "" {
-				why = holder.Error
-			}
+		for _, holder := range have.Holders() {
+			blocks += holder.Blocks
 		}
 		if blocks > progress {
 			progress, deadline = blocks, time.Now().Add(stallTimeout)
 		}
-		if !backoff.Sleep(ctx, wait) {
-			break
-		}
+		why, stalled = cmp.Or(have.Problem(), why), !time.Now().Before(deadline)
+		return stalled, nil
+	})
+	if !stalled && (err == nil || ctx.Err() == nil) {
+		return err
 	}
 	return api.Errorf(api.CodeUnknownOutcome, "the new index %s is pinned but has too few complete replicas: %s; "+
 		"earlier indexes stay pinned; keep the writer online and repeat the request", pin.Cid, why)
@@ -273,21 +276,11 @@ func (u update) replaceContained(ctx context.Context, x index) (again bool, err 
 			continue // it outlives x
 		}
 		// A protected index is replaced only by a protected one.
-		if _, err := u.deps.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, After: &api.ClaimID{Cid: x.cid}, Force: pins[at].Protect}); err == nil {
+		if _, err := replace.Record(ctx, u.deps.Cluster, api.UnpinRequest{Cid: pin.Cid, After: &api.ClaimID{Cid: x.cid}, Force: pins[at].Protect}); err == nil {
 			replaced = append(replaced, pin.Cid)
 		}
 	}
-	u.awaitRemoval(ctx, replaced)
+	replace.AwaitRemoval(ctx, u.deps.Cluster.Allocation, removalTimeout, replaced...) // they take up the quota of the next update
 	unmerged, err := u.completeIndexes(ctx, u.blocks, others)
 	return len(unmerged) > 0, err
-}
-
-// awaitRemoval waits briefly for replaced indexes to go, so that they do not take up the quota of the next update.
-func (u update) awaitRemoval(ctx context.Context, replaced []api.Cid) {
-	for end := time.Now().Add(removalTimeout); len(replaced) > 0 && time.Now().Before(end) && backoff.Sleep(ctx, 2*firstPoll); {
-		pins, err := u.pinsOf(ctx, u.address)
-		if err != nil || !slices.ContainsFunc(pins, func(pin api.Pin) bool { return slices.Contains(replaced, pin.Cid) }) {
-			return
-		}
-	}
 }

@@ -45,6 +45,15 @@ func (c *memoryCluster) Allocations(_ context.Context, filter api.PinFilter) ite
 	}
 }
 
+func (c *memoryCluster) Allocation(_ context.Context, id api.Cid) (api.Pin, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at := c.find(id); at >= 0 {
+		return c.pins[at], nil
+	}
+	return api.Pin{}, api.ErrNotFound
+}
+
 func (c *memoryCluster) Status(_ context.Context, id api.Cid, _ bool) (api.GlobalPinInfo, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,8 +15,6 @@ import (
 type Deps struct {
 	Cluster *cluster.Cluster
 	Pinset  *state.Pinset
-	// Updates removes replaced pins that exist only in the default namespace.
-	Updates Updates
 	// OverQuota is called for each write that a quota refuses.
 	OverQuota func()
 	Wall      func() time.Time
@@ -30,14 +28,13 @@ type Deps struct {
 type Service struct {
 	cluster   *cluster.Cluster
 	pinset    *state.Pinset
-	updates   Updates
 	overQuota func()
 	wall      func() time.Time
 }
 
 // New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
-	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, updates: deps.Updates, overQuota: deps.OverQuota, wall: deps.Wall}
+	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall}
 }
 
 func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }

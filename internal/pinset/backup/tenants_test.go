@@ -193,3 +193,16 @@ func TestManyClaimsOnOneCid(t *testing.T) {
 		t.Errorf("%d claims, %v", len(claims), err)
 	}
 }
+
+func TestFallbackIsExported(t *testing.T) {
+	old := testClaim("default", 1, "", 1)
+	old.ReplacedBy, old.Fallback = api.ClaimID{Cid: testCid(2)}, true
+	text := exportRecords(t, backup.Tenants{}, []api.Claim{old})
+	claims, _, err := readClaims(text, backup.Rules{})
+	if err != nil || len(claims) != 1 || claims[0].ReplacedBy != old.ReplacedBy || !claims[0].Fallback {
+		t.Errorf("read %+v, %v", claims, err)
+	}
+	if strings.Contains(text, "replaced_by") {
+		t.Errorf("an older release would remove it with its successor: %s", text)
+	}
+}

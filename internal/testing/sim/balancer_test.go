@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/pinupdate"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/ipfsproxy"
 	"github.com/holdfast-ipfs/holdfast/restapi/pinsvc"
 )
@@ -35,7 +35,7 @@ func (c *Cluster) httpRequest(p *Peer, make func(*cluster.Cluster) http.Handler,
 // kuboAPI returns a peer's IPFS API proxy, without authentication.
 func kuboAPI(via *cluster.Cluster) http.Handler {
 	node := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
-	return ipfsproxy.New(ipfsproxy.Deps{Service: via, Replacements: pinupdate.Open("", via, slog.New(slog.DiscardHandler)), Node: node}, ipfsproxy.Config{})
+	return ipfsproxy.New(ipfsproxy.Deps{Service: via, Replacements: replace.Open("", via, slog.New(slog.DiscardHandler)), Node: node}, ipfsproxy.Config{})
 }
 
 // pinAdd returns the 'pin add' URL for the numbered content, with its origin.
@@ -44,7 +44,7 @@ func (c *Cluster) pinAdd(number int, options string) string {
 }
 
 func pinningAPI(via *cluster.Cluster) http.Handler {
-	return pinsvc.New(via, pinsvc.Config{Replacements: pinupdate.Open("", via, slog.New(slog.DiscardHandler))})
+	return pinsvc.New(via, pinsvc.Config{Replacements: replace.Open("", via, slog.New(slog.DiscardHandler))})
 }
 
 // A client behind a load balancer reaches a different peer with each request and still sees its

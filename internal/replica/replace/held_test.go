@@ -1,4 +1,4 @@
-package pinupdate
+package replace
 
 import (
 	"context"
@@ -25,6 +25,7 @@ type pinset struct {
 	mu        sync.Mutex
 	pins      map[api.Cid]api.Pin
 	complete  map[api.Cid]int // complete copies
+	unproven  api.Cid         // its holders fail storage proofs
 	markFails bool            // marking a pin fails
 	unpinErr  error           // the error of Unpin
 	onStatus  func()          // called during a status query
@@ -80,7 +81,11 @@ func (p *pinset) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo
 		if i < p.complete[c] {
 			status = api.StatusPinned
 		}
-		info.PeerMap[id.String()] = api.PinInfoShort{Status: status}
+		short := api.PinInfoShort{Status: status}
+		if now := time.Now(); c == p.unproven {
+			short.UnprovenSince = &now
+		}
+		info.PeerMap[id.String()] = short
 	}
 	return info, nil
 }
@@ -98,6 +103,9 @@ func (p *pinset) Pin(_ context.Context, r api.PinRequest) (api.PinResult, error)
 }
 
 func (p *pinset) Unpin(_ context.Context, r api.UnpinRequest) (api.PinResult, error) {
+	if r.After != nil { // the cluster is held below api.FallbackSince
+		return api.PinResult{}, api.Errorf(api.CodeUnsupported, "the command version is too low")
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r.Revision != 0 && r.Revision != p.pins[r.Cid].Revision {
@@ -165,7 +173,7 @@ func TestOldPinGoes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				logger := slog.New(slog.DiscardHandler)
 				p := &pinset{complete: map[api.Cid]int{old: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
-				run := func(l *List, during func()) {
+				run := func(l *Updates, during func()) {
 					ctx, stop := context.WithCancel(t.Context())
 					var ended sync.WaitGroup
 					ended.Go(func() {
@@ -216,12 +224,12 @@ func TestReplacedTwice(t *testing.T) {
 			p := &pinset{pins: map[api.Cid]api.Pin{first: pinned(first, 1), second: pinned(second, 2), third: pinned(third, 3)}, complete: map[api.Cid]int{first: 2}}
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
-			lists := make([]*List, test.peers)
+			lists := make([]*Updates, test.peers)
 			for i := range lists {
 				lists[i] = Open("", p, slog.New(slog.DiscardHandler))
 				running.Go(func() { _ = lists[i].Run(ctx) })
 			}
-			replace := func(by *List, old, next api.Cid) (stays string) {
+			replace := func(by *Updates, old, next api.Cid) (stays string) {
 				pin, err := p.Allocation(ctx, old)
 				if err != nil {
 					t.Fatal(err)
@@ -301,4 +309,15 @@ func TestCorruptFile(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+func TestUnprovenPinReplacesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next := numbered(t, 1), numbered(t, 2)
+		p := &pinset{unproven: next, complete: map[api.Cid]int{old: 2, next: 2}, pins: map[api.Cid]api.Pin{old: pinned(old, 3), next: pinned(next, 4)}}
+		l := Open("", p, slog.New(slog.DiscardHandler))
+		if why := l.Finish(t.Context(), l.Begin(t.Context(), p.pins[old], next), next, time.Minute); why == "" || !p.has(old) {
+			t.Error("the healthy pin is gone")
+		}
+	})
 }

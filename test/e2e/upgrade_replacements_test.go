@@ -1,0 +1,217 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// underWay is a cluster with follows, a publication and replacements. Each version is a text, and those
+// that end in 2 are on no peer until the upgrade is over.
+type underWay struct {
+	*testCluster
+	t           *testing.T
+	via         *testPeer // takes the requests, and is upgraded first
+	follow      api.Follow
+	publication api.Publication
+	request     *oneCID // of the Pinning Service API
+}
+
+// A private peer has no DNS, so these never resolve.
+const unresolvedName, removedName = "/ipns/never.test", "/ipns/removed.test"
+
+// What is under way on a release continues during and after a rolling upgrade.
+func TestUpgradeWithReplacementsUnderWay(t *testing.T) {
+	t.Parallel()
+	c := newClusterOf(t, releaseProgram(t, claimsRelease, "cluster-service"), 3, map[string]string{"CLUSTER_IPFSPROXY_QUICK_PINS": "true"})
+	order := c.upgradeOrder(seeded(t))
+	u := &underWay{testCluster: c, t: t, via: order[0]}
+	u.beginFollows()
+	u.beginReplacements()
+	for i, p := range order {
+		if _, err := p.stop(time.Minute); err != nil {
+			t.Fatalf("%s: %v", p.name, err)
+		}
+		if i == len(order)-1 { // an upgraded peer leads at the old command version
+			u.checkKept()
+		}
+		p.program = ""
+		p.startReady()
+		c.waitHealthy()
+		if i == 0 {
+			u.via.mustCtl(time.Minute, "follow", "rm", removedName)
+			u.add("mixed A", "mixed B")
+			u.update("mixed A", "mixed B")
+			u.awaitUnpinned("mixed A")
+			u.checkKept()
+		}
+	}
+	u.awaitMigration()
+	u.checkKept()
+	u.finish()
+	for _, p := range c.peers {
+		p.checkIntact()
+	}
+	c.noPanic()
+}
+
+func (u *underWay) cid(text string) api.Cid { return newOneCID(u.via, text).cid }
+
+func (u *underWay) send(o *oneCID, line string) {
+	u.t.Helper()
+	if answer := o.send(line); answer.status >= http.StatusMultipleChoices {
+		u.t.Fatalf("%s: %+v", line, answer)
+	}
+}
+
+func (u *underWay) add(texts ...string) {
+	for _, text := range texts {
+		u.send(newOneCID(u.via, text), restAdd)
+	}
+}
+
+func (u *underWay) update(old, next string) {
+	u.send(newOneCID(u.via, old), "proxy POST /api/v0/pin/update?arg=CID&arg="+u.cid(next).String())
+}
+
+func (u *underWay) publishName(text string) string {
+	before, _ := u.via.rest.Name(u.t.Context(), "site") // there is no key at first
+	name, err := u.via.rest.PublishName(u.t.Context(), "site", api.NameUpdate{Cid: u.cid(text), Previous: before.Path})
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	return string(name.Name)
+}
+
+func (u *underWay) beginFollows() {
+	u.add("site 1")
+	name := u.publishName("site 1")
+	for _, name := range []string{name, unresolvedName, removedName} {
+		addFollowOnceSupported(u.t, u.via, name)
+	}
+	u.via.awaitFollow(u.t, name, api.FollowCurrent, u.cid("site 1").String())
+	u.publishName("site 2")
+	u.follow = u.via.awaitFollow(u.t, name, api.FollowFetching, u.cid("site 1").String())
+	u.via.mustCtl(time.Minute, "namespace", "create", "acme")
+	u.via.mustCtl(time.Minute, "--namespace", "acme", "follow", "add", unresolvedName)
+	u.via.mustCtl(time.Minute, "pinset", "publish")
+	u.awaitPublication(1)
+}
+
+// awaitPublication waits until the publication has its earlier name, and at least this sequence.
+func (u *underWay) awaitPublication(sequence uint64) {
+	eventually(u.t, time.Minute, "the publication", func(ctx context.Context) error {
+		for p, err := range u.via.rest.Publications(ctx) {
+			if err != nil || p.Sequence < sequence || u.publication.Name != "" && p.Name != u.publication.Name {
+				return fmt.Errorf("%+v, %v; before: %+v", p, err, u.publication)
+			}
+			u.publication = p
+			return nil
+		}
+		return errors.New("there is none")
+	})
+}
+
+func (u *underWay) beginReplacements() {
+	u.add("plain 1", "abandoned 1", "request 1")
+	u.update("plain 1", "plain 2")
+	u.update("abandoned 1", "abandoned 2")
+	if file := u.read(filepath.Join(u.via.dir, "replacing.json")); !strings.Contains(file, u.cid("plain 1").String()) {
+		u.t.Fatalf("replacing.json has %s", file)
+	}
+	u.request = newOneCID(u.via, "request 1")
+	u.send(u.request, pinsvcCreate)
+	u.send(u.request, "pinsvc DELETE /pins/CID") // the pin of the add
+	u.send(u.request, fmt.Sprintf(`pinsvc POST /pins/REQUEST {"cid":%q}`, u.cid("request 2")))
+}
+
+func (u *underWay) read(path string) string {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	return string(data)
+}
+
+// checkKept checks that the follows, the publication and every old version are still there.
+func (u *underWay) checkKept() {
+	t := u.t
+	eventually(t, time.Minute, "the follow is unchanged", func(ctx context.Context) error {
+		f, err := u.via.rest.Follow(ctx, u.follow.Name)
+		if err == nil && (f.ID != u.follow.ID || !f.Created.Equal(u.follow.Created) || f.Keep != u.follow.Keep ||
+			f.Record.Sequence < u.follow.Record.Sequence || f.Target != u.cid("site 2") || len(f.Versions) != 2) {
+			err = fmt.Errorf("%+v; before: %+v", f, u.follow)
+		}
+		return err
+	})
+	for _, namespace := range []string{api.DefaultNamespace, "acme"} {
+		if out := u.via.mustCtl(time.Minute, "--namespace", namespace, "follow", "ls"); !strings.Contains(out, unresolvedName) || strings.Contains(out, removedName) {
+			t.Errorf("the follows of %s:\n%s", namespace, out)
+		}
+	}
+	u.awaitPublication(u.publication.Sequence)
+	for _, text := range []string{"plain 1", "abandoned 1", "request 1"} {
+		if _, err := u.via.rest.Allocation(t.Context(), u.cid(text)); err != nil {
+			t.Errorf("INV-REPLACE: %q is gone before its successor has a copy: %v", text, err)
+		}
+	}
+}
+
+// awaitExport waits until an export has each text a number of times.
+func (u *underWay) awaitExport(counts map[string]int) {
+	eventually(u.t, time.Minute, "the export", func(context.Context) error {
+		export := u.via.mustService("state", "export")
+		for text, want := range counts {
+			if got := strings.Count(export, text); got != want {
+				return fmt.Errorf("it has %s %d times, want %d:\n%s", text, got, want, export)
+			}
+		}
+		return nil
+	})
+}
+
+func (u *underWay) fallbackFor(text string) string {
+	return fmt.Sprintf(`"fallback_for":%q`, u.cid(text))
+}
+
+// awaitMigration waits until follows and the publication are records, and the leader has the updates of replacing.json.
+func (u *underWay) awaitMigration() {
+	u.awaitExport(map[string]int{`"type":"record"`: 4, "holdfast-record": 0, u.fallbackFor("plain 2"): 1, u.fallbackFor("abandoned 2"): 1})
+	eventually(u.t, time.Minute, "replacing.json is empty", func(context.Context) error {
+		if file := u.read(filepath.Join(u.via.dir, "replacing.json")); file != "{}" {
+			return errors.New(file)
+		}
+		return nil
+	})
+}
+
+// finish provides the new versions, except for one that it unpins.
+func (u *underWay) finish() {
+	u.send(newOneCID(u.via, "abandoned 2"), "rest DELETE /pins/CID")
+	u.add("plain 2", "request 2", "site 2")
+	u.awaitUnpinned("plain 1")
+	u.awaitUnpinned("request 1")
+	u.send(u.request, "pinsvc GET /pins/REQUEST")
+	u.via.awaitFollow(u.t, u.follow.Name, api.FollowCurrent, u.cid("site 2").String())
+	u.awaitPublication(u.publication.Sequence + 1)
+	u.awaitExport(map[string]int{u.cid("abandoned 1").String(): 1, u.cid("abandoned 2").String(): 0})
+}
+
+func (u *underWay) awaitUnpinned(text string) {
+	eventually(u.t, time.Minute, text+" is unpinned", func(ctx context.Context) error {
+		if pin, err := u.via.rest.Allocation(ctx, u.cid(text)); !errors.Is(err, api.ErrNotFound) {
+			return fmt.Errorf("%+v, %v", pin, err)
+		}
+		return nil
+	})
+}
