@@ -112,9 +112,6 @@ func (r Reports) Any(match func(Holder) bool) bool { return r.Count(match) > 0 }
 // HasCopy reports whether some holder has a complete copy.
 func (r Reports) HasCopy() bool { return r.Complete > 0 }
 
-// AllDone reports whether there are holders and each has a complete copy.
-func (r Reports) AllDone() bool { return r.HasCopy() && r.Complete == r.Total() }
-
 // Stuck reports whether there is no complete copy and no holder makes progress.
 func (r Reports) Stuck(now time.Time) bool { return r.info.Stuck(now) }
 

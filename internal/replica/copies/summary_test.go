@@ -80,8 +80,8 @@ func TestProperties(t *testing.T) {
 		}
 		rest, other := letters(), summaryOf(1, 3, letters())
 		complete, unproven, failed := summaryOf(lo, hi, "c"+rest), summaryOf(lo, hi, "u"+rest), summaryOf(lo, hi, "e"+rest)
-		successes := func(s Summary) [6]bool {
-			return [6]bool{s.HasCopy(), s.AllDone(), s.MinimumReached(), s.Service() == api.ServicePinned, s.MayReplace(other), s.SafeToDrop("b", nil)}
+		successes := func(s Summary) [5]bool {
+			return [5]bool{s.HasCopy(), s.MinimumReached(), s.Service() == api.ServicePinned, s.MayReplace(other), s.SafeToDrop("b", nil)}
 		}
 		s := summaryOf(lo, hi, rest)
 		before, direct := maps.Clone(s.Info().PeerMap), s.AtDepth(api.ModeDirect)
@@ -89,7 +89,7 @@ func TestProperties(t *testing.T) {
 			"each holder has one state":                s.Total() == len(rest) && len(s.Holders()) == len(rest),
 			"pinned implies the minimum":               s.Service() != api.ServicePinned || s.MinimumReached(),
 			"the minimum implies pinned":               s.Pin.IsEverywhere() || !s.MinimumReached() || s.Service() == api.ServicePinned,
-			"all done implies pinned":                  !s.AllDone() || s.Service() == api.ServicePinned,
+			"all done implies pinned":                  s.Complete < max(1, s.Total()) || s.Service() == api.ServicePinned,
 			"a pin with a copy is not stuck":           !s.HasCopy() || !s.Stuck(time.Time{}),
 			"only complete copies have a size":         s.Size == 9*uint64(min(s.Complete, 1)),
 			"less depth loses no copy":                 direct.Complete >= s.Complete && reflect.DeepEqual(before, s.Info().PeerMap),

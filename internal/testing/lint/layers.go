@@ -15,7 +15,7 @@ type layer struct {
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation",
 	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff",
-	"internal/util/caller", "internal/util/worker", "internal/observe/alerts", "internal/version/oldtext",
+	"internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
 }
 
 // with returns base and more as a new list.
@@ -60,7 +60,7 @@ var layers = []layer{
 	{pkg: "adder", may: []string{"internal/content/dag", "internal/replica/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
 		"internal/content/dag", "internal/content/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
-		"internal/content/readahead")},
+		"internal/content/peerread", "internal/content/readahead")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
@@ -101,7 +101,7 @@ var layers = []layer{
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
-	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/content/denylist", "internal/content/readahead"}, why: whyFeature},
+	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/content/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
 	{pkg: "internal/replica/drainwarning", why: whyFeature},
 	{pkg: "internal/observe/eventfeed", why: whyFeature},
@@ -134,6 +134,7 @@ var layers = []layer{
 	{pkg: "internal/parse", why: whySupport},
 	{pkg: "internal/apps/pinindex", why: whySupport},
 	{pkg: "internal/replica/pinwait", why: whySupport},
+	{pkg: "internal/content/peerread", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/content/readahead", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/version/release", may: []string{"internal/version"}, why: whySupport},
 	{pkg: "internal/storage/reserve", why: whySupport},
