@@ -22,6 +22,9 @@ func TestStuckAlertOfTenants(t *testing.T) {
 		for _, alert := range w.cluster.Alerts() {
 			if alert.Name == api.AlertStuck {
 				messages[alert.Tenant] = alert.Message
+				if alert.Count != 1 || len(alert.Cids.All()) != 1 || alert.Cids.Contains(testCid(1)) != alert.Tenant {
+					t.Errorf("the fields are %+v", alert)
+				}
 			}
 		}
 		for tenant, i := range map[bool]int{true: 1, false: 2} {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
@@ -25,8 +26,8 @@ const (
 
 // StuckConditions returns the alerts about pins that no holder can fetch, if any.
 func (r *Repairer) StuckConditions() []api.Condition {
-	if alerts := r.stuckAlert.Load(); alerts != nil {
-		return *alerts
+	if raised := r.stuckAlert.Load(); raised != nil {
+		return *raised
 	}
 	return nil
 }
@@ -95,14 +96,9 @@ func (p *stuckPins) conditions(subject string) []api.Condition {
 	if p.count == 0 {
 		return nil
 	}
-	var names []string
-	for _, c := range p.examples {
-		names = append(names, c.String())
-	}
-	return []api.Condition{{Name: api.AlertStuck, Subject: subject, Tenant: subject == api.SubjectTenants, Message: fmt.Sprintf(
-		"pins that have no complete copy and that no holder can fetch: %d (%s%s). "+
-			"'cluster-ctl status --filter stuck --all-namespaces' lists them with the reasons. Add the content again, start a node that has it, or unpin them",
-		p.count, strings.Join(names, ", "), relocate.AndMore(p.count-len(p.examples)))}}
+	examples := api.NewCidList(p.examples...)
+	return alerts.Raise(api.Condition{Name: api.AlertStuck, Subject: subject, Tenant: subject == api.SubjectTenants, Count: uint64(p.count), Cids: examples,
+		Detail: fmt.Sprintf("pins that have no complete copy and that no holder can fetch: %d (%s%s)", p.count, examples, relocate.AndMore(p.count-len(p.examples)))})
 }
 
 // countStuck counts the stuck pins that are old enough: the cluster's and the tenants'.
