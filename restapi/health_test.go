@@ -52,7 +52,8 @@ func TestNotReady(t *testing.T) {
 // Unauthenticated callers get the readiness and only the names of the reasons.
 func TestPublicHealth(t *testing.T) {
 	full := api.NotReady(api.Condition{Name: "ping", Subject: "peer-a", Message: "peer-a at 10.0.0.1 is away", Since: time.Unix(1, 0)},
-		api.Condition{Name: "ping", Subject: "peer-b", Message: "peer-b is away"}, api.Condition{Name: api.AlertNoLeader, Message: "two of three are away"})
+		api.Condition{Name: "ping", Subject: "peer-b", Message: "peer-b is away", Cause: "silent", Count: 1, Cids: "bafkqaaa", Detail: "d", Remedy: "r"},
+		api.Condition{Name: api.AlertNoLeader, Message: "two of three are away"})
 	full.Stage = "opens /var/lib/secret"
 	const more = "authenticate to see details"
 	for _, c := range []struct {
