@@ -5,7 +5,8 @@ import (
 )
 
 func (d *Daemon) mirrorDeps() mirror.Deps {
-	return mirror.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Node: d.node, Wall: d.now, Logger: d.loggerFor("mirror")}
+	return mirror.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Node: d.node, Watcher: d.cluster.Watcher(),
+		Wall: d.now, Logger: d.loggerFor("mirror")}
 }
 
 // publisher returns a Publisher of pinsets. It keeps no state between calls, so the routes and the leader

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // Cluster changes pins for the caller in the context, and reports their statuses.
@@ -50,6 +51,7 @@ type Deps struct {
 	Pinset  Pinset
 	Records records.Table
 	Node    Node
+	Watcher *watch.Watcher
 	Wall    func() time.Time
 	Logger  *slog.Logger
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -13,12 +12,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
-const (
-	maxBuffered = 250_000          // changes that are held in memory before they are written to the index
-	maxRecheck  = 15 * time.Second // between looks at the pins that are not complete yet
-)
+const maxBuffered = 250_000 // changes that are held in memory before they are written to the index
 
 // A builder keeps the index of a namespace up to date. It scans the namespace once, and from then on
 // reads its change feed.
@@ -27,12 +25,10 @@ type builder struct {
 	namespace string
 	base      cid.Cid // the last committed root
 
-	index     pinindex.Index
-	scanned   bool
-	cursor    uint64           // position in the change feed
-	changed   map[api.Cid]bool // CIDs whose entry may be out of date, including pins that are not complete yet
-	recheckAt time.Time
-	delay     time.Duration
+	index      pinindex.Index
+	scanned    bool
+	cursor     uint64              // position in the change feed
+	incomplete *watch.Subscription // the pins that have no complete copy yet
 
 	put    []pinindex.Entry
 	remove []cid.Cid
@@ -100,7 +96,7 @@ func (b *builder) add(pin api.Pin, size uint64) {
 // for example because its holders are down, keeps its entry. So an unreadable index is an error: one built
 // from nothing could lack such pins, and followers would unpin them.
 func (b *builder) scan(ctx context.Context) (err error) {
-	b.cursor, b.changed, b.put, b.remove = b.Pinset.Applied(), map[api.Cid]bool{}, nil, nil
+	b.cursor, b.put, b.remove = b.Pinset.Applied(), nil, nil
 	if b.index, err = pinindex.Open(ctx, b.read, b.base); err != nil {
 		return err
 	}
@@ -120,7 +116,7 @@ func (b *builder) scan(ctx context.Context) (err error) {
 			return err
 		case !published(pin.Pin):
 		case pin.Bytes == nil:
-			b.changed[pin.Cid] = true
+			b.incomplete.Add(b.namespace, pin.Cid)
 		default:
 			b.add(pin.Pin, *pin.Bytes)
 		}
@@ -133,8 +129,7 @@ func (b *builder) scan(ctx context.Context) (err error) {
 	return nil
 }
 
-// readChanges collects the entries of the pins that have changed or become complete. Incomplete pins are
-// checked again after a delay that grows while nothing happens.
+// readChanges collects the entries of the pins that have changed or become complete.
 func (b *builder) readChanges(ctx context.Context) error {
 	applied := b.Pinset.Applied()
 	changes, err := b.Pinset.NamespaceChanges(b.namespace, b.cursor, maxBuffered)
@@ -146,15 +141,13 @@ func (b *builder) readChanges(ctx context.Context) error {
 	}
 	due := map[api.Cid]bool{}
 	for _, change := range changes {
-		b.changed[change.Cid], due[change.Cid], b.cursor = true, true, max(b.cursor, change.Index)
+		due[change.Cid], b.cursor = true, max(b.cursor, change.Index)
 	}
-	now := b.Wall()
-	if !now.Before(b.recheckAt) {
-		due, b.delay = b.changed, min(max(2*b.delay, tick), maxRecheck)
-		defer func() { b.recheckAt = b.Wall().Add(b.delay + 4*b.Wall().Sub(now)) }()
-	}
-	if len(changes) > 0 && len(b.changed) <= statusBatch {
-		b.delay, b.recheckAt = 0, now
+	for _, u := range b.incomplete.Take() {
+		// refresh applies the namespace's own depth and limits.
+		if u.Gone || u.Copies().Any(func(h copies.Holder) bool { return h.Complete() || len(h.Shallow) > 0 }) {
+			due[u.Pin.Cid] = true
+		}
 	}
 	for cids := range slices.Chunk(slices.Collect(maps.Keys(due)), statusBatch) {
 		if err := b.refresh(ctx, cids); err != nil {
@@ -175,13 +168,15 @@ func (b *builder) refresh(ctx context.Context, cids []api.Cid) error {
 			pins[c] = pin
 		default:
 			b.remove = append(b.remove, c.Cid)
-			delete(b.changed, c)
+			b.incomplete.Remove(c)
 		}
 	}
 	sizes, err := b.sizes(ctx, b.namespace, slices.Collect(maps.Keys(pins)))
 	for c, size := range sizes {
 		b.add(pins[c], size)
-		delete(b.changed, c)
+		b.incomplete.Remove(c)
+		delete(pins, c)
 	}
+	b.incomplete.Add(b.namespace, slices.Collect(maps.Keys(pins))...)
 	return err
 }

@@ -21,7 +21,6 @@ const (
 	tick          = time.Second     // changes within this time share one update
 	scanInterval  = 5 * time.Second // between looks for publications that were stored as claims
 	retryInterval = 10 * time.Second
-	indexPoll     = 5 * time.Second // the longest pause
 	indexTimeout  = 10 * time.Minute
 
 	// Followers keep a record available until it expires, so a long lifetime lets the name outlive the publisher.
@@ -76,15 +75,18 @@ func (p *Publisher) hasIndexes(ctx context.Context, namespace string) bool {
 // A worker maintains one publication.
 type worker struct {
 	*Publisher
-	namespace string
-	builder   *builder
-	announced api.Cid // the root in the last IPNS record
-	renewAt   time.Time
-	repeatAt  time.Time // when the node has had time to find peers; zero before the first record
+	namespace  string
+	builder    *builder
+	incomplete *watch.Subscription // for the builder
+	announced  api.Cid             // the root in the last IPNS record
+	renewAt    time.Time
+	repeatAt   time.Time // when the node has had time to find peers; zero before the first record
 }
 
 // maintain keeps a publication current while it exists, and then unpins its indexes.
 func (p *Publisher) maintain(ctx context.Context, namespace string) {
+	incomplete := p.Watcher.Subscribe(watch.Options{Partial: true})
+	defer incomplete.Close()
 	var w *worker
 	var created time.Time
 	for pause := time.Duration(0); backoff.Sleep(ctx, pause); {
@@ -101,7 +103,7 @@ func (p *Publisher) maintain(ctx context.Context, namespace string) {
 			}
 		default:
 			if w == nil || !created.Equal(publication.Created) {
-				w, created = &worker{Publisher: p, namespace: namespace}, publication.Created
+				w, created = &worker{Publisher: p, namespace: namespace, incomplete: incomplete}, publication.Created
 			}
 			err = w.report(ctx, w.publish(ctx, publication))
 		}
@@ -141,7 +143,7 @@ func (w *worker) report(ctx context.Context, outcome error) error {
 // publish brings the index and the IPNS record up to date. The record is renewed even if the index cannot be.
 func (w *worker) publish(ctx context.Context, publication api.Publication) error {
 	if w.builder == nil {
-		w.builder = &builder{Deps: w.Deps, namespace: w.namespace, base: publication.Root.Cid}
+		w.builder = &builder{Deps: w.Deps, namespace: w.namespace, base: publication.Root.Cid, incomplete: w.incomplete}
 	}
 	if publication.Root != w.announced { // an update would unpin the index to which the name still points
 		if err := w.announce(ctx); err != nil {
@@ -167,10 +169,8 @@ func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.In
 	}
 	waiting, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()
-	if watch.Repeat(waiting, indexPoll, func() (bool, error) {
-		complete, _ := indexes.complete(waiting, index.Root) // a failed query is repeated
-		return complete, nil
-	}) != nil {
+	hasCopy := func(u watch.Update) (bool, error) { return u.Copies().HasCopy(), nil }
+	if _, err := w.Watcher.Wait(waiting, w.namespace, api.NewCid(index.Root), hasCopy); err != nil {
 		return fmt.Errorf("no peer has pinned the index; see 'cluster-ctl status %s'", index.Root)
 	}
 	_, err := w.change(ctx, func(p *api.Publication) {

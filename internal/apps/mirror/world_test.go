@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -43,7 +44,8 @@ func newWorld() *world {
 }
 
 func (w *world) deps() Deps {
-	return Deps{Cluster: w, Pinset: w, Records: w.records, Node: w, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	return Deps{Cluster: w, Pinset: w, Records: w.records, Node: w, Watcher: watch.Over(w, w.statusOf),
+		Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 }
 
 func (w *world) lock() (unlock func()) {
@@ -189,6 +191,20 @@ func (w *world) Applied() uint64 {
 func (w *world) NamespaceChanges(_ string, since uint64, _ int) ([]api.Change, error) {
 	defer w.lock()()
 	return slices.Clone(w.changes[since:]), nil
+}
+
+func (w *world) SomeChanges(since uint64, enough int) ([]api.Change, error) {
+	return w.NamespaceChanges("", since, enough)
+}
+
+func (w *world) statusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) (infos []api.GlobalPinInfo) {
+	for _, pin := range pins {
+		q.Cids = append(q.Cids, pin.Cid)
+	}
+	for info := range w.StatusAll(ctx, q) {
+		infos = append(infos, info)
+	}
+	return infos
 }
 
 func (w *world) Block(_ context.Context, c cid.Cid) ([]byte, error) {
