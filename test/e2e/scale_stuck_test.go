@@ -31,7 +31,7 @@ func BenchmarkStuckPinsCPU(b *testing.B) {
 	withStuckPins(b, func(b *testing.B, c *testCluster, pin func(count int)) {
 		pin(100_000)
 		pause(b.Context(), time.Minute)
-		used, began := make([]time.Duration, len(c.peers)), time.Now()
+		used, term, began := make([]time.Duration, len(c.peers)), c.term(), time.Now()
 		for i, p := range c.peers {
 			used[i] = -p.cpuTime()
 		}
@@ -42,6 +42,7 @@ func BenchmarkStuckPinsCPU(b *testing.B) {
 		b.ReportMetric(100*slices.Max(used).Seconds()/time.Since(began).Seconds(), "max-%core")
 		b.ReportMetric(100*slices.Min(used).Seconds()/time.Since(began).Seconds(), "min-%core")
 		b.ReportMetric(float64(c.leader().rss()>>20), "leader-MiB")
+		b.ReportMetric(float64(c.term()-term), "elections")
 	})
 }
 

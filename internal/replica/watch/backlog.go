@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -25,10 +26,11 @@ type Backlog[T Item] struct {
 	scan  func(namespace string, after T) iter.Seq2[T, error]
 	limit int
 
-	items    map[api.Cid][]T
-	total    int
-	counts   map[string]int      // items by namespace
-	overflow map[string]*pass[T] // the namespaces that may have other items in the table
+	items     map[api.Cid][]T
+	streaming bool // the items being offered continue a stream
+	total     int
+	counts    map[string]int      // items by namespace
+	overflow  map[string]*pass[T] // the namespaces that may have other items in the table
 }
 
 // pass is the progress of a scan of one namespace's items.
@@ -55,12 +57,12 @@ func (b *Backlog[T]) Offer(namespace string, items []T) {
 	if len(items) < bulkPins && b.counts[namespace]/2+len(items) <= b.limit-b.total {
 		fit = len(items)
 	}
-	if b.insert(namespace, items[:fit], false); fit < len(items) {
+	if b.insert(namespace, items[:fit], kindOfWrite(len(items))); fit < len(items) {
 		b.passFor(namespace)
 	}
 }
 
-func (b *Backlog[T]) insert(namespace string, items []T, isLazy bool) {
+func (b *Backlog[T]) insert(namespace string, items []T, as kind) {
 	var added, again []api.Cid
 	for _, item := range items {
 		_, c := item.Pin()
@@ -71,11 +73,15 @@ func (b *Backlog[T]) insert(namespace string, items []T, isLazy bool) {
 		b.items[c] = append(others, item)
 		if b.count(item, 1); len(others) == 0 {
 			added = append(added, c)
-		} else if !isLazy {
+		} else if as != lazy {
 			again = append(again, c)
 		}
 	}
-	b.add(namespace, added, isLazy)
+	var delay time.Duration
+	if b.streaming {
+		delay = streamDelay
+	}
+	b.add(group{namespace, as}, added, delay)
 	b.Retry(again...)
 }
 
@@ -119,8 +125,14 @@ func (b *Backlog[T]) refill(namespace string, room int) error {
 	var found []T
 	p := b.overflow[namespace]
 	defer func() {
-		if b.insert(namespace, found, p.idle); p.refresh {
-			b.Refresh(namespace, true)
+		if n := min(len(found), maxEager); p.refresh { // if many of these have finished, the polls go on to the others
+			b.insert(namespace, found[:n], inherited)
+			found = found[n:]
+		}
+		if p.idle {
+			b.insert(namespace, found, lazy)
+		} else {
+			b.insert(namespace, found, bulk)
 		}
 		p.idle, p.refresh = false, false
 	}()

@@ -12,6 +12,7 @@ const (
 	// streamPause, so that a stream of pins is polled and settled in few batches, when most have finished.
 	findPause   = 50 * time.Millisecond
 	streamPause = 500 * time.Millisecond
+	streamDelay = 150 * time.Millisecond // added before the first poll, since a busy holder pins in batches
 	streamItems = 4
 	streamRate  = 40 // items per second
 	// linger is how long the first update of a round waits for those from other holders.
@@ -38,7 +39,7 @@ func (b *Backlog[T]) Run(ctx context.Context, table Table) {
 	always := make(chan struct{})
 	close(always)
 	var changed, next <-chan struct{} = nil, always // changed is nil during a pause
-	for found := time.Now(); ctx.Err() == nil; {
+	for found, paused := time.Now(), findPause; ctx.Err() == nil; {
 		var err error
 		select {
 		case <-ctx.Done():
@@ -49,9 +50,10 @@ func (b *Backlog[T]) Run(ctx context.Context, table Table) {
 		case <-changed:
 			before := b.total
 			changed, next = nil, table.Changed()
+			b.streaming = paused == streamPause && time.Since(found) < 2*streamPause
 			err = table.Find()
-			pause.Reset(pauseAfter(b.total-before, time.Since(found)))
-			found = time.Now()
+			b.streaming, paused, found = false, pauseAfter(b.total-before, time.Since(found)), time.Now()
+			pause.Reset(paused)
 		case <-b.Ready():
 			err = b.settle(ctx, table)
 		}

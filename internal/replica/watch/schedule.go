@@ -69,10 +69,11 @@ const allHolders = ^holderSet(0)
 type kind uint8
 
 const (
-	single   kind = iota // added, or restarted, a few at a time
-	bulk                 // added by a bulk write
-	fetching             // receiving blocks
-	lazy                 // not expected to finish soon
+	single    kind = iota // added, or restarted, a few at a time
+	bulk                  // added by a bulk write
+	fetching              // receiving blocks
+	lazy                  // not expected to finish soon
+	inherited             // like lazy, but polled once without delay
 )
 
 // group is what the pins of a span have in common.
@@ -88,6 +89,7 @@ type span struct {
 	left    bool      // some have
 	done    int       // how many because they finished or began to receive blocks
 	active  time.Time // creation, or the last progress in or next to the span
+	start   time.Time // it is not eager before
 	polled  time.Time // zero if never
 	holders holderSet // those that were asked
 	hint    hint
@@ -104,6 +106,8 @@ func (sp *span) progressed(now time.Time) bool {
 func (sp *span) eager(now time.Time) bool {
 	idle, pause, idleAtPoll := now.Sub(sp.active), now.Sub(sp.polled), sp.polled.Sub(sp.active)
 	switch {
+	case now.Before(sp.start):
+		return false
 	case sp.kind == fetching:
 		return pause >= shortPause
 	case sp.hint >= hintCompleted && idle >= eagerFor && idle < hintedFor && pause >= max(shortPause, idle/4):
@@ -144,7 +148,7 @@ type schedule struct {
 func (s *schedule) put(e *entry, g group, now time.Time) {
 	sp := s.open[g]
 	if sp == nil || len(sp.entries) == spanPins {
-		sp = &span{group: g, active: now}
+		sp = &span{group: g, active: now, start: now}
 		switch g.kind {
 		case bulk:
 			if s.bulk.namespace == g.namespace && now.Sub(s.bulk.at) < bulkGap && now.Sub(s.bulk.active) < startFor/2 {
@@ -153,6 +157,8 @@ func (s *schedule) put(e *entry, g group, now time.Time) {
 			s.bulk.namespace, s.bulk.active, s.bulk.at = g.namespace, sp.active, now
 		case fetching:
 			sp.polled = now.Add(roundInterval - shortPause)
+		case inherited:
+			sp.active, sp.hint = now.Add(-dormantAfter), hintRefresh
 		case lazy:
 			sp.active = now.Add(-dormantAfter)
 		}

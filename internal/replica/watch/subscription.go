@@ -42,16 +42,23 @@ func (w *Watcher) Subscribe(options Options) *Subscription {
 // Add watches pins at the expense of a namespace. It ignores those that the subscription has. Add the pins of a
 // bulk write together and in order.
 func (s *Subscription) Add(namespace string, cids ...api.Cid) {
-	s.add(namespace, cids, s.options.Lazy)
+	as := kindOfWrite(len(cids))
+	if s.options.Lazy {
+		as = lazy
+	}
+	s.add(group{cmp.Or(namespace, api.DefaultNamespace), as}, cids, 0)
 }
 
-func (s *Subscription) add(namespace string, cids []api.Cid, isLazy bool) {
-	w, g, now := s.w, group{cmp.Or(namespace, api.DefaultNamespace), single}, time.Now()
-	if isLazy {
-		g.kind = lazy
-	} else if len(cids) >= bulkPins {
-		g.kind = bulk
+func kindOfWrite(pins int) kind {
+	if pins >= bulkPins {
+		return bulk
 	}
+	return single
+}
+
+// add is Add with a delay before the first poll of new pins.
+func (s *Subscription) add(g group, cids []api.Cid, delay time.Duration) {
+	w, now := s.w, time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range cids {
@@ -62,9 +69,9 @@ func (s *Subscription) add(namespace string, cids []api.Cid, isLazy bool) {
 		case e == nil:
 			e = &entry{cid: c}
 			w.entries[c] = e
-			w.schedule.put(e, g, now)
-		case isLazy:
-		case e.asked && g.kind == bulk, e.span.namespace != g.namespace, e.span.kind == lazy:
+			w.schedule.put(e, g, now.Add(delay))
+		case g.kind == lazy:
+		case g.kind == inherited, e.asked && g.kind == bulk, e.span.namespace != g.namespace, e.span.dormant(now):
 			w.schedule.put(e, g, now)
 		case g.kind == single:
 			w.schedule.restart(e, now)

@@ -216,11 +216,11 @@ func TestStreamOfPinsIsAskedOnceInFewBatches(t *testing.T) {
 		w.backlog(backlogItems, func(*Backlog[row]) { batches++ })
 		var cids []api.Cid
 		for range 1000 {
-			cids = append(cids, w.accept(5, in(0), "a", "b")...)
+			cids = append(cids, w.accept(5, in(min(w.now()/10, 150*time.Millisecond)), "a", "b")...)
 			time.Sleep(10 * time.Millisecond)
 		}
 		time.Sleep(time.Second)
-		w.wantDelay(cids, 700*time.Millisecond)
+		w.wantDelay(cids, 800*time.Millisecond)
 		defer w.locked()()
 		if w.polls != len(cids) || w.calls > 22 || batches > 22 {
 			t.Errorf("%d statuses in %d calls and %d batches for %d pins in 10 s", w.polls, w.calls, batches, len(cids))
