@@ -14,6 +14,7 @@ var All = []operation.Declaration{
 	Namespaces, Namespace, CreateNamespace, UpdateNamespace, ImportNamespace, RemoveNamespace, UsageReport, UsageReports,
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken,
 	Audit, RecordAudit,
+	ChangeRecord,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,
 	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],

@@ -201,7 +201,9 @@ func TestRecordsOfTenants(t *testing.T) {
 			}
 		}
 		set := func(kind records.Kind[int], namespace, name string) func(context.Context, records.Table) error {
-			return func(ctx context.Context, table records.Table) error { return kind.In(table).Set(tenant(ctx, "a"), namespace, name, 7) }
+			return func(ctx context.Context, table records.Table) error {
+				return kind.In(table).Set(tenant(ctx, "a"), namespace, name, 7)
+			}
 		}
 		remove := func(name string) func(context.Context, records.Table) error {
 			return func(ctx context.Context, table records.Table) error { return numbers.In(table).Remove(ctx, "a", name) }
