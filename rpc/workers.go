@@ -10,16 +10,21 @@ import (
 
 // Workers returns the background workers of a peer. A peer of an earlier version returns CodeUnsupported.
 func (c *Client) Workers(ctx context.Context, to peer.ID) (api.PeerWorkers, error) {
-	return call[Nothing, api.PeerWorkers](ctx, c, to, serviceWorkers, "List", Nothing{})
+	reply, err := call[Nothing, *api.PeerWorkers](ctx, c, to, serviceWorkers, "List", Nothing{})
+	if reply == nil {
+		return api.PeerWorkers{}, err
+	}
+	return *reply, err
 }
 
 const serviceWorkers = "Workers"
 
 type workersService struct{ list func() api.PeerWorkers }
 
-func (s *workersService) List(_ context.Context, _ Nothing, out *Reply[api.PeerWorkers]) error {
+// List replies with a pointer, because the empty peer ID of a zero value cannot be decoded.
+func (s *workersService) List(_ context.Context, _ Nothing, out *Reply[*api.PeerWorkers]) error {
 	if s.list == nil {
-		return out.set(api.PeerWorkers{}, api.Errorf(api.CodeUnsupported, "this peer does not list its workers"))
+		return out.set(nil, api.Errorf(api.CodeUnsupported, "this peer does not list its workers"))
 	}
-	return out.set(s.list(), nil)
+	return out.set(new(s.list()), nil)
 }

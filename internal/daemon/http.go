@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/observing"
@@ -96,6 +97,7 @@ func (d *Daemon) listeners() []listener {
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
 	bulk := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }
+	diagnostics := []string{"/health/alerts", "/metrics", "/workers"}
 	restricted := c.GatewayDefault == config.GatewayRestricted
 	return []listener{{&d.rest, httpserver.API{
 		Name:           "restapi",
@@ -110,7 +112,7 @@ func (d *Daemon) listeners() []listener {
 		Pages:          d.dashboard(),
 		Health:         restapi.NewHealth(d),
 		Public:         public,
-		AlwaysServe:    func(r *http.Request) bool { return r.URL.Path == "/health/alerts" || r.URL.Path == "/metrics" },
+		AlwaysServe:    func(r *http.Request) bool { return slices.Contains(diagnostics, r.URL.Path) },
 		Endless:        func(r *http.Request) bool { return r.URL.Path == "/events" || r.URL.Path == "/changes" || bulk(r) },
 		// An idle bulk write holds no resources, so it needs no body timeout.
 		NoBodyTimeout: bulk,
