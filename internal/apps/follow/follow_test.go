@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -176,13 +177,13 @@ func TestContinuesAfterAnyFailedWrite(t *testing.T) {
 				w.after(nextCheck, w.name, api.FollowCurrent, fmt.Sprint(i), previous)
 				previous = fmt.Sprint(i)
 			}
-			for w.service.Remove(t.Context(), w.name, false) != nil { // the failure was injected
+			for w.service.Remove(caller.Self(t.Context()), w.name, false) != nil { // the failure was injected
 			}
 			time.Sleep(time.Minute)
 			if left := w.claimsWhere(func(api.Claim) bool { return true }); len(left) > 0 {
 				t.Errorf("claims are left: %+v", left)
 			}
-			if left, err := w.service.List(t.Context()); len(left) > 0 || err != nil {
+			if left, err := w.service.List(caller.Self(t.Context())); len(left) > 0 || err != nil {
 				t.Errorf("follows are left: %+v, %v", left, err)
 			}
 		})
@@ -259,7 +260,7 @@ func TestAddingAgainDropsKeptVersionsOnlyWithTheScopeUnpin(t *testing.T) {
 	following(t, 2, func(t *testing.T, w *world) {
 		w.publish(6, pathOf("b"))
 		w.after(nextCheck, w.name, api.FollowCurrent, "b", "a")
-		if err := w.service.Remove(t.Context(), w.name, true); err != nil {
+		if err := w.service.Remove(caller.Self(t.Context()), w.name, true); err != nil {
 			t.Fatal(err)
 		}
 		ctx := api.WithCaller(t.Context(), api.Caller{Token: "id", Scopes: api.NewScopes(api.ScopePin)})
@@ -292,7 +293,7 @@ func TestErrorsNameTheMissingFlag(t *testing.T) {
 		pinset := api.FollowSpec{Name: w.name, Pinset: true, Options: api.PinOptions{MaxSize: 1000}}
 		refused := func(spec api.FollowSpec, want string) {
 			t.Helper()
-			if _, err := w.service.Add(t.Context(), spec); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := w.service.Add(caller.Self(t.Context()), spec); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		}
@@ -305,7 +306,7 @@ func TestErrorsNameTheMissingFlag(t *testing.T) {
 			t.Error(f.LastError)
 		}
 		refused(pinset, "without --budget")
-		if err := w.service.Remove(t.Context(), w.name, false); err != nil {
+		if err := w.service.Remove(caller.Self(t.Context()), w.name, false); err != nil {
 			t.Fatal(err)
 		}
 		w.add(pinset)

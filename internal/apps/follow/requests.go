@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 const (
@@ -106,7 +107,7 @@ func (l *Leader) add(ctx context.Context, key followKey, spec api.FollowSpec) er
 
 // admitAdd checks a request to add a follow, and returns the existing record or a new one.
 func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpec) (*record, error) {
-	caller := api.CallerOf(ctx)
+	by := caller.Of(ctx)
 	switch {
 	case api.IsDNSLink(spec.Name) && l.deps.DNS == nil:
 		return nil, errNoDNS(spec.Name)
@@ -114,7 +115,7 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 		return nil, api.Errorf(api.CodeInvalid, "a followed pinset keeps only its current version; omit keep")
 	case spec.Pinset && l.deps.Pinsets == nil:
 		return nil, errNoPinsets()
-	case spec.Interval() < api.MinTenantFollowInterval && !caller.May(api.ScopeAdmin):
+	case spec.Interval() < api.MinTenantFollowInterval && !by.May(api.ScopeAdmin):
 		return nil, api.Errorf(api.CodeForbidden, "only administrators can check a name more than once a minute; raise the interval")
 	}
 	r, err := l.deps.load(key.namespace, key.name)
@@ -130,7 +131,7 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 			"(in the API, pinset and max-size)", key.name, r.options.MaxSize)
 	case !r.Pinset && spec.Pinset:
 		return nil, api.Errorf(api.CodeConflict, "%s is already followed without --budget; to follow it as a pinset, first run 'cluster-ctl follow rm %[1]s'", key.name)
-	case (spec.Keep < r.Keep || r.Pinset && !spec.Options.Same(r.options)) && !caller.May(api.ScopeUnpin):
+	case (spec.Keep < r.Keep || r.Pinset && !spec.Options.Same(r.options)) && !by.May(api.ScopeUnpin):
 		return nil, api.Errorf(api.CodeForbidden, "%s is already followed, and these settings could unpin content, which needs the scope unpin", key.name)
 	}
 	return r, nil
@@ -150,9 +151,9 @@ func (l *Leader) newRecord(ctx context.Context, key followKey, keep int) (*recor
 	}
 	id := make([]byte, 8)
 	_, _ = rand.Read(id) // it never fails
-	r := &record{namespace: key.namespace, name: key.name, ID: hex.EncodeToString(id), Created: l.deps.now(), Creator: api.CallerOf(ctx).Principal()}
+	r := &record{namespace: key.namespace, name: key.name, ID: hex.EncodeToString(id), Created: l.deps.now(), Creator: caller.Of(ctx).Principal()}
 	kept, err := l.deps.versions(ctx, r)
-	if len(kept) > keep && !api.CallerOf(ctx).May(api.ScopeUnpin) {
+	if len(kept) > keep && !caller.Of(ctx).May(api.ScopeUnpin) {
 		return nil, api.Errorf(api.CodeForbidden, "an earlier follow of %s left %d versions pinned, and keeping fewer needs the scope unpin; raise keep", key.name, len(kept))
 	}
 	return r, err
@@ -181,7 +182,7 @@ func (l *Leader) remove(ctx context.Context, key followKey, keepPins bool) error
 
 func (l *Leader) admitCheck(ctx context.Context, key followKey) error {
 	r, err := l.deps.load(key.namespace, key.name)
-	if err != nil || api.CallerOf(ctx).May(api.ScopeAdmin) {
+	if err != nil || caller.Of(ctx).May(api.ScopeAdmin) {
 		return err
 	}
 	if since := l.deps.now().Sub(l.health(key.namespace)[r.ID].LastCheck); since >= 0 && since < tenantCheckGap {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 // healthTimeout limits the wait for the leader in a listing, which also works without it.
@@ -24,6 +25,9 @@ func NewService(deps Deps, ask func(context.Context, api.FollowRequest) (api.Fol
 
 // Add follows a name, or replaces the settings of its follow.
 func (s *Service) Add(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return api.Follow{}, err
+	}
 	spec, err := spec.Normalized()
 	if err != nil {
 		return api.Follow{}, err
@@ -55,7 +59,10 @@ func (s *Service) Remove(ctx context.Context, name string, keepPins bool) error 
 }
 
 func (s *Service) change(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
-	req.By = api.CallerOf(ctx)
+	if _, err := caller.Require(ctx); err != nil {
+		return api.FollowResult{}, err
+	}
+	req.By = caller.Of(ctx)
 	result, err := s.ask(ctx, req)
 	if err == nil {
 		err = s.deps.Cluster.Barrier(ctx)
@@ -67,17 +74,20 @@ func (s *Service) change(ctx context.Context, req api.FollowRequest) (api.Follow
 func (s *Service) health(ctx context.Context) map[string]api.FollowHealth {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	result, _ := s.ask(ctx, api.FollowRequest{Op: api.FollowOpHealth, By: api.CallerOf(ctx)})
+	result, _ := s.ask(ctx, api.FollowRequest{Op: api.FollowOpHealth, By: caller.Of(ctx)})
 	return result.Health
 }
 
 // Get returns the follow of a name in canonical form.
 func (s *Service) Get(ctx context.Context, name string) (api.Follow, error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return api.Follow{}, err
+	}
 	return s.get(ctx, name, s.health(ctx))
 }
 
 func (s *Service) get(ctx context.Context, name string, health map[string]api.FollowHealth) (api.Follow, error) {
-	r, err := s.deps.load(api.CallerOf(ctx).In(), name)
+	r, err := s.deps.load(caller.Of(ctx).In(), name)
 	if err != nil {
 		return api.Follow{}, err
 	}
@@ -95,7 +105,10 @@ func (s *Service) describe(ctx context.Context, r *record, all map[string]api.Fo
 
 // List returns the follows of the caller's namespace, which may be api.AllNamespaces, by namespace and name.
 func (s *Service) List(ctx context.Context) (follows []api.Follow, err error) {
-	stored, err := s.deps.records().List(ctx, api.CallerOf(ctx).In())
+	if _, err := caller.Require(ctx); err != nil {
+		return nil, err
+	}
+	stored, err := s.deps.records().List(ctx, caller.Of(ctx).In())
 	if len(stored) == 0 {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -103,7 +104,7 @@ func (w *world) publish(sequence uint64, path string) []byte {
 
 func (w *world) add(spec api.FollowSpec) {
 	w.t.Helper()
-	if _, err := w.service.Add(w.t.Context(), spec); err != nil {
+	if _, err := w.service.Add(caller.Self(w.t.Context()), spec); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -113,7 +114,7 @@ func (w *world) after(wait time.Duration, name string, state api.FollowState, te
 	w.t.Helper()
 	time.Sleep(wait)
 	synctest.Wait()
-	f, err := w.service.Get(w.t.Context(), name)
+	f, err := w.service.Get(caller.Self(w.t.Context()), name)
 	if err != nil || f.State != state || !slices.EqualFunc(f.Versions, texts, func(v api.FollowVersion, text string) bool { return v.Cid == content(text) }) {
 		w.t.Fatalf("want %s with %q, got %+v, %v", state, texts, f, err)
 	}

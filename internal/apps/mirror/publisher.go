@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 const recordName = "pinset" // a namespace has one publication
@@ -99,13 +100,16 @@ func (p *Publisher) indexes(namespace string) claimSet {
 // Publish starts to publish the pinset of the caller's namespace. If it is published already, Publish
 // changes nothing.
 func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
+	if _, err := caller.Require(ctx); err != nil {
+		return api.Publication{}, err
+	}
 	if p.names == nil {
 		return api.Publication{}, api.Errorf(api.CodeUnsupported, "this peer's IPFS node cannot publish IPNS records")
 	}
 	if err := p.Cluster.Barrier(ctx); err != nil {
 		return api.Publication{}, err
 	}
-	namespace := api.CallerOf(ctx).In()
+	namespace := caller.Of(ctx).In()
 	_, name, err := p.key(namespace)
 	if err != nil {
 		return api.Publication{}, err
@@ -123,7 +127,10 @@ func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
 
 // Unpublish ends the publication of the caller's namespace. The leader then unpins its indexes.
 func (p *Publisher) Unpublish(ctx context.Context) error {
-	namespace := api.CallerOf(ctx).In()
+	if _, err := caller.Require(ctx); err != nil {
+		return err
+	}
+	namespace := caller.Of(ctx).In()
 	err := p.records.Remove(ctx, namespace, recordName)
 	if errors.Is(err, api.ErrNotFound) {
 		return api.Errorf(api.CodeNotFound, "the pinset of the namespace %q is not published; 'cluster-ctl pinset ls' lists those that are", namespace)
@@ -135,9 +142,13 @@ func (p *Publisher) Unpublish(ctx context.Context) error {
 // api.AllNamespaces, those of all.
 func (p *Publisher) Publications(ctx context.Context) iter.Seq2[api.Publication, error] {
 	return func(yield func(api.Publication, error) bool) {
-		caller := api.CallerOf(ctx)
+		by, err := caller.Require(ctx)
+		if err != nil {
+			yield(api.Publication{}, err)
+			return
+		}
 		for _, namespace := range p.Pinset.Namespaces() {
-			if namespace.Name != caller.In() && (caller.In() != api.AllNamespaces || !caller.May(api.ScopeAdmin)) {
+			if namespace.Name != by.In() && (by.In() != api.AllNamespaces || !by.May(api.ScopeAdmin)) {
 				continue
 			}
 			publication, revision, err := p.load(namespace.Name)

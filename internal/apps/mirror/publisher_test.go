@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
@@ -53,7 +54,7 @@ func (w *world) wantPublished(t *testing.T, want ...string) api.NameRecord {
 
 func TestPublisher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := newWorld(), t.Context()
+		w, ctx := newWorld(), caller.Self(t.Context())
 		pin := func(name string, missing bool) api.Cid {
 			c := api.NewCid(w.content(100))
 			w.missing[c.Cid] = missing
@@ -110,7 +111,7 @@ func TestFirstRecordIsRepeatedOnce(t *testing.T) {
 		p, stop := w.lead(t)
 		defer stop()
 		start := time.Now()
-		if _, err := p.Publish(t.Context()); err != nil {
+		if _, err := p.Publish(caller.Self(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		w.pass(renewInterval / 2)
@@ -123,7 +124,7 @@ func TestFirstRecordIsRepeatedOnce(t *testing.T) {
 // The name moves although a leader whose clock was ahead has signed a higher sequence number.
 func TestPublisherSupersedesEarlierRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx, future := newWorld(), t.Context(), time.Now().AddDate(2, 0, 0)
+		w, ctx, future := newWorld(), caller.Self(t.Context()), time.Now().AddDate(2, 0, 0)
 		_, _ = w.Pin(ctx, api.PinRequest{Cid: api.NewCid(w.content(100)), Options: api.PinOptions{Name: "a"}})
 		p, stop := w.lead(t)
 		defer stop()

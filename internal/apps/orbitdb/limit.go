@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 const (
@@ -28,7 +29,7 @@ func newWalkLimit() *walkLimit {
 
 // acquire waits until the caller in ctx may start a walk.
 func (l *walkLimit) acquire(ctx context.Context) (release func(), err error) {
-	own, deadline := l.semaphore(api.CallerOf(ctx).In()), time.After(queueTimeout)
+	own, deadline := l.semaphore(caller.Of(ctx).In()), time.After(queueTimeout)
 	wait := func(semaphore chan struct{}, who string) error {
 		select {
 		case semaphore <- struct{}{}:

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
 const (
@@ -148,7 +149,7 @@ func hashesOf(cids []api.Cid) (out []hash) {
 // quota returns a check that stops a walk whose new blocks alone exceed the caller's quota. The exact
 // check is made when the pin is applied.
 func (u update) quota(ctx context.Context) func(bytes uint64) error {
-	namespace, _ := u.deps.Namespace(api.CallerOf(ctx).In())
+	namespace, _ := u.deps.Namespace(caller.Of(ctx).In())
 	left, limited := namespace.BytesLeft()
 	if !limited {
 		left = math.MaxUint64

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -138,7 +139,7 @@ func (l *Updates) finishHeld(ctx context.Context, old api.Pin, next api.Cid, tim
 // Discard unpins the pins that next replaces, directly or through others, because next is about to
 // be unpinned itself. A pin that was requested again or protected in the meantime stays.
 func (l *Updates) Discard(ctx context.Context, next api.Cid) error {
-	if api.CallerOf(ctx).In() != api.DefaultNamespace {
+	if caller.Of(ctx).In() != api.DefaultNamespace {
 		return nil
 	}
 	replaced, err := l.predecessors(ctx, next)

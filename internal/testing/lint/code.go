@@ -78,6 +78,18 @@ func checkPureCalls(t *Tree, report func(at, text string)) {
 	}
 }
 
+// checkCallers keeps api.CallerOf, which gives a missing caller every right, out of the internal
+// packages. Two of them only charge resources to a namespace, also for the exported packages.
+func checkCallers(t *Tree, report func(at, text string)) {
+	for _, f := range t.files {
+		if !f.test && within(f.pkg, "internal") && !within(f.pkg, "internal/util/share", "internal/http/spool") {
+			f.uses([]string{module + "/api.CallerOf", module + "/api.AskerOf"}, func(sel *ast.SelectorExpr, _ string) {
+				report(t.at(sel.Pos()), "this gives a missing caller every right; use caller.Require or caller.Of")
+			})
+		}
+	}
+}
+
 // checkSleeps reports time.Sleep in tests, except in packages whose tests use synctest.
 func checkSleeps(t *Tree, report func(at, text string)) {
 	simulated := map[string]bool{}

@@ -22,6 +22,7 @@ var Rules = []Rule{
 	{"package-doc", checkPackageDocs},
 	{"unfinished", checkMarks},
 	{"context-field", checkContextFields},
+	{"caller", checkCallers},
 	{"logger", checkLoggers},
 	{"error-text", checkErrorTexts},
 	{"sleep", checkSleeps},

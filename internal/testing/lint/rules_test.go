@@ -63,6 +63,8 @@ var samples = []struct {
 	{"context-field", "kept", map[string]string{"api/a.go": "package api\n\nimport \"context\"\n\ntype t struct {\n\tctx context.Context\n}\n"}, "a struct holds"},
 	{"context-field", "embedded", map[string]string{"api/a.go": "package api\n\nimport \"context\"\n\ntype t struct {\n\tcontext.Context\n}\n"}, "a struct holds"},
 	{"context-field", "passed", map[string]string{"api/a.go": "package api\n\nimport \"context\"\n\ntype t struct {\n\tf func(context.Context)\n}\n"}, ""},
+	{"caller", "internal", map[string]string{"internal/a/a.go": "package a\n\nimport \"github.com/holdfast-ipfs/holdfast/api\"\n\nvar of = api.CallerOf\n"}, "every right"},
+	{"caller", "exported", map[string]string{"restapi/a.go": "package a\n\nimport \"github.com/holdfast-ipfs/holdfast/api\"\n\nvar of = api.CallerOf\n"}, ""},
 	{"logger", "package variable", map[string]string{"api/a.go": "package api\n\nimport \"log/slog\"\n\nvar log *slog.Logger\n"}, "a package variable holds a logger"},
 	{"logger", "made", map[string]string{"api/a.go": "package api\n\nimport \"log\"\n\nvar l = log.New(nil, \"\", 0)\n"}, "a package variable holds a logger"},
 	{"logger", "default used", map[string]string{"api/a.go": "package api\n\nimport \"log/slog\"\n\nfunc f() { slog.Info(\"x\") }\n"}, "global logger"},
