@@ -25,6 +25,7 @@ var Rules = []Rule{
 	{"caller", checkCallers},
 	{"logger", checkLoggers},
 	{"error-text", checkErrorTexts},
+	{"peer-map", checkPeerMap},
 	{"sleep", checkSleeps},
 	{"function-length", checkFunctionLength},
 	{"dependencies", checkDependencies},

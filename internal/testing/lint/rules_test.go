@@ -75,6 +75,8 @@ var samples = []struct {
 	{"error-text", "field equal", map[string]string{"api/a.go": "package api\n\nfunc f(a ID) bool { return a.Error == \"x\" }\n"}, "text of an error is compared"},
 	{"error-text", "field empty", map[string]string{"api/a.go": "package api\n\nfunc f(a ID) bool { return a.Error == \"\" }\n"}, ""},
 	{"error-text", "used", map[string]string{"api/a.go": "package api\n\nfunc f(err error) string { return err.Error() + \"x\" }\n"}, ""},
+	{"peer-map", "policy", map[string]string{"cluster/a.go": "package cluster\n\nvar n = len(info.PeerMap)\n"}, "use internal/replica/copies"},
+	{"peer-map", "presentation", map[string]string{"cluster-ctl/show/a.go": "package show\n\nvar n = len(info.PeerMap)\n"}, ""},
 	{"sleep", "test sleeps", map[string]string{"api/a_test.go": "package api\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"}, "time.Sleep in a test"},
 	{"sleep", "simulated time", map[string]string{"api/a_test.go": "package api\n\nimport (\n\t\"time\"\n\n\t_ \"testing/synctest\"\n)\n\nfunc f() { time.Sleep(1) }\n"}, ""},
 	{"function-length", "long", map[string]string{"api/a.go": "package api\n\nfunc F() {\n" + strings.Repeat("\n", maxFunction-1) + "}\n"}, "F has 61 lines"},
