@@ -107,7 +107,7 @@ func (stubHandler) Do(context.Context, api.FollowRequest) (api.FollowResult, err
 
 func stubServices() Services {
 	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{},
-		Reads: &fakeReads{}, Relay: fakeRelay{}}
+		Reads: &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}
 }
 
 // Every method, called over a real connection in every role, is allowed or refused as accessRules says.

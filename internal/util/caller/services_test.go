@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
@@ -42,7 +43,7 @@ func TestMissingCallerHasNoScopeAndNoNamespace(t *testing.T) {
 // The services have no dependencies, so a method that acts before it refuses panics. A new method is
 // covered without a change here.
 func TestServicesRefuseAMissingCaller(t *testing.T) {
-	s := tenancy.New(tenancy.Deps{})
+	s := tenancy.New(tenancy.Deps{Cluster: &cluster.Cluster{}})
 	checkRefusals(t, s)
 	checkRefusals(t, tenancy.NewEvents(s, nil))
 	checkRefusals(t, s.Webhooks(nil))
@@ -59,9 +60,9 @@ func TestServicesRefuseAMissingCaller(t *testing.T) {
 func checkRefusals[S any](t *testing.T, service S, except ...string) {
 	ctx, request := reflect.TypeFor[context.Context](), reflect.TypeFor[*http.Request]()
 	samples := map[reflect.Type]reflect.Value{
-		ctx:                                       reflect.ValueOf(t.Context()),
-		request:                                   reflect.ValueOf(httptest.NewRequest("POST", "/", nil)),
-		reflect.TypeFor[http.ResponseWriter]():    reflect.ValueOf(httptest.NewRecorder()),
+		ctx:                                    reflect.ValueOf(t.Context()),
+		request:                                reflect.ValueOf(httptest.NewRequest("POST", "/", nil)),
+		reflect.TypeFor[http.ResponseWriter](): reflect.ValueOf(httptest.NewRecorder()),
 		reflect.TypeFor[iter.Seq[api.BulkLine]](): reflect.ValueOf(slices.Values([]api.BulkLine{{Line: 1}})),
 	}
 	value := reflect.ValueOf(service)
