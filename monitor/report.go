@@ -44,7 +44,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 			last, due = leader, now
 		}
 		if !known && last != "" && !now.Before(due) {
-			worker.Report(ctx, api.ErrNoLeader)
+			worker.Report(ctx, api.Errorf(api.CodeNoLeader, "this peer knows no leader to report to"))
 		}
 		if known && !busy && !now.Before(due) {
 			busy, due = true, now.Add(m.cfg.Interval)

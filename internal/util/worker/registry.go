@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
@@ -94,7 +95,7 @@ func (e *entry) record(now time.Time, err error) {
 }
 
 func errorText(err error) string {
-	text := err.Error()
+	text := cmp.Or(err.Error(), string(api.CodeOf(err))) // the sentinel errors of api have only a code
 	if len(text) > maxErrorBytes {
 		text = text[:maxErrorBytes] + "…"
 	}

@@ -151,3 +151,9 @@ func TestEvery(t *testing.T) {
 		}
 	})
 }
+
+func TestErrorWithoutMessageShowsItsCode(t *testing.T) {
+	if text := errorText(api.ErrNoLeader); text != "no_leader" {
+		t.Errorf("got %q", text)
+	}
+}
