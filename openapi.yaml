@@ -1235,6 +1235,11 @@ paths:
                     parameters:
                       - namespace
                     path: /uploads
+                  - method: GET
+                    parameters:
+                      - peer
+                      - local
+                    path: /workers
               schema:
                 $ref: '#/components/schemas/Capabilities'
           description: success
@@ -7235,6 +7240,68 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Sends a `webhook.test` message from this peer, once. The response is 200 even if the endpoint does not accept it.
+  /workers:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getWorkers
+      parameters:
+        - description: 'ID of the only peer to list; default: all peers'
+          in: query
+          name: peer
+          schema:
+            type: string
+        - description: list only the peer that receives the request
+          in: query
+          name: local
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                - peer: 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN
+                  peername: a
+                  time: "2026-01-02T03:04:05Z"
+                  workers:
+                    - failures: 1
+                      last_error: 'mkdir /backups: permission denied'
+                      last_failure: "2026-01-02T03:04:05Z"
+                      last_success: "2026-01-02T02:04:05Z"
+                      leader_only: false
+                      name: backups
+                      state: failing
+                      successes: 6
+                    - failures: 0
+                      last_success: "2026-01-02T03:04:05Z"
+                      leader_only: true
+                      name: expiry
+                      state: running
+                      successes: 4320
+              schema:
+                items:
+                  $ref: '#/components/schemas/PeerWorkers'
+                type: array
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the background workers of each peer, with their last success and last error. It needs no leader. A peer that does not answer is listed with `error`, unless it is the only one asked for.
 components:
   parameters:
     consistency-consistent:
@@ -7541,6 +7608,21 @@ components:
       type: object
     Alert:
       properties:
+        cause:
+          description: which of several causes applies, in the alerts ping and ipfs
+          type: string
+        cids:
+          description: the CIDs concerned, or the first few
+          items:
+            type: string
+          type: array
+        count:
+          description: how many pins, blocks or other things are affected, if they are counted
+          minimum: 0
+          type: integer
+        detail:
+          description: the message without the remedy
+          type: string
         expire:
           description: when the alert began, in Unix nanoseconds
           type: integer
@@ -7565,6 +7647,9 @@ components:
         received_at:
           description: when the peer last reported, in Unix nanoseconds; 0 if never
           type: integer
+        remedy:
+          description: what the operator should do
+          type: string
         subject:
           description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
@@ -7598,6 +7683,21 @@ components:
       type: object
     AlertRecord:
       properties:
+        cause:
+          description: which of several causes applies, in the alerts ping and ipfs
+          type: string
+        cids:
+          description: the CIDs concerned, or the first few
+          items:
+            type: string
+          type: array
+        count:
+          description: how many pins, blocks or other things are affected, if they are counted
+          minimum: 0
+          type: integer
+        detail:
+          description: the message without the remedy
+          type: string
         ended_at:
           description: when the alert ended; null while it is active
           format: date-time
@@ -7628,6 +7728,9 @@ components:
         received_at:
           description: when the peer last reported, in Unix nanoseconds; 0 if never
           type: integer
+        remedy:
+          description: what the operator should do
+          type: string
         subject:
           description: CID or file concerned, if a peer can have several alerts of this kind
           type: string
@@ -8794,6 +8897,27 @@ components:
         - peername
         - copies
       type: object
+    PeerWorkers:
+      properties:
+        error:
+          type: string
+        peer:
+          type: string
+        peername:
+          type: string
+        time:
+          description: of the reply, by the clock that dates the workers' rounds
+          format: date-time
+          type: string
+        workers:
+          items:
+            $ref: '#/components/schemas/Worker'
+          type: array
+      required:
+        - peer
+        - peername
+        - workers
+      type: object
     Pin:
       properties:
         allocations:
@@ -9297,11 +9421,29 @@ components:
       type: object
     Reason:
       properties:
+        cause:
+          description: which of several causes applies, in the alerts ping and ipfs
+          type: string
+        cids:
+          description: the CIDs concerned, or the first few
+          items:
+            type: string
+          type: array
+        count:
+          description: how many pins, blocks or other things are affected, if they are counted
+          minimum: 0
+          type: integer
+        detail:
+          description: the message without the remedy
+          type: string
         message:
           description: description of the problem and how to fix it
           type: string
         name:
           description: name of the corresponding alert
+          type: string
+        remedy:
+          description: what the operator should do
           type: string
         since:
           format: date-time
@@ -9379,6 +9521,10 @@ components:
       type: object
     RepairSource:
       properties:
+        below_minimum:
+          description: the number of pins below their minimum that no peer can take. If there are any, the first entry of Blocked is about them
+          minimum: 0
+          type: integer
         blocked:
           description: explains why pins are waiting other than for the rate limit, and how to fix it
           items:
@@ -10118,6 +10264,38 @@ components:
         - abandoned
         - cursor
         - gaps
+      type: object
+    Worker:
+      properties:
+        failures:
+          description: rounds that failed
+          minimum: 0
+          type: integer
+        last_error:
+          description: kept after later successes
+          type: string
+        last_failure:
+          format: date-time
+          type: string
+        last_success:
+          format: date-time
+          type: string
+        leader_only:
+          type: boolean
+        name:
+          type: string
+        state:
+          type: string
+        successes:
+          description: rounds that succeeded
+          minimum: 0
+          type: integer
+      required:
+        - name
+        - leader_only
+        - state
+        - successes
+        - failures
       type: object
   securitySchemes:
     basic:
