@@ -10,7 +10,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
 // Leader serves requests on the leader. It never forwards: on any other peer its methods fail with
@@ -64,6 +63,6 @@ func (s leaderStatuses) StatusOf(ctx context.Context, pins []api.Pin, q api.Stat
 	return infos
 }
 
-func (s leaderStatuses) NoteSize(u watch.Update) {
-	deciding.NoteSizes(s.decider, []api.Pin{u.Pin}, []api.GlobalPinInfo{u.Status})
+func (s leaderStatuses) NoteSize(pin api.Pin, info api.GlobalPinInfo) {
+	deciding.NoteSizes(s.decider, []api.Pin{pin}, []api.GlobalPinInfo{info})
 }

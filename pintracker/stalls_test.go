@@ -24,6 +24,7 @@ func TestReportNamesOnlyPinsThatResume(t *testing.T) {
 		r.source.pin(late.Cid, api.ModeRecursive, "late", self)
 		r.source.pin(nthCid(2), api.ModeRecursive, "prompt", self)
 		r.start()
+		defer r.stop()
 		expect := func(after time.Duration, resumed uint64, latest ...api.Cid) {
 			t.Helper()
 			time.Sleep(after)

@@ -166,8 +166,10 @@ func New(cfg Config, deps Deps) *Duties {
 
 // noteSize returns the function with which statuses remembers the sizes of pins for placement, if it has one.
 func noteSize(statuses Statuses) func(watch.Update) {
-	if sizes, ok := statuses.(interface{ NoteSize(watch.Update) }); ok {
-		return sizes.NoteSize
+	if sizes, ok := statuses.(interface {
+		NoteSize(api.Pin, api.GlobalPinInfo)
+	}); ok {
+		return func(u watch.Update) { sizes.NoteSize(u.Pin, u.Status) }
 	}
 	return func(watch.Update) {}
 }

@@ -26,24 +26,37 @@ func BenchmarkStuckPinCalls(b *testing.B) {
 }
 
 // BenchmarkStuckPinsCPU measures the share of a core that 100,000 such pins cost each of their three holders.
-// It begins after a minute, when they count as stuck.
+// It begins after a minute, when they count as stuck. The figures are those of the peer with the highest use,
+// and of the peer with the highest increase over the idle cluster.
 func BenchmarkStuckPinsCPU(b *testing.B) {
 	withStuckPins(b, func(b *testing.B, c *testCluster, pin func(count int)) {
+		pause(b.Context(), 5*time.Second)
+		term, idle := c.term(), c.corePercents(15*time.Second)
 		pin(100_000)
 		pause(b.Context(), time.Minute)
-		used, term, began := make([]time.Duration, len(c.peers)), c.term(), time.Now()
-		for i, p := range c.peers {
-			used[i] = -p.cpuTime()
+		used, added := c.corePercents(time.Minute), 0.0
+		for i := range used {
+			added = max(added, used[i]-idle[i])
 		}
-		pause(b.Context(), time.Minute)
-		for i, p := range c.peers {
-			used[i] += p.cpuTime()
-		}
-		b.ReportMetric(100*slices.Max(used).Seconds()/time.Since(began).Seconds(), "max-%core")
-		b.ReportMetric(100*slices.Min(used).Seconds()/time.Since(began).Seconds(), "min-%core")
+		b.ReportMetric(slices.Max(idle), "idle-%core")
+		b.ReportMetric(slices.Max(used), "total-%core")
+		b.ReportMetric(added, "added-%core")
 		b.ReportMetric(float64(c.leader().rss()>>20), "leader-MiB")
-		b.ReportMetric(float64(c.term()-term), "elections")
+		b.ReportMetric(float64(c.term()-term), "elections") // any makes the figures too high
 	})
+}
+
+// corePercents returns the percentage of a core that each peer uses during the next period.
+func (c *testCluster) corePercents(period time.Duration) (percents []float64) {
+	before, began := make([]time.Duration, len(c.peers)), time.Now()
+	for i, p := range c.peers {
+		before[i] = p.cpuTime()
+	}
+	pause(c.t.Context(), period)
+	for i, p := range c.peers {
+		percents = append(percents, 100*(p.cpuTime()-before[i]).Seconds()/time.Since(began).Seconds())
+	}
+	return percents
 }
 
 // withStuckPins runs a benchmark on three peers of the first release with tenants, and then of this tree.

@@ -14,6 +14,8 @@ const (
 	eagerRate   = 400  // the pins that are most likely to finish
 	sweepRate   = 128  // all pins in turn, however long they have waited
 	refreshRate = 2048 // single passes that a subscriber has asked for
+	// dormantPrice is how many polls one of a dormant pin counts as, while its holders complete nothing.
+	dormantPrice = 4
 	// refund is how many more eager polls each finished pin allows, so that polling keeps up with fast peers.
 	refund   = 2
 	maxEager = 4096 // most eager polls in one round
@@ -89,7 +91,7 @@ type span struct {
 	left    bool      // some have
 	done    int       // how many because they finished or began to receive blocks
 	active  time.Time // creation, or the last progress in or next to the span
-	start   time.Time // it is not eager before
+	start   time.Time // it is not polled before
 	polled  time.Time // zero if never
 	holders holderSet // those that were asked
 	hint    hint
@@ -102,12 +104,18 @@ func (sp *span) progressed(now time.Time) bool {
 	return sp.done > 0 && (!sp.dormant(now) || 8*sp.done >= len(sp.entries))
 }
 
+// price returns how much of a budget a poll of the span takes.
+func (sp *span) price(now time.Time) float64 {
+	if sp.dormant(now) && sp.hint < hintCompleted {
+		return dormantPrice * float64(len(sp.entries))
+	}
+	return float64(len(sp.entries))
+}
+
 // eager reports whether the span is due and likely to have progressed.
 func (sp *span) eager(now time.Time) bool {
 	idle, pause, idleAtPoll := now.Sub(sp.active), now.Sub(sp.polled), sp.polled.Sub(sp.active)
 	switch {
-	case now.Before(sp.start):
-		return false
 	case sp.kind == fetching:
 		return pause >= shortPause
 	case sp.hint >= hintCompleted && idle >= eagerFor && idle < hintedFor && pause >= max(shortPause, idle/4):
@@ -225,10 +233,12 @@ func (s *schedule) pick(now time.Time) (picked []*entry) {
 	// of a large one has been made up for.
 	spend := func(budget *float64, overdraft float64, due func(*span, time.Time) bool, cost func(*span) float64) {
 		affordable := func(sp *span) bool { return *budget > 0 || len(sp.entries) < bulkPins && *budget > -overdraft }
-		for _, sp := range s.order(func(sp *span) bool { return affordable(sp) && !sp.polled.Equal(now) && due(sp, now) }, cost) {
+		for _, sp := range s.order(func(sp *span) bool {
+			return affordable(sp) && !now.Before(sp.start) && !sp.polled.Equal(now) && due(sp, now)
+		}, cost) {
 			if affordable(sp) {
+				*budget -= sp.price(now)
 				picked, sp.polled, sp.hint = append(picked, sp.entries...), now, hintNone
-				*budget -= float64(len(sp.entries))
 				s.served[sp.namespace] += float64(len(sp.entries))
 			}
 		}
@@ -238,7 +248,7 @@ func (s *schedule) pick(now time.Time) (picked []*entry) {
 		return (now.Sub(sp.active) + roundInterval).Seconds() * float64(min(len(sp.entries), bulkPins))
 	})
 	spend(&s.refresh, 0, func(sp *span, _ time.Time) bool { return sp.hint == hintRefresh }, oldestPoll)
-	spend(&s.sweep, 0, (*span).sweepable, oldestPoll)
+	spend(&s.sweep, (dormantPrice+1)*spanPins, (*span).sweepable, oldestPoll)
 	return picked
 }
 

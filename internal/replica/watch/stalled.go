@@ -19,7 +19,7 @@ const (
 	listPage       = 2048
 	// listRate is the statuses per second that are listed from all holders together, and catchUpRate from each
 	// holder whose pins may have resumed unnoticed.
-	listRate    = 192
+	listRate    = 128
 	catchUpRate = 2048
 	// staleAfter is how long a holder's last pass is trusted once that is possible.
 	staleAfter = 15 * time.Second

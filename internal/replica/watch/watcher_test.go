@@ -90,7 +90,8 @@ func TestDeadPinsStarveNoOthers(t *testing.T) {
 		if rate := float64(polls) / lap.Seconds(); rate > 1.05*(eagerRate+sweepRate) {
 			t.Errorf("%.0f polls per second", rate)
 		}
-		if _, polls = w.run(time.Minute); polls > 62*sweepRate {
+		w.run(lap)
+		if _, polls = w.run(time.Minute); polls > 60*sweepRate/dormantPrice+2*spanPins {
 			t.Errorf("%d polls in an idle minute", polls)
 		}
 	})
@@ -244,9 +245,9 @@ func TestBacklogLargerThanMemory(t *testing.T) {
 		for _, c := range late {
 			w.with(func() { w.pin(c).done = w.now() })
 		}
-		w.run(2 * time.Minute)
+		w.run(4 * time.Minute)
 		w.wantDelay(one, 300*time.Millisecond)
-		w.wantDelay(late, 2*time.Minute)
+		w.wantDelay(late, 4*time.Minute)
 	})
 }
 
