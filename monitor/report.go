@@ -70,11 +70,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		case <-wake.C:
 		case <-leaderChanged:
 		case err := <-result:
-			busy = false
-			if !errors.Is(err, context.Canceled) { // abandoned for a new leader
-				worker.Report(ctx, err)
-			}
-			failing = m.logResult(err, failing, last)
+			busy, failing = false, m.logResult(ctx, err, failing, last)
 		case <-ctx.Done():
 			m.reportShutdown(ctx)
 			return nil
@@ -124,7 +120,10 @@ func (m *Monitor) reportShutdown(ctx context.Context) {
 
 // logResult logs only the first failure and the first success after it, and returns whether reports
 // are now failing.
-func (m *Monitor) logResult(err error, failing bool, leader peer.ID) bool {
+func (m *Monitor) logResult(ctx context.Context, err error, failing bool, leader peer.ID) bool {
+	if !errors.Is(err, context.Canceled) { // abandoned for a new leader
+		worker.Report(ctx, err)
+	}
 	switch {
 	case errors.Is(err, context.Canceled):
 		return failing // cancelled because the leader changed
