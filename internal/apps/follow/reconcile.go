@@ -115,6 +115,7 @@ func (w *worker) settleOlder(ctx context.Context, r *record, v version) (version
 	if v.complete() {
 		return v, nil
 	}
+	w.await(api.Cid{}) // an earlier report does not justify an unpin
 	have, err := w.copiesOf(ctx, v.claim)
 	if err != nil {
 		return v, err
