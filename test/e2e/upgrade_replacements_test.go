@@ -20,15 +20,13 @@ import (
 // that end in 2 are on no peer until the upgrade is over.
 type underWay struct {
 	*testCluster
-	t           *testing.T
-	via         *testPeer // takes the requests, and is upgraded first
-	follow      api.Follow
-	publication api.Publication
-	request     *oneCID // of the Pinning Service API
+	t                   *testing.T
+	via                 *testPeer // takes the requests, and is upgraded first
+	follow              api.Follow
+	publication         api.Publication
+	unresolved, removed string  // followed names that have no record
+	request             *oneCID // of the Pinning Service API
 }
-
-// A private peer has no DNS, so these never resolve.
-const unresolvedName, removedName = "/ipns/never.test", "/ipns/removed.test"
 
 // What is under way on a release continues during and after a rolling upgrade.
 func TestUpgradeWithReplacementsUnderWay(t *testing.T) {
@@ -49,9 +47,10 @@ func TestUpgradeWithReplacementsUnderWay(t *testing.T) {
 		p.startReady()
 		c.waitHealthy()
 		if i == 0 {
-			u.via.mustCtl(time.Minute, "follow", "rm", removedName)
-			u.add("mixed A", "mixed B")
+			u.via.mustCtl(time.Minute, "follow", "rm", u.removed)
+			u.add("mixed A")
 			u.update("mixed A", "mixed B")
+			u.add("mixed B")
 			u.awaitUnpinned("mixed A")
 			u.checkKept()
 		}
@@ -84,6 +83,15 @@ func (u *underWay) update(old, next string) {
 	u.send(newOneCID(u.via, old), "proxy POST /api/v0/pin/update?arg=CID&arg="+u.cid(next).String())
 }
 
+// newName creates a key, and publishes nothing under it.
+func (u *underWay) newName(key string) string {
+	name, err := u.via.rest.PublishName(u.t.Context(), key, api.NameUpdate{})
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	return string(name.Name)
+}
+
 func (u *underWay) publishName(text string) string {
 	before, _ := u.via.rest.Name(u.t.Context(), "site") // there is no key at first
 	name, err := u.via.rest.PublishName(u.t.Context(), "site", api.NameUpdate{Cid: u.cid(text), Previous: before.Path})
@@ -94,16 +102,17 @@ func (u *underWay) publishName(text string) string {
 }
 
 func (u *underWay) beginFollows() {
+	u.unresolved, u.removed = u.newName("unresolved"), u.newName("removed")
 	u.add("site 1")
 	name := u.publishName("site 1")
-	for _, name := range []string{name, unresolvedName, removedName} {
+	for _, name := range []string{name, u.unresolved, u.removed} {
 		addFollowOnceSupported(u.t, u.via, name)
 	}
 	u.via.awaitFollow(u.t, name, api.FollowCurrent, u.cid("site 1").String())
 	u.publishName("site 2")
 	u.follow = u.via.awaitFollow(u.t, name, api.FollowFetching, u.cid("site 1").String())
 	u.via.mustCtl(time.Minute, "namespace", "create", "acme")
-	u.via.mustCtl(time.Minute, "--namespace", "acme", "follow", "add", unresolvedName)
+	u.via.mustCtl(time.Minute, "--namespace", "acme", "follow", "add", u.unresolved)
 	u.via.mustCtl(time.Minute, "pinset", "publish")
 	u.awaitPublication(1)
 }
@@ -155,7 +164,7 @@ func (u *underWay) checkKept() {
 		return err
 	})
 	for _, namespace := range []string{api.DefaultNamespace, "acme"} {
-		if out := u.via.mustCtl(time.Minute, "--namespace", namespace, "follow", "ls"); !strings.Contains(out, unresolvedName) || strings.Contains(out, removedName) {
+		if out := u.via.mustCtl(time.Minute, "--namespace", namespace, "follow", "ls"); !strings.Contains(out, u.unresolved) || strings.Contains(out, u.removed) {
 			t.Errorf("the follows of %s:\n%s", namespace, out)
 		}
 	}
