@@ -18,7 +18,7 @@ type Service struct {
 	ask  func(context.Context, api.FollowRequest) (api.FollowResult, error)
 }
 
-// NewService returns a Service. ask calls Leader.Do on the leader.
+// NewService returns a Service. ask calls Leader.Do on the leader, and returns once this peer has applied its writes.
 func NewService(deps Deps, ask func(context.Context, api.FollowRequest) (api.FollowResult, error)) *Service {
 	return &Service{deps: deps, ask: ask}
 }
@@ -63,11 +63,7 @@ func (s *Service) change(ctx context.Context, req api.FollowRequest) (api.Follow
 		return api.FollowResult{}, err
 	}
 	req.By = caller.Of(ctx)
-	result, err := s.ask(ctx, req)
-	if err == nil {
-		err = s.deps.Cluster.Barrier(ctx)
-	}
-	return result, err
+	return s.ask(ctx, req)
 }
 
 // health asks the leader for the results of its checks. It returns nil if the leader does not respond.
