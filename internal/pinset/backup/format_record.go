@@ -10,6 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
+// recordReference is the JSON of a record's "reference". Like notAPin, it makes other importers refuse the line.
+const recordReference = `"needs records"`
+
 // recordLine is the JSON line that describes a replicated record in an export.
 type recordLine struct {
 	Type      api.PinType `json:"type"`
@@ -19,13 +22,13 @@ type recordLine struct {
 	Value     *string     `json:"value"` // text, so that tools that rewrite JSON do not round its numbers
 
 	// The reader ignores these, or has already checked them.
-	Reference    json.RawMessage `json:"reference"` // see notAPin
+	Reference    json.RawMessage `json:"reference"`
 	ExportBegins json.RawMessage `json:"export_begins,omitempty"`
 	ExportEnds   json.RawMessage `json:"export_ends,omitempty"`
 }
 
 func newRecordLine(r *state.Record) recordLine {
-	return recordLine{Type: pinlist.TypeRecord, Kind: r.Kind, Namespace: &r.Namespace, Name: r.Name, Value: &r.Value, Reference: []byte(`"needs records"`)}
+	return recordLine{Type: pinlist.TypeRecord, Kind: r.Kind, Namespace: &r.Namespace, Name: r.Name, Value: &r.Value, Reference: []byte(recordReference)}
 }
 
 func parseRecord(text []byte) (*state.Record, error) {

@@ -50,6 +50,8 @@ func (e *entry) parse(pins *api.PinReader) {
 	}
 	if e.pinErr = json.Unmarshal(e.text, &e.tenant); e.pinErr != nil {
 		e.pinErr = errors.New(`"type" and "namespace" must be strings`)
+	} else if e.tenant.Type != pinlist.TypeRecord && string(e.fields["reference"]) == recordReference {
+		e.pinErr = fmt.Errorf(`the "type" of a record must be "record", not %.40q`, e.tenant.Type)
 	} else if !e.parseTenant() {
 		e.pinErr = e.pin.UnmarshalJSON(e.text)
 	}

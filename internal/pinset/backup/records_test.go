@@ -39,6 +39,7 @@ func TestExportHasRecordsWithoutSecrets(t *testing.T) {
 func TestInvalidRecordLines(t *testing.T) {
 	for want, edit := range map[string][2]string{
 		"needs the fields":      {`"namespace":"default",`, ``},
+		`must be "record"`:      {`"record"`, `"Record"`},
 		"unknown field":         {`"value":""`, `"value":"","secret":"x"`},
 		"invalid record kind":   {`"note"`, `"a note"`},
 		"invalid namespace":     {`"default"`, `"*"`},
