@@ -204,7 +204,7 @@ func (m *Monitor) checkClosedNode() []api.Condition {
 		return nil
 	}
 	return alerts.Raise(api.Condition{Name: api.AlertDiskFull, Detail: "the IPFS node cannot open because its disk is full: " + cause,
-		Remedy: "Free some space on that disk. It opens automatically once there is space."})
+		Remedy: "It opens automatically once you free some space on that disk."})
 }
 
 func noInodesMessage(dir string) string {
