@@ -30,20 +30,6 @@ func Read(pinset *state.Pinset, id api.Cid) (Set, error) {
 	return Load(pinset, id, pin)
 }
 
-// ReadOwn is Read for the claims of one namespace, at a cost that does not depend on the others. The
-// result must not be used for Change.
-func ReadOwn(pinset *state.Pinset, namespace string, id api.Cid) (Set, error) {
-	own, err := pinset.ClaimsOf(namespace, id.Cid)
-	if err != nil {
-		return Set{}, err
-	}
-	pin, exists, err := pinset.Get(id.Cid)
-	if !exists {
-		own = nil
-	}
-	return Set{Cid: id, Pin: pin, Claims: own}, err
-}
-
 // Load is Read for a caller that has read the pin already. The result has a newer pin if that has changed.
 func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
 	shallow := pinset.Version() >= api.IsolationSince
