@@ -99,6 +99,16 @@ func TestDoesNotTradeTwoCopiesForOne(t *testing.T) {
 	})
 }
 
+func TestRemovesTheOldVersionBeforeTheNextCheck(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		w.locked(func() { w.lagging = content("b") })
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck+10*time.Second, w.name, api.FollowCurrent, "b", "a")
+		w.locked(func() { w.lagging = api.Cid{} })
+		w.after(35*time.Second, w.name, api.FollowCurrent, "b")
+	})
+}
+
 func TestChoosesTheVersionThatTheLeaderRemoves(t *testing.T) {
 	following(t, 1, func(t *testing.T, w *world) {
 		w.locked(func() { w.leaderReplaces = true })

@@ -138,7 +138,7 @@ func (s *Subscription) leave(e *entry, finished bool) {
 	}
 }
 
-// Ready returns a channel that receives a value when Take may have updates.
+// Ready returns a channel that receives a value after each update, even if the one before was not taken.
 func (s *Subscription) Ready() <-chan struct{} { return s.ready }
 
 // Take returns the latest update of each pin that was polled since the last call. It does not block.
@@ -202,6 +202,7 @@ func (e *entry) deliver(u Update, number uint64) {
 		case number <= s.since || u.Partial && !s.options.Partial:
 		case has:
 			s.updates[at] = u
+			signal(s.ready)
 		case len(s.updates) < maxUpdates:
 			if s.position == nil {
 				s.position = map[api.Cid]int{}
