@@ -137,12 +137,19 @@ func (sp *span) sweepable(now time.Time) bool {
 	return pause >= maxPause || pause >= shortPause && (sp.hint > hintNone || pause/4 >= sp.polled.Sub(sp.active))
 }
 
+// overdraft lets small spans be polled while the excess of a large one is being made up for. It refills at half
+// the rate of its budget, so that the budget recovers however many small spans are due.
+type overdraft float64
+
+func (o *overdraft) refill(added float64) { *o = min(*o+overdraft(added/2), 2*spanPins) }
+
 // schedule decides which pins to poll. A round takes time in proportion to the spans, not the pins.
 type schedule struct {
 	spans []*span         // in order of creation
 	open  map[group]*span // those created since the last round
 
 	eager, sweep, refresh float64 // polls available; negative after a span larger than the rest
+	overdrafts            struct{ eager, sweep overdraft }
 	refilled              time.Time
 	served                map[string]float64 // recent polls by namespace
 
@@ -229,14 +236,16 @@ func (s *schedule) hintSpans(h hint, selects func(*span) bool) {
 func (s *schedule) pick(now time.Time) (picked []*entry) {
 	s.compact(now)
 	s.refill(now)
-	// spend polls the due spans within a budget. With an overdraft, a small span need not wait until the excess
-	// of a large one has been made up for.
-	spend := func(budget *float64, overdraft float64, due func(*span, time.Time) bool, cost func(*span) float64) {
-		affordable := func(sp *span) bool { return *budget > 0 || len(sp.entries) < bulkPins && *budget > -overdraft }
+	// spend polls the due spans within a budget.
+	spend := func(budget *float64, extra *overdraft, due func(*span, time.Time) bool, cost func(*span) float64) {
+		affordable := func(sp *span) bool { return *budget > 0 || len(sp.entries) < bulkPins && *extra > 0 }
 		for _, sp := range s.order(func(sp *span) bool {
 			return affordable(sp) && !now.Before(sp.start) && !sp.polled.Equal(now) && due(sp, now)
 		}, cost) {
 			if affordable(sp) {
+				if *budget <= 0 {
+					*extra -= overdraft(sp.price(now))
+				}
 				*budget -= sp.price(now)
 				picked, sp.polled, sp.hint = append(picked, sp.entries...), now, hintNone
 				s.served[sp.namespace] += float64(len(sp.entries))
@@ -244,11 +253,11 @@ func (s *schedule) pick(now time.Time) (picked []*entry) {
 		}
 	}
 	oldestPoll := func(sp *span) float64 { return -now.Sub(sp.polled).Seconds() }
-	spend(&s.eager, 2*spanPins, (*span).eager, func(sp *span) float64 { // first the spans that are small and were recently active
+	spend(&s.eager, &s.overdrafts.eager, (*span).eager, func(sp *span) float64 { // first the spans that are small and were recently active
 		return (now.Sub(sp.active) + roundInterval).Seconds() * float64(min(len(sp.entries), bulkPins))
 	})
-	spend(&s.refresh, 0, func(sp *span, _ time.Time) bool { return sp.hint == hintRefresh }, oldestPoll)
-	spend(&s.sweep, (dormantPrice+1)*spanPins, (*span).sweepable, oldestPoll)
+	spend(&s.refresh, new(overdraft), func(sp *span, _ time.Time) bool { return sp.hint == hintRefresh }, oldestPoll)
+	spend(&s.sweep, &s.overdrafts.sweep, (*span).sweepable, oldestPoll)
 	return picked
 }
 
@@ -257,6 +266,8 @@ func (s *schedule) refill(now time.Time) {
 	s.eager = min(max(s.eager, min(s.eager+elapsed*eagerRate, eagerRate)), maxEager) // only refunds exceed a second's worth
 	s.sweep = min(s.sweep+elapsed*sweepRate, 8*sweepRate)
 	s.refresh, s.refilled = min(s.refresh+elapsed*refreshRate, refreshRate/2), now
+	s.overdrafts.eager.refill(elapsed * eagerRate)
+	s.overdrafts.sweep.refill(elapsed * sweepRate)
 	if s.served == nil {
 		s.served = map[string]float64{}
 	}

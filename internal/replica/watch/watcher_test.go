@@ -290,3 +290,17 @@ func TestStalledPinsAreListedWhenReportsChange(t *testing.T) {
 		}
 	})
 }
+
+// A stream of single pins that take long uses the whole budget, in spans that may overdraw it.
+func TestSmallSpansStarveNoLargeOnes(t *testing.T) {
+	inWorld(t, func(w *world) {
+		s, late := w.subscriber(Options{}), w.accept(100, in(hintedFor+time.Minute))
+		s.Add("a", late...)
+		w.run(hintedFor)
+		for range 600 {
+			s.Add("b", w.accept(4, in(50*time.Second))...)
+			w.run(200 * time.Millisecond)
+		}
+		w.wantDelay(late, maxPause)
+	})
+}
