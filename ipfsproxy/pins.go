@@ -232,15 +232,30 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 	if claim != nil || old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
 		return p.replaceClaims(ctx, old, claim, change, timeout)
 	}
-	old = p.deps.Replacements.Begin(ctx, old, to)
-	if err := p.await(ctx, []pinChange{change}, true, nil); err != nil {
-		p.deps.Replacements.Cancel(ctx, old)
+	if old, err = p.beginUpdate(ctx, old, change); err != nil {
 		return err
 	}
 	if reason := p.deps.Replacements.Finish(ctx, old, to, timeout); reason != "" {
 		p.deps.Logger.Info("pin update: old pin not removed yet", "old", old.Cid, "new", to, "reason", reason)
 	}
 	return nil
+}
+
+// beginUpdate marks old as being replaced, waits for the new pin, and returns the result of Replacements.Begin. The
+// leader may remove a marked pin at any time, so a change that a failed wait would undo is awaited first.
+func (p *proxy) beginUpdate(ctx context.Context, old api.Pin, next pinChange) (api.Pin, error) {
+	if next.deepens() {
+		if err := p.await(ctx, []pinChange{next}, true, nil); err != nil {
+			return old, err
+		}
+		return p.deps.Replacements.Begin(ctx, old, next.pin.Cid), nil
+	}
+	old = p.deps.Replacements.Begin(ctx, old, next.pin.Cid)
+	err := p.await(ctx, []pinChange{next}, true, nil)
+	if err != nil {
+		p.deps.Replacements.Cancel(ctx, old)
+	}
+	return old, err
 }
 
 // replaceClaims finishes 'pin update' for pins stored per namespace (api.Claim): the leader removes

@@ -36,6 +36,9 @@ type pinChange struct {
 	warning     string // see api.PinResult
 }
 
+// deepens reports whether the request made an existing pin deeper, which a failed wait undoes.
+func (c pinChange) deepens() bool { return c.before.Cid.Defined() && !c.before.Mode.Covers(c.pin.Mode) }
+
 // await waits until each pin has enough complete copies (INV-COPIES), just as Kubo waits for the
 // blocks. Unless patient is set, it gives up when no block arrives for a while (see
 // writeack.Write). report, if not nil, receives progress. If the wait fails the pins remain, and
@@ -77,7 +80,7 @@ func (p *proxy) await(ctx context.Context, changes []pinChange, patient bool, re
 // undo restores the previous, shallower pin after a deeper pin of the same CID could not be
 // fetched, and reports whether it did. It leaves a pin that has been changed since.
 func (p *proxy) undo(ctx context.Context, change pinChange) bool {
-	if !change.before.Cid.Defined() || change.before.Mode.Covers(change.pin.Mode) {
+	if !change.deepens() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
