@@ -161,6 +161,23 @@ func TestReplace(t *testing.T) {
 	}
 }
 
+// A pin on every peer keeps a holder that is down. Only the oldest version waits for it.
+func TestVersionsOnEveryPeerDoNotAccumulate(t *testing.T) {
+	tenants(t, 3, nil, func(t *testing.T, w *tenantWorld) {
+		defer w.lead()()
+		w.others[testPeer(2)].silent.Store(true)
+		for i, want := range []string{"0", "0>1 1", "0>2 2", "0>3 3"} {
+			w.provide(i, 100)
+			if w.pin(defaultNS, i, factors(api.Everywhere, api.Everywhere)); i > 0 {
+				wantCode(t, "replace", w.replace(defaultNS, i-1, i), "")
+			}
+			w.wantVersions(defaultNS, want)
+		}
+		w.others[testPeer(2)].silent.Store(false)
+		w.wantVersions(defaultNS, "3")
+	})
+}
+
 func TestImportedCycleKeepsTheNewest(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
 		for i := range 3 {

@@ -129,3 +129,18 @@ func TestHolderDown(t *testing.T) {
 		w.expect(t, "all have the newest", 29)
 	})
 }
+
+// While the only other peer is down, new roots are allocated to this peer alone.
+func TestOnlyOtherHolderDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld()
+		w.holders, w.complete[tree(1)] = []peer.ID{"self", "none"}, true
+		defer w.run(t, Config{Self: "self"})()
+		for n := 1; n <= 4; n++ {
+			w.write(n)
+			time.Sleep(time.Minute)
+			w.do(func() { w.holders, w.down = []peer.ID{"self"}, "none" })
+		}
+		w.expect(t, "only the first survives the loss of this peer", 1, 4)
+	})
+}

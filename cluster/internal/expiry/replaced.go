@@ -182,11 +182,19 @@ func (r *Replacer) confirm(ctx context.Context, candidates []candidate) (done []
 		}
 		old, next := fresh[2*i].Copies().For(one.Options), fresh[2*i+1].Copies().For(one.next.Options)
 		one.needed, one.revision, one.checked = next.NeededToReplace(old), one.next.Revision, time.Now()
-		if one.due = next.MayReplace(old); one.due {
+		if one.due = next.MayReplace(old) || next.MatchesEverywhere(old) && r.isIntermediate(one.replacement); one.due {
 			done = append(done, one.replacement)
 		}
 	}
 	return done, nil
+}
+
+// isIntermediate reports whether an older version waits for one, and for at least as many copies. That one stays
+// for the holders that are down, so the versions after it need not accumulate.
+func (r *Replacer) isIntermediate(one *replacement) bool {
+	return slices.ContainsFunc(r.list.bySuccessor[one.ID.Cid], func(older *replacement) bool {
+		return r.list.after(older) == one && older.needed >= one.needed
+	})
 }
 
 // isCurrent reports whether neither pin of a candidate has been written since it was read.

@@ -20,7 +20,7 @@ func (u update) mayDrop(ctx context.Context) (bool, error) {
 	safe := true
 	err = u.eachSummary(ctx, added, func(next copies.Summary) {
 		for _, s := range old {
-			safe = safe && next.MayReplace(s)
+			safe = safe && (next.MayReplace(s) || next.MatchesEverywhere(s))
 		}
 	})
 	return safe && err == nil, err

@@ -93,6 +93,22 @@ func TestDroppedEntriesStayUntilTheNewOnesHaveAsManyCopies(t *testing.T) {
 	f.want("two copies", true, next...)
 }
 
+func TestPinsetOnEveryPeerAdvancesWhileOneIsDown(t *testing.T) {
+	f := newFollowing(t, 1<<20)
+	f.follow.Options.ReplicationFactorMin, f.follow.Options.ReplicationFactorMax = api.Everywhere, api.Everywhere
+	f.second = map[cid.Cid]api.PinInfoShort{}
+	down := api.PinInfoShort{Status: api.StatusClusterError}
+	for _, entry := range f.entries(4, 1000) {
+		f.publish(entry)
+		f.second[entry.Cid], f.second[f.follow.Target.Cid] = down, down
+		_ = f.sync()
+		f.want("a new version", true, entry)
+	}
+	if indexes := f.where(func(c api.Claim) bool { return c.Options.Metadata[metaIndex] != "" }); len(indexes) > 2 {
+		t.Errorf("%d indexes are pinned", len(indexes))
+	}
+}
+
 func TestFailedUpdatesUnpinNothing(t *testing.T) {
 	f := newFollowing(t, 1<<20)
 	old, next := f.entries(3, 1000), f.entries(2, 1000)

@@ -92,12 +92,21 @@ func (s Summary) MayReplace(old Summary) bool { return s.Complete >= s.NeededToR
 func (s Summary) NeededToReplace(old Summary) int {
 	want := old.Possible()
 	if holders := len(s.Pin.Allocations); holders > 0 {
+		if s.Pin.IsFiles() { // a single holder is usually the MFS's own peer, whose loss the pin must survive
+			holders = max(holders, 2)
+		}
 		want = max(old.Complete, min(want, holders))
 	}
 	if s.Pin.ReplicationFactorMax > 0 {
 		want = min(want, s.Pin.ReplicationFactorMax)
 	}
 	return max(want, s.Needed())
+}
+
+// MatchesEverywhere reports whether the pin is on every peer and has as many complete copies as old. Such a pin
+// keeps a holder that is down, so MayReplace is false for as long as any member is.
+func (s Summary) MatchesEverywhere(old Summary) bool {
+	return s.Pin.IsEverywhere() && s.Complete >= max(old.Complete, s.Needed())
 }
 
 // SafeToDrop reports whether peer id may delete its copy: enough other holders keep the pin for each

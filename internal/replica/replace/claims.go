@@ -43,7 +43,7 @@ func RetireClaims(ctx context.Context, cluster Cluster, pinset Pinset, old []api
 }
 
 func retireClaim(ctx context.Context, cluster Cluster, lookup Lookup, old api.ClaimID, next api.Cid) (_ Outcome, err error) {
-	r := Request{Claim: &old.Key, Force: true}
+	r := Request{Claim: &old.Key, Force: true, series: true}
 	if r.Old, err = lookup(ctx, old.Cid); err != nil {
 		return Postponed, err
 	}

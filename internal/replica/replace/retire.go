@@ -25,6 +25,9 @@ type Request struct {
 	Old, Next api.Pin
 	Claim     *string // the key of both claims; nil means all claims on Old, and the primary one on Next
 	Force     bool    // retire Old even if it is protected
+
+	// series means that more versions follow. Below api.FallbackSince they would accumulate while a member is down.
+	series bool
 }
 
 // unpin returns the request that removes Old at once, unless it has changed.
