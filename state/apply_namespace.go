@@ -156,13 +156,16 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 		return reject(api.CodeConflict, "namespace %s still has %d pins; unpin them first, or remove it with --force",
 			name, namespace.Claims), nil
 	}
+	if kinds, err := t.recordKindsOf(name); err != nil {
+		return Result{}, err
+	} else if len(kinds) > 0 {
+		return reject(api.CodeConflict, "namespace %s still has %s records; remove them first, or remove it with --force",
+			name, kinds[0]), nil
+	}
 	if err := t.removeAPITokensOf(name); err != nil {
 		return Result{}, err
 	}
 	if err := t.removeWebhooksOf(name); err != nil {
-		return Result{}, err
-	}
-	if err := t.removeRecordsOf(name); err != nil {
 		return Result{}, err
 	}
 	if err := t.editUsage(name, func([]*statepb.UsageDay) []*statepb.UsageDay { return nil }); err != nil {

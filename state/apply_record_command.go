@@ -97,21 +97,13 @@ func (t *tx) kindChanged(kind string) error {
 	return t.records.set(layout.RecordKindKey(kind), layout.EncodeCounter(t.meta.RecordRevision))
 }
 
-// removeRecordsOf removes the records of a namespace, of all kinds.
-func (t *tx) removeRecordsOf(namespace string) error {
+// recordKindsOf returns the kinds of which a namespace has records, sorted.
+func (t *tx) recordKindsOf(namespace string) ([]string, error) {
 	prefix := layout.RecordCountKey(namespace, "")
 	counters, err := t.records.withPrefix(prefix)
-	if err != nil {
-		return err
+	kinds := slices.Sorted(maps.Keys(counters))
+	for i := range kinds {
+		kinds[i] = kinds[i][len(prefix):]
 	}
-	for _, key := range slices.Sorted(maps.Keys(counters)) { // the order decides the revisions
-		kind := key[len(prefix):]
-		if _, err := t.records.removePrefix(layout.RecordKey(kind, namespace, "")); err != nil {
-			return err
-		}
-		if err := cmp.Or(t.records.replace([]byte(key), counters[key], nil), t.kindChanged(kind)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return kinds, err
 }

@@ -88,8 +88,8 @@ type PutNamespaceCommand struct {
 	RequestID string // if set, a retry after a success succeeds too
 }
 
-// RemoveNamespaceCommand removes a namespace with its tokens, webhooks, records and daily usage. It fails
-// with not_found, or with conflict if the namespace has claims.
+// RemoveNamespaceCommand removes a namespace with its tokens, webhooks and daily usage. It fails
+// with not_found, or with conflict if the namespace has claims or records.
 type RemoveNamespaceCommand struct {
 	Name      string
 	By        api.Caller

@@ -77,6 +77,14 @@ func TestRecordRefusals(t *testing.T) {
 	accept(t, p, putRecord("a", "two", 0, largest))
 }
 
+func TestNamespaceWithRecordsIsNotRemoved(t *testing.T) {
+	p := withNamespaces(t, vfs.NewMem())
+	accept(t, p, putRecord("a", "one", 0), putRecord("b", "one", 0))
+	refuse(t, p, state.RemoveNamespaceCommand{Name: "a"}, api.CodeConflict, "still has note records")
+	accept(t, p, putRecord("a", "one", 1, asRemoval), state.RemoveNamespaceCommand{Name: "a"})
+	checkClean(t, p)
+}
+
 // INV-RECORD
 func TestRecordReplacesItsClaimAtomically(t *testing.T) {
 	p := withNamespaces(t, vfs.NewMem())
@@ -169,15 +177,14 @@ func (m *recordModel) apply(c state.RecordCommand) api.Code {
 	return ""
 }
 
-func (m *recordModel) removeNamespace(name string) {
-	kinds := map[string]bool{}
+// inUse returns the outcome of removing a namespace, which is also that of creating it again.
+func (m *recordModel) inUse(namespace string) api.Code {
 	for key := range m.records {
-		if key.Namespace == name {
-			kinds[key.Kind] = true
-			delete(m.records, key)
+		if key.Namespace == namespace {
+			return api.CodeConflict
 		}
 	}
-	m.revision += uint64(len(kinds))
+	return ""
 }
 
 func TestRecordsMatchTheirModel(t *testing.T) {
@@ -189,8 +196,8 @@ func TestRecordsMatchTheirModel(t *testing.T) {
 		var want []api.Code
 		for range 1 + random.IntN(12) {
 			if random.IntN(40) == 0 {
-				model.removeNamespace("a")
-				entry, want = append(entry, state.RemoveNamespaceCommand{Name: "a", At: epoch}, createNamespace("a")), append(want, "", "")
+				outcome := model.inUse("a")
+				entry, want = append(entry, state.RemoveNamespaceCommand{Name: "a", At: epoch}, createNamespace("a")), append(want, outcome, outcome)
 			}
 			c := putRecord(pick("", "a", "b", "default"), pick("a", "ab", "b"), 0)
 			c.Key.Kind, c.Value, c.Limit, c.Remove = pick("a", "ab"), pick("", "1", "2"), 2, random.IntN(4) == 0
