@@ -71,10 +71,21 @@ func (f *follower) awaitIndex(ctx context.Context, index uint64) {
 // fixed cost. The first change after an idle period is not delayed.
 const followInterval = 10 * time.Millisecond
 
+// followIntervalAfter returns the time until the next read, after one that found the changes of a period. In a
+// fast stream the pinner waits for pinInterval anyway, so larger batches delay little.
+func followIntervalAfter(changes int, period time.Duration) time.Duration {
+	const streamRate = 1000 // changes per second
+	if changes >= busyThreshold && float64(changes) >= streamRate*period.Seconds() {
+		return pinInterval / 2
+	}
+	return followInterval
+}
+
 // follow reconciles every CID that changes after the index since.
 func (f *follower) follow(ctx context.Context, since uint64) error {
+	var previous, began time.Time // of the last two reads
 	for ctx.Err() == nil {
-		began := time.Now()
+		previous, began = began, time.Now()
 		changed := f.source.Changed()
 		applied := f.source.Applied()
 		if applied < since {
@@ -103,7 +114,7 @@ func (f *follower) follow(ctx context.Context, since uint64) error {
 		case <-changed:
 		case <-ctx.Done():
 		}
-		if early := followInterval - time.Since(began); early > 0 {
+		if early := followIntervalAfter(len(changes), began.Sub(previous)) - time.Since(began); early > 0 {
 			backoff.Sleep(ctx, early)
 		}
 	}

@@ -199,7 +199,7 @@ func (w *Watcher) finish(p *poll) {
 	case e.span != nil && p.number > e.delivered:
 		e.delivered = p.number
 		w.schedule.setFetching(e, receiving(p.Update), time.Now())
-		e.deliver(p.Update, p.number)
+		e.deliver(&p.Update, p.number)
 	}
 }
 
@@ -227,7 +227,7 @@ func (w *Watcher) deliverOverdue(now time.Time) {
 		}
 		u := p.Update
 		u.Partial, u.Status.PeerMap = true, maps.Clone(u.Status.PeerMap)
-		p.entry.deliver(u, p.number)
+		p.entry.deliver(&u, p.number)
 		return true
 	})
 }

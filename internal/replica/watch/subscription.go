@@ -29,7 +29,7 @@ type Subscription struct {
 
 	// Guarded by w.mu.
 	entries  map[*entry]struct{} // nil after Close
-	updates  []Update
+	updates  []*Update
 	position map[api.Cid]int // in updates; an update that it does not point to is obsolete
 }
 
@@ -151,13 +151,10 @@ func (s *Subscription) Take() []Update {
 	default:
 	}
 	s.w.mu.Unlock()
-	if len(position) == len(updates) {
-		return updates
-	}
-	current := updates[:0]
+	current := make([]Update, 0, len(position))
 	for i, u := range updates {
 		if at, has := position[u.Pin.Cid]; has && at == i {
-			current = append(current, u)
+			current = append(current, *u)
 		}
 	}
 	return current
@@ -195,8 +192,8 @@ func (e *entry) acceptsPartial() bool {
 	return !slices.ContainsFunc(e.subscribers, func(s subscriber) bool { return !s.options.Partial })
 }
 
-// deliver passes the result of a poll to the pin's subscribers. w.mu must be held.
-func (e *entry) deliver(u Update, number uint64) {
+// deliver passes the result of a poll to the pin's subscribers. u must not change afterwards. w.mu must be held.
+func (e *entry) deliver(u *Update, number uint64) {
 	for _, s := range e.subscribers {
 		switch at, has := s.position[e.cid]; {
 		case number <= s.since || u.Partial && !s.options.Partial:
