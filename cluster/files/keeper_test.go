@@ -205,7 +205,7 @@ func TestKeeper(t *testing.T) {
 		time.Sleep(2 * quietPeriod)
 		w.write(4)
 		time.Sleep(2 * quietPeriod)
-		expect("while only this peer has the new ones", 1, 4, 90)
+		expect("while the holders are behind", 1, 3, 4, 90)
 		w.do(func() { w.complete[tree(4)] = true })
 		time.Sleep(idleRecheck)
 		expect("the holders have it", 4, 90)

@@ -11,9 +11,9 @@ import (
 // mayDrop asks the holders whether every added entry may replace every dropped one. An index does not say which
 // entry succeeds which, so there is no pair that the leader's loop could be given.
 func (u update) mayDrop(ctx context.Context) (bool, error) {
-	type count struct{ complete, possible int }
+	type count struct{ complete, possible, working int }
 	old := map[count]copies.Summary{} // one entry for each number of copies
-	err := u.eachSummary(ctx, dropped, func(s copies.Summary) { old[count{s.Complete, s.Possible()}] = s })
+	err := u.eachSummary(ctx, dropped, func(s copies.Summary) { old[count{s.Complete, s.Possible(), s.Fetching + s.Waiting}] = s })
 	if err != nil || len(old) == 0 {
 		return err == nil, err
 	}

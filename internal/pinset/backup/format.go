@@ -126,7 +126,7 @@ type claimFields struct {
 	Pending    bool     `json:"pending,omitempty"`
 	Limit      uint64   `json:"limit,omitempty"`
 	ReplacedBy string   `json:"replaced_by,omitempty"`
-	// FallbackFor takes the place of ReplacedBy for a fallback, so that older releases import it as not replaced.
+	// FallbackFor takes the place of ReplacedBy for a fallback, which older releases cannot store.
 	FallbackFor string          `json:"fallback_for,omitempty"`
 	Inherited   inheritedFields `json:"inherited,omitzero"`
 	Options     *api.PinOptions `json:"options,omitempty"` // nil if they equal the pin options on the same line

@@ -203,6 +203,6 @@ func TestFallbackIsExported(t *testing.T) {
 		t.Errorf("read %+v, %v", claims, err)
 	}
 	if strings.Contains(text, "replaced_by") {
-		t.Errorf("an older release would remove it with its successor: %s", text)
+		t.Errorf("it names its successor twice: %s", text)
 	}
 }

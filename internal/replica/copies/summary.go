@@ -87,10 +87,10 @@ func (s Summary) AllGaveUp() bool { return s.Count(Holder.GaveUp) >= max(len(s.P
 func (s Summary) MayReplace(old Summary) bool { return s.Complete >= s.NeededToReplace(old) }
 
 // NeededToReplace returns the number of complete copies at which the pin may replace old: as many as
-// old has, or all that the pin asks for, and at least its minimum. Unproven and unreachable copies of
-// old count too, as far as the pin has holders to match them.
+// old has, or all that the pin asks for, and at least its minimum. Every holder of old that has not failed
+// counts too, as far as the pin has holders to match them: one that has restarted may be checking a complete copy.
 func (s Summary) NeededToReplace(old Summary) int {
-	want := old.Possible()
+	want := old.Possible() + old.Fetching + old.Waiting
 	if holders := len(s.Pin.Allocations); holders > 0 {
 		if s.Pin.IsFiles() { // a single holder is usually the MFS's own peer, whose loss the pin must survive
 			holders = max(holders, 2)
@@ -103,10 +103,10 @@ func (s Summary) NeededToReplace(old Summary) int {
 	return max(want, s.Needed())
 }
 
-// MatchesEverywhere reports whether the pin is on every peer and has as many complete copies as old. Such a pin
-// keeps a holder that is down, so MayReplace is false for as long as any member is.
+// MatchesEverywhere reports whether the pin is on every peer and has as many complete copies as old has or is
+// working on. Such a pin keeps a holder that is down, so MayReplace is false for as long as any member is.
 func (s Summary) MatchesEverywhere(old Summary) bool {
-	return s.Pin.IsEverywhere() && s.Complete >= max(old.Complete, s.Needed())
+	return s.Pin.IsEverywhere() && s.Complete >= max(old.Complete+old.Fetching+old.Waiting, s.Needed())
 }
 
 // SafeToDrop reports whether peer id may delete its copy: enough other holders keep the pin for each

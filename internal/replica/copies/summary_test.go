@@ -48,6 +48,8 @@ func TestMayReplace(t *testing.T) {
 		{1, 2, "uu", "cc", false},
 		{1, 2, "cf", "ce", true},
 		{1, 2, "cf", "cu", false},
+		{1, 2, "cf", "cf", false},
+		{1, 2, "cf", "cw", false},
 		{1, 2, "cf", "c?", false},
 		{1, 2, "c", "c?", true},
 		{1, 2, "c", "cc", false},
