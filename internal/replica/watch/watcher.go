@@ -195,7 +195,7 @@ func (w *Watcher) followChanges(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil { // usually the feed has been trimmed
-		w.schedule.hintHolders(allHolders, hintCompleted)
+		w.schedule.hintHolders(allHolders, hintChanged)
 	}
 	for _, change := range changes {
 		if e := w.entries[change.Cid]; e != nil && e.asked && change.Index > e.seen {
