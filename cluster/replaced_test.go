@@ -178,6 +178,21 @@ func TestVersionsOnEveryPeerDoNotAccumulate(t *testing.T) {
 	})
 }
 
+func TestUpdateIsCancelled(t *testing.T) {
+	for _, size := range []int{1, api.MaxMetadataBytes - 1} {
+		tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+			old := w.pin(defaultNS, 0, api.PinOptions{Metadata: map[string]string{"k": strings.Repeat("v", size)}}).Pin
+			updates := replace.Open("", w.cluster, slog.New(slog.DiscardHandler))
+			marked := updates.Begin(t.Context(), old, w.pin(defaultNS, 1, api.PinOptions{}).Pin.Cid)
+			w.wantVersions(defaultNS, "0>1 1")
+			updates.Cancel(t.Context(), marked)
+			if w.wantVersions(defaultNS, "0 1"); !maps.Equal(w.get(old.Cid).Metadata, old.Metadata) {
+				t.Error("the metadata has changed")
+			}
+		})
+	}
+}
+
 func TestImportedCycleKeepsTheNewest(t *testing.T) {
 	tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
 		for i := range 3 {

@@ -57,6 +57,8 @@ func (l *Updates) Begin(ctx context.Context, old api.Pin, next api.Cid) api.Pin 
 	marked := result.Pin
 	if api.CodeOf(err) == api.CodeUnsupported {
 		marked, err = l.mark(ctx, old, next.String())
+	} else if !isRecorded(marked) { // the stored metadata has no room for the successor, which Cancel needs
+		marked.Metadata = map[string]string{api.MetaReplacedBy: next.String()}
 	}
 	if err != nil {
 		l.logger.Debug("cannot mark a pin as being replaced", "cid", old.Cid, "err", err)
