@@ -14,8 +14,8 @@ import (
 )
 
 // Call runs the operation on the leader for the caller in ctx, which must have one. After a write, it waits
-// until this peer has applied it. Errors, besides the handler's: unauthorized, forbidden, unsupported, no_leader,
-// unknown_outcome.
+// a limited time for this peer to apply it. Errors, besides the handler's: unauthorized, forbidden, unsupported,
+// no_leader, unknown_outcome.
 func (o Op[In, Out]) Call(ctx context.Context, r *Registry, in In) (out Out, err error) {
 	b, err := o.boundIn(r)
 	if err != nil {
@@ -43,6 +43,9 @@ func (b Bound[In, Out]) call(ctx context.Context, r *Registry, requestID string,
 	if err == nil && b.op.writes(in) {
 		r.consensus.SawWrite(index)
 		r.consensus.CatchUp(ctx) // some readers, such as authentication, do not wait themselves
+		if b.op.ReadBack && r.consensus.Applied() < index {
+			err = api.Errorf(api.CodeUnknownOutcome, "the leader made the change, but this peer is too far behind to show it; retry, or use another peer")
+		}
 	}
 	return out, err
 }

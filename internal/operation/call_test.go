@@ -151,3 +151,22 @@ func TestIdempotencyKeyBelongsToItsCaller(t *testing.T) {
 		t.Errorf("request IDs: %s, its retry %s, another caller's %s", first, retry, other)
 	}
 }
+
+type laggingPeer struct{ *testPeer }
+
+func (laggingPeer) CatchUp(context.Context) {}
+
+func TestReadBackFailsOnlyOnALaggingPeer(t *testing.T) {
+	op := touch
+	for _, op.ReadBack = range []bool{false, true} {
+		p, _ := newFollower(op)
+		p.registry.consensus = laggingPeer{p}
+		if _, err := op.Call(caller.Self(t.Context()), p.registry, true); errors.Is(err, api.ErrUnknownOutcome) != op.ReadBack {
+			t.Errorf("lagging, ReadBack=%v: %v", op.ReadBack, err)
+		}
+		p.registry.consensus = p
+		if _, err := op.Call(caller.Self(t.Context()), p.registry, true); err != nil {
+			t.Errorf("caught up, ReadBack=%v: %v", op.ReadBack, err)
+		}
+	}
+}

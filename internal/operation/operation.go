@@ -25,6 +25,7 @@ type Op[In, Out any] struct {
 	Since    uint32     // minimum command version
 	Certain  []api.Code // errors that are definite even after a retry, because the log remembers the request ID
 	ReadOnly bool       // it writes nothing to the log; implied for GET
+	ReadBack bool       // the caller then reads this peer's pinset, so Call fails if that still lacks the write
 
 	Method, Path string // the REST route, with path variables in braces
 	Params       param.List[In]

@@ -88,9 +88,9 @@ var RemoveFollow = operation.Op[FollowRemoval, operation.None]{
 // own pinset, so that reads also work without a leader.
 var FollowSteps = map[api.FollowOp]operation.Op[api.FollowRequest, api.FollowResult]{
 	api.FollowOpAdd: {Name: "Follows.Add", Roles: operation.Members, Since: api.EventsSince, Scope: AddFollow.Scope, Reach: route.OneNamespace,
-		Summary: "Stores a follow and starts its first check."},
+		Summary: "Stores a follow and starts its first check.", ReadBack: true},
 	api.FollowOpCheck: {Name: "Follows.Check", Roles: operation.Members, Since: api.EventsSince, Scope: CheckFollow.Scope, Reach: route.OneNamespace,
-		Summary: "Resolves a followed name."},
+		Summary: "Resolves a followed name.", ReadBack: true},
 	api.FollowOpRemove: {Name: "Follows.Remove", Roles: operation.Members, Since: api.EventsSince, Scope: RemoveFollow.Scope, Reach: route.OneNamespace,
 		Summary: "Ends a follow."},
 	api.FollowOpHealth: {Name: "Follows.Health", Roles: operation.Members, ReadOnly: true, Scope: Follows.Scope, Reach: route.AnyNamespace,
