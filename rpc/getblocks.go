@@ -59,7 +59,8 @@ func (c *blockServer) handleGet(s network.Stream) (failed bool) {
 		return chargedBlocks(ctx, lease, c.node.handler.Blocks(ctx, wanted))
 	}
 	go func() { _ = sendWeightedFrames(ctx, weighBlock, getFrameBytes, requests, replies, read) }() // the error is in the last frame
-	to, ended := bufio.NewWriterSize(s, streamBufferSize), false
+	to, ended := c.buffers.writer(s), false
+	defer c.buffers.releaseWriter(to)
 	for frame := range replies {
 		if err != nil {
 			continue
@@ -161,7 +162,7 @@ func (t *libp2pTransport) getBlocks(ctx context.Context, to peer.ID, requests ch
 		return wireError(to, err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = s.Reset() })()
-	if err := requestBlocks(ctx, s, <-requests, replies, t.slots); err != nil {
+	if err := t.requestBlocks(ctx, s, <-requests, replies); err != nil {
 		if ctx.Err() == nil { // the peer may have been rolled back; negotiate again next time
 			_ = t.host.Peerstore().RemoveProtocols(to, api.LendProtocol)
 		}
@@ -172,7 +173,7 @@ func (t *libp2pTransport) getBlocks(ctx context.Context, to peer.ID, requests ch
 }
 
 // requestBlocks writes the request and forwards the frames of the reply.
-func requestBlocks(ctx context.Context, s network.Stream, wanted []api.Cid, replies chan<- Frame[api.Block], slots chan struct{}) error {
+func (t *libp2pTransport) requestBlocks(ctx context.Context, s network.Stream, wanted []api.Cid, replies chan<- Frame[api.Block]) error {
 	pass := func(frame Frame[api.Block]) error {
 		select {
 		case replies <- frame:
@@ -191,9 +192,10 @@ func requestBlocks(ctx context.Context, s network.Stream, wanted []api.Cid, repl
 		return err
 	}
 	keepAlive := func() error { return pass(Frame[api.Block]{}) }
-	from := bufio.NewReaderSize(&progressReader{Reader: s, last: time.Now(), notify: keepAlive}, streamBufferSize)
+	from := t.buffers.reader(&progressReader{Reader: s, last: time.Now(), notify: keepAlive})
+	defer t.buffers.releaseReader(from)
 	for {
-		frame, err := readBlockFrame(ctx, from, slots)
+		frame, err := readBlockFrame(ctx, from, t.slots)
 		if errors.Is(err, io.EOF) {
 			return io.ErrUnexpectedEOF // the final frame is missing
 		}

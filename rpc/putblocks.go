@@ -49,6 +49,8 @@ type blockServer struct {
 	events Events
 	unsent *share.Pool // the memory of blocks that were read for a member; set by register
 
+	buffers streamBuffers
+
 	mu       sync.Mutex
 	unstored map[peer.ID]chan struct{} // semaphores of at most maxUnstored
 }

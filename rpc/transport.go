@@ -27,6 +27,8 @@ type libp2pTransport struct {
 	client *rpc.Client
 	slots  chan struct{} // semaphore for large incoming block frames
 	reads  readStreams
+
+	buffers streamBuffers
 }
 
 // Serve serves this peer's services over libp2p and returns the transport to other peers.
