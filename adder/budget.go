@@ -1,6 +1,6 @@
 package adder
 
-import "github.com/holdfast-ipfs/holdfast/internal/util/share"
+import "github.com/holdfast-ipfs/holdfast/internal/share"
 
 // Estimated memory per tracked item in bytes, including map and Go GC overhead but not the item's name.
 const (

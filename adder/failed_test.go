@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 func TestFailedUploadsCannotFillTheDisk(t *testing.T) {

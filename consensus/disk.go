@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 // disk holds the persistent state: the log, the term and vote, the snapshots and the machine.

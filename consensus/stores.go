@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 // OpenStores opens the log and the term-and-vote file in dir, creating them if needed. The caller

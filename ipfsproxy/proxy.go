@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	httproute "github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Pinset reads and changes the cluster's pins.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 // streamErrorTrailer reports an error that occurs after the first output.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 )
 
 // verboseAdder emits a number of outputs before reading the upload, and then calls after.

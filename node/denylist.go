@@ -20,7 +20,7 @@ import (
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
 // Denylists limit what a node serves, not what it stores: fetches, scrubs and GC must see

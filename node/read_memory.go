@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // meteredBlocks charges the blocks that Kubo reads for a request to that request's memory.

@@ -14,10 +14,10 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
-	"github.com/holdfast-ipfs/holdfast/internal/http/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Config holds the optional settings of New. The zero value is valid.

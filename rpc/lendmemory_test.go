@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Reading stops for a member that receives nothing, and goes on for another.

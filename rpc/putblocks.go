@@ -19,7 +19,7 @@ import (
 	"github.com/multiformats/go-multistream"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits of the blocks protocol, which carries the blocks of an add unencoded; gorpc would write

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // WriteArchive writes the content at path to w. After an error the archive is incomplete, although

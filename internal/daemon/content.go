@@ -7,7 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content"
-	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/overview"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"

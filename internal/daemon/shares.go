@@ -9,7 +9,7 @@ import (
 	"github.com/pbnjay/memory"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // newRequestMemory returns the memory for requests. One namespace can get a quarter of the memory limit or,

@@ -12,8 +12,8 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // numbered returns a synthetic CID.

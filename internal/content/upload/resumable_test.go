@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 const chunkType = "application/offset+octet-stream"

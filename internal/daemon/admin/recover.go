@@ -13,8 +13,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/iplimit"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Limits bounds the open connections of an API, so that Raft and the stores do not run out of file

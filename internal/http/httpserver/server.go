@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // Limits of every HTTP listener. The header limit is large because a URL may contain a list of CIDs.

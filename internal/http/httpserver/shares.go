@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/auth"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/bodydrain"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // The estimated memory of a request before its handler runs.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Evicting refused uploads does not end an admitted request, even on the same HTTP/2 connection.

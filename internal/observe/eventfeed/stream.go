@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
 )
 
 // heartbeat is how often a stream sends its cursor. That keeps proxies from closing it, shows the client

@@ -5,7 +5,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 func TestWindowsShareTheirGrowth(t *testing.T) {

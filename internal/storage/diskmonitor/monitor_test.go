@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
-	"github.com/holdfast-ipfs/holdfast/internal/storage/reserve"
 )
 
 // Each disk problem raises an alert that names its cause.

@@ -82,7 +82,7 @@ func checkPureCalls(t *Tree, report func(at, text string)) {
 // packages. Two of them only charge resources to a namespace, also for the exported packages.
 func checkCallers(t *Tree, report func(at, text string)) {
 	for _, f := range t.files {
-		if !f.test && within(f.pkg, "internal") && !within(f.pkg, "internal/util/share", "internal/http/spool") {
+		if !f.test && within(f.pkg, "internal") && !within(f.pkg, "internal/share", "internal/spool") {
 			f.uses([]string{module + "/api.CallerOf", module + "/api.AskerOf"}, func(sel *ast.SelectorExpr, _ string) {
 				report(t.at(sel.Pos()), "this gives a missing caller every right; use caller.Require or caller.Of")
 			})

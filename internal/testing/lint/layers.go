@@ -14,7 +14,7 @@ type layer struct {
 
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation",
-	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/util/share", "internal/util/backoff",
+	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
 }
 
@@ -29,7 +29,7 @@ var (
 	// storage lists the storage helpers, which know nothing of a peer.
 	storage = []string{
 		"internal/storage/atomicfile", "internal/storage/bloom", "internal/storage/fencefs",
-		"internal/storage/pebbledb", "internal/storage/reserve",
+		"internal/storage/pebbledb", "internal/reserve",
 	}
 	// peerParts lists everything that a peer is built from.
 	peerParts = []string{
@@ -59,7 +59,7 @@ var layers = []layer{
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/content/dag", "internal/replica/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
-		"internal/content/dag", "internal/content/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
+		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
@@ -86,22 +86,22 @@ var layers = []layer{
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof"), why: whyUseCase},
 
-	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/http/spool"}, why: whyHandler},
-	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/http/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
+	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
+	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
 	{pkg: "client", may: []string{"internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/http/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx"}, why: "it reaches the cluster only through the REST API"},
 	{pkg: "internal/http/httpserver", may: []string{"internal/http/auth", "internal/http/httpx", "internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 
-	{pkg: "internal/daemon/adopt", may: []string{"config", "node", "internal/content/denylist", "internal/parse"}, why: whyFeature},
+	{pkg: "internal/daemon/adopt", may: []string{"config", "node", "internal/denylist", "internal/parse"}, why: whyFeature},
 	{pkg: "internal/observe/alertlog", may: storage, why: whyFeature},
 	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
-	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/content/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
+	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
 	{pkg: "internal/replica/drainwarning", why: whyFeature},
 	{pkg: "internal/observe/eventfeed", why: whyFeature},
@@ -126,7 +126,7 @@ var layers = []layer{
 	{pkg: "internal/replica/writeack", may: []string{"internal/replica/watch"}, why: whyFeature},
 
 	{pkg: "internal/content/dag", may: storage, why: whySupport},
-	{pkg: "internal/content/denylist", may: []string{"internal/parse"}, why: whySupport},
+	{pkg: "internal/denylist", may: []string{"internal/parse"}, why: whySupport},
 	{pkg: "internal/http/httpx", why: whySupport},
 	{pkg: "internal/content/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
@@ -137,12 +137,12 @@ var layers = []layer{
 	{pkg: "internal/content/peerread", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/content/readahead", may: []string{"node/contract", "internal/content/dag"}, why: whySupport},
 	{pkg: "internal/version/release", may: []string{"internal/version"}, why: whySupport},
-	{pkg: "internal/storage/reserve", why: whySupport},
-	{pkg: "internal/util/share", why: whySupport},
-	{pkg: "internal/http/spool", why: whySupport},
+	{pkg: "internal/reserve", why: whySupport},
+	{pkg: "internal/share", why: whySupport},
+	{pkg: "internal/spool", why: whySupport},
 	{pkg: "internal/storage", may: storage, why: whySupport},
 	{pkg: "internal/storage/datadir", may: with(storage, "config"), why: whySupport},
-	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/storage/reserve", "internal/storage"}, why: whySupport},
+	{pkg: "internal/storage/diskmonitor", may: []string{"config", "node", "internal/reserve", "internal/storage"}, why: whySupport},
 	{pkg: "internal/testing", may: storage, why: whySupport},
 	{pkg: "internal/util", why: whySupport},
 	{pkg: "internal/version", why: whySupport},
@@ -151,7 +151,7 @@ var layers = []layer{
 		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
 	{pkg: "internal/daemon/admin", why: "it also works on a stopped peer", may: []string{
 		"cluster", "config", "consensus", "restapi", "state", "internal/pinset/backup", "internal/pinset/records", "internal/http/httpserver", "internal/daemon/join",
-		"internal/storage/reserve", "internal/storage", "internal/util"}},
+		"internal/reserve", "internal/storage", "internal/util"}},
 	{pkg: "internal/daemon/reload", why: whyFeature,
 		may: []string{"config", "internal/daemon/admin", "internal/http/auth", "internal/http/httpserver", "internal/util"}},
 	{pkg: "internal/daemon", may: peerParts, why: "it wires a peer"},
@@ -185,7 +185,7 @@ type confinement struct {
 
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/content/denylist", "internal/apps/follow"}, why: "the IPFS node is behind interfaces"},
+	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",

@@ -17,7 +17,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
 type filter struct{ denied *denylist.Lists }

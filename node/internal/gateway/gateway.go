@@ -16,8 +16,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
-	"github.com/holdfast-ipfs/holdfast/internal/content/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 )
 

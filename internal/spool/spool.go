@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/share"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
 // Spool is a FIFO byte buffer that overflows from memory to a file. Writes never wait for the
