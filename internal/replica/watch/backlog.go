@@ -99,6 +99,20 @@ func (b *Backlog[T]) Rescan(namespace string) {
 	p.idle, p.refresh = true, true
 }
 
+// Refresh polls the pins of a namespace's items once more, including those that it shares with other namespaces.
+// Finding these reads all items, so a large backlog leaves them to the sweep unless it is pressing.
+func (b *Backlog[T]) Refresh(namespace string, pressing bool) {
+	var cids []api.Cid
+	if pressing || b.total <= maxEager {
+		for c, items := range b.items {
+			if slices.ContainsFunc(items, func(item T) bool { of, _ := item.Pin(); return of == namespace }) {
+				cids = append(cids, c)
+			}
+		}
+	}
+	b.Subscription.Refresh(namespace, pressing, cids...)
+}
+
 // passFor makes sure that an entire pass over a namespace's items follows, and returns the current one.
 func (b *Backlog[T]) passFor(namespace string) *pass[T] {
 	if p := b.overflow[namespace]; p != nil {

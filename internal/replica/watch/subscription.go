@@ -93,11 +93,13 @@ func (s *Subscription) Retry(cids ...api.Cid) {
 
 // Refresh polls a namespace's pins once more, because what the subscriber makes of their statuses has changed.
 // Unless that is pressing, it uses only the budget for idle pins.
-func (s *Subscription) Refresh(namespace string, pressing bool) {
+// It also polls cids, at whoever's expense they are watched.
+func (s *Subscription) Refresh(namespace string, pressing bool, cids ...api.Cid) {
 	h := hintChanged
 	if pressing {
 		h = hintRefresh
 	}
+	s.each(cids, func(e *entry) { e.span.hint = max(e.span.hint, h) })
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
 	s.w.schedule.hintSpans(h, func(sp *span) bool { return sp.namespace == namespace })
