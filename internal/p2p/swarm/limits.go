@@ -2,7 +2,9 @@ package swarm
 
 import (
 	"fmt"
+	"net/netip"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -10,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
 	"github.com/libp2p/go-libp2p/p2p/net/connmgr"
+	"github.com/libp2p/go-libp2p/x/rate"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -85,13 +88,30 @@ func swarmLimits(connections int, guests *Gater) ([]libp2p.Option, error) {
 			StreamsInbound: 4 * maxGuests * guestStreams, Streams: 5 * maxGuests * guestStreams},
 	}
 	var resources network.ResourceManager
-	if resources, err = rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(own.Build(scaled.AutoScale()))); err != nil {
+	fixed := rcmgr.NewFixedLimiter(own.Build(scaled.AutoScale()))
+	if resources, err = rcmgr.NewResourceManager(fixed, rcmgr.WithConnRateLimiters(connectionRate())); err != nil {
 		return nil, err
 	}
 	if guests != nil {
 		resources = &guestLimiter{ResourceManager: resources, guests: guests, open: map[peer.ID]int{}}
 	}
 	return []libp2p.Option{libp2p.ConnectionManager(trim), libp2p.ResourceManager(resources)}, nil
+}
+
+// connectionRate limits new connections per address, in both directions together. It must exceed the rate at
+// which two members redial each other. With libp2p's default of one in 5 s, each spends its allowance on a dial
+// that the other refuses, and they stay apart.
+func connectionRate() *rate.Limiter {
+	host, site := rate.Limit{RPS: 8, Burst: 16}, rate.Limit{RPS: 20, Burst: 80}
+	return &rate.Limiter{
+		NetworkPrefixLimits: []rate.PrefixLimit{ // no limit
+			{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}},
+		SubnetRateLimiter: rate.SubnetLimiter{
+			IPv4SubnetLimits: []rate.SubnetLimit{{PrefixLength: 32, Limit: host}},
+			IPv6SubnetLimits: []rate.SubnetLimit{{PrefixLength: 56, Limit: host}, {PrefixLength: 48, Limit: site}},
+			GracePeriod:      time.Minute,
+		},
+	}
 }
 
 // setLendLimits sets the stream limits of the block fetch protocol, so that many members can fetch
