@@ -23,10 +23,13 @@ const challengeInterval = time.Minute
 func (p *Prover) Run(ctx context.Context) {
 	for backoff.Sleep(ctx, challengeInterval/2+rand.N(challengeInterval)) {
 		err := p.round(ctx)
-		worker.Report(ctx, err)
 		if err != nil && ctx.Err() == nil {
 			p.deps.Logger.Debug("storage proof round failed", "err", err)
 		}
+		if code := api.CodeOf(err); code == api.CodeNotFound || code == api.CodeUnavailable {
+			err = nil // the chosen pin has no copy to challenge, which is not this worker's failure
+		}
+		worker.Report(ctx, err)
 	}
 }
 
