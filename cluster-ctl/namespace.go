@@ -135,7 +135,8 @@ func namespaceRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Remove a namespace with its tokens, webhooks and usage history",
 		ArgsUsage: "NAME",
-		Description: "Fails if the namespace has pins, unless --force is set. Content that other namespaces have pinned stays. If you " +
+		Description: "Fails if the namespace has pins, follows or a publication, " +
+			"unless --force is set. Content that other namespaces have pinned stays. If you " +
 			"need the usage history for billing, first save the output of 'cluster-ctl usage --namespace NAME'.\n\n" +
 			"Example:\n  cluster-ctl namespace rm acme --force",
 		Flags: []cli.Flag{

@@ -27,7 +27,7 @@ func (s *server) operations() []operation {
 		{Route: scoped("GET", one, api.ScopeRead, "returns a request and its status"),
 			serve: s.byVersion(s.getClaim, s.get)},
 		{Route: scoped("POST", one, api.ScopePin, "replaces the request with a new one; the old request disappears immediately, but its "+
-			"blocks are kept until the new CID is pinned"),
+			"blocks are kept until the new CID has as many copies"),
 			also: api.ScopeUnpin, serve: s.byVersion(s.replaceClaim, s.replace)},
 		{Route: scoped("DELETE", one, api.ScopeUnpin, "removes the request"),
 			serve: s.byVersion(s.removeClaim, s.remove)},
