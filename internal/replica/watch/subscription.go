@@ -21,7 +21,7 @@ type Options struct {
 	Lazy bool
 }
 
-// Subscription delivers every poll of a set of pins, whoever caused it. It is safe for concurrent use.
+// Subscription delivers every poll of its pins, including those for other subscribers. It is safe for concurrent use.
 type Subscription struct {
 	w       *Watcher
 	options Options
@@ -93,7 +93,7 @@ func (s *Subscription) Retry(cids ...api.Cid) {
 
 // Refresh polls a namespace's pins once more, because what the subscriber makes of their statuses has changed.
 // Unless that is pressing, it uses only the budget for idle pins.
-// It also polls cids, at whoever's expense they are watched.
+// It also polls cids, even if they count against another namespace's budget.
 func (s *Subscription) Refresh(namespace string, pressing bool, cids ...api.Cid) {
 	h := hintChanged
 	if pressing {
