@@ -186,7 +186,7 @@ func addVariedFiles(t *testing.T, p *testPeer, random *rand.Rand) map[string][]b
 func waitForBackup(t *testing.T, dir string) (path string) {
 	t.Helper()
 	eventually(t, startTime, "a backup is written", func(context.Context) error {
-		found, err := filepath.Glob(filepath.Join(dir, "*.gz"))
+		found, err := filepath.Glob(filepath.Join(dir, "pins-*.gz")) // not the file that is being written
 		if err != nil || len(found) == 0 {
 			return fmt.Errorf("none in %s: %v", dir, err)
 		}
