@@ -338,6 +338,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	worker.Run(ctx,
 		worker.Loop("leader-check", c.Health.Run),
 		worker.Loop("proofs", c.Prover.Run),
+		worker.Loop("watcher", c.Watcher().ReportRounds),
 		worker.Loop("unfetched-pins", c.WatchUnfetched),
 		worker.Periodic("announce", announceInterval, c.Announce),
 	)

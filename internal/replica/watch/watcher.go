@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -86,6 +88,7 @@ type Watcher struct {
 	queued chan struct{} // signals that there are calls to make
 	added  chan struct{} // signals that there are pins to watch
 	stalls stallSurvey
+	report atomic.Pointer[func(error)] // set during ReportRounds
 
 	mu       sync.Mutex
 	entries  map[api.Cid]*entry
@@ -123,6 +126,14 @@ func signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
+}
+
+// ReportRounds records the outcome of each round for the worker that ctx belongs to, until ctx is cancelled.
+// A round fails if it cannot read a pin. A holder that does not answer has its own alert.
+func (w *Watcher) ReportRounds(ctx context.Context) {
+	w.report.Store(new(func(err error) { worker.Report(ctx, err) }))
+	<-ctx.Done()
+	w.report.Store(nil)
 }
 
 // run makes the calls that are queued, and runs rounds while there are pins to watch.
@@ -174,7 +185,10 @@ func (w *Watcher) round(now time.Time) bool {
 		w.entries, w.running = map[api.Cid]*entry{}, nil // a map does not shrink
 	}
 	w.mu.Unlock()
-	_ = w.begin(polls, background) // an unreadable pin is polled again, and the pinset reports its own errors
+	err := w.begin(polls, background) // an unreadable pin is polled again
+	if report := w.report.Load(); report != nil && (len(polls) > 0 || !watching) {
+		(*report)(err)
+	}
 	return watching
 }
 
