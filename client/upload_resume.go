@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -90,12 +91,12 @@ func (c *Client) CancelUpload(ctx context.Context, upload UploadRef) error {
 
 // Uploads yields the namespace's unfinished resumable uploads on all peers that respond.
 func (c *Client) Uploads(ctx context.Context) iter.Seq2[api.Upload, error] {
-	return listing[api.Upload](ctx, c.sender, call{method: http.MethodGet, path: "/uploads", recent: true})
+	return list(ctx, c.sender, ops.Uploads, operation.None{})
 }
 
 // ListUploads is like Uploads, and also returns a warning if the list may be incomplete.
 func (c *Client) ListUploads(ctx context.Context) (uploads []api.Upload, warning string, err error) {
-	k := call{method: http.MethodGet, path: "/uploads", recent: true}
+	k, _ := callOf(ops.Uploads, operation.None{}) // an empty request is valid
 	resp, err := c.do(ctx, k)
 	if err != nil {
 		return nil, "", err

@@ -18,7 +18,7 @@ type entry struct {
 	serve handler
 }
 
-// op builds the entry of a route that ops does not declare: one that is not plain JSON, or a single pin or unpin.
+// op builds the entry of a route that ops does not declare. docs/internals/decisions/operations.md says which.
 func op(method, path string, serve handler, r route.Route) entry {
 	r.Method, r.Path = method, path
 	return entry{r, serve}

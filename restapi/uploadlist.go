@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // UploadLister is optionally implemented by Config.Uploads. It enables GET /uploads, and the reserved
@@ -47,19 +48,9 @@ func (s *server) uploadListOperations() []entry {
 	if !ok {
 		return nil
 	}
-	list := func(w http.ResponseWriter, r *http.Request, q *query) {
-		if q.err != nil {
-			s.fail(w, r, q.err)
-			return
-		}
-		uploads, err := listUploads(r.Context(), lister, w.Header())
-		stream(s.responder, w, r, operation.Items(uploads, err), encodeValue)
-	}
-	return []entry{op("GET", "/uploads", list, route.Route{
-		Scope: api.ScopeRead, Reach: route.AnyNamespace,
-		Summary: "Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted " +
-			"with a warning, and reserve no quota.",
-		Responses: []any{api.Upload{}}, Stream: true})}
+	return []entry{custom(s, ops.Uploads, func(w http.ResponseWriter, r *http.Request, _ operation.None) {
+		stream(s.responder, w, r, operation.Items(listUploads(r.Context(), lister, w.Header())), encodeValue)
+	})}
 }
 
 // reservedBytes returns, by namespace, the quota that unfinished uploads reserve. It covers the

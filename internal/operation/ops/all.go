@@ -22,5 +22,5 @@ var All = []operation.Declaration{
 	Name, PublishName,
 	PinOrbitDB, OrbitDBs, OrbitDB, UnpinOrbitDB,
 	ConfirmUnpins, RecoverAll, Recover, Status, Allocation, Explain,
-	Allocations, Statuses, Changes,
+	Allocations, Statuses, Changes, Uploads,
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
 
@@ -17,6 +19,13 @@ var DirectoryParams = param.List[api.Page]{
 		"number of entries to skip"),
 	param.Query("limit", param.Count, func(r *api.Page) *int { return &r.Limit },
 		"maximum number of entries; default: all"),
+}
+
+// Uploads lists the resumable uploads.
+var Uploads = operation.List[operation.None, api.Upload]{
+	Method: "GET", Path: "/uploads", Scope: api.ScopeRead, Reach: route.AnyNamespace,
+	Summary: "Lists the unfinished resumable uploads in order of expiry. Those on a peer that does not respond are omitted " +
+		"with a warning, and reserve no quota.",
 }
 
 // UploadName names the file of an upload URL or a resumable upload.
