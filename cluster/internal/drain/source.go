@@ -153,7 +153,7 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 		}
 		switch verdict, why := d.compare(pin, copies.In(info), empty); {
 		case verdict == relocate.Stuck:
-			return d.recordProblem(pin, errors.New(why))
+			return d.recordProblem(pin, d.Relocator.StuckError(info, why))
 		case verdict == relocate.InProgress:
 			if time.Since(start) >= slowMove {
 				d.progress.update(d.holding(pin), func(s *peerProgress) { s.noteWaiting(pin, why) })

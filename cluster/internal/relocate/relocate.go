@@ -12,7 +12,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -112,7 +114,7 @@ func (r *Relocator) HandOver(ctx context.Context, addHolders func() (api.Pin, []
 		}
 		switch verdict, why := CompareCopies(&pin, others, from, max(1, pin.ReplicationFactorMin)); verdict {
 		case Stuck:
-			return errors.New(why)
+			return r.StuckError(info, why)
 		case Copied:
 			if err := r.Release(ctx, pin, leaving); !errors.Is(err, ErrChanged) {
 				if err == nil && moved != nil {
@@ -122,6 +124,15 @@ func (r *Relocator) HandOver(ctx context.Context, addHolders func() (api.Pin, []
 			}
 		}
 	}
+}
+
+// StuckError returns the error of a move whose verdict is Stuck. It does not fail the worker if the holders
+// lack only content that a tenant has yet to provide.
+func (r *Relocator) StuckError(info api.GlobalPinInfo, why string) error {
+	if !copies.In(info).Any(func(h copies.Holder) bool { return h.State() == copies.Complete }) && tenantfault.Pin(r.State, info) {
+		return worker.Expected(errors.New(why))
+	}
+	return errors.New(why)
 }
 
 // Release removes holders from a pin. It returns ErrChanged if the pin has a newer revision.

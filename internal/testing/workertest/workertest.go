@@ -13,19 +13,23 @@ import (
 type Workers struct {
 	t        testing.TB
 	registry *worker.Registry
+	group    *worker.Group
 }
 
 // Start runs w, and the workers that it starts, until the test ends.
 func Start(t testing.TB, w worker.Worker) Workers {
 	registry := worker.NewRegistry(slog.New(slog.DiscardHandler), time.Now)
-	group := registry.NewGroup()
-	group.Go(w)
-	t.Cleanup(func() {
-		if err := group.Stop(); err != nil {
-			t.Error(err)
-		}
-	})
-	return Workers{t, registry}
+	running := Workers{t, registry, registry.NewGroup()}
+	running.group.Go(w)
+	t.Cleanup(running.Stop)
+	return running
+}
+
+// Stop ends the workers and waits for them.
+func (w Workers) Stop() {
+	if err := w.group.Stop(); err != nil {
+		w.t.Error(err)
+	}
 }
 
 // Status returns a worker's status, which is zero if it has not started.

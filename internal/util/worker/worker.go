@@ -118,9 +118,20 @@ func Every(ctx context.Context, interval time.Duration, round func(context.Conte
 // does nothing outside a worker, or once ctx is cancelled: an interrupted round has no outcome.
 func Report(ctx context.Context, err error) {
 	if s := scopeOf(ctx); s.entry != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		if _, is := errors.AsType[expected](err); is {
+			err = nil
+		}
 		s.entry.record(s.registry.wall().UTC(), err)
 	}
 }
+
+// Expected marks an error, which must not be nil, that needs no operator, such as a tenant's missing
+// content. Report counts it as a success. Its text and code do not change.
+func Expected(err error) error { return expected{err} }
+
+type expected struct{ error }
+
+func (e expected) Unwrap() error { return e.error }
 
 // scope is what a context knows about the workers. The zero scope records nothing.
 type scope struct {
