@@ -53,14 +53,14 @@ func TestProveDeep(t *testing.T) {
 	pin, down := w.chain(101, api.ModeRecursive)
 	for range 200 {
 		for _, m := range []*member{b, c} {
-			if result, why := a.challengeOne(t.Context(), pin, m.id); result != passed {
+			if result, why, _ := a.challengeOne(t.Context(), pin, m.id); result != passed {
 				t.Fatalf("it has the chain, and %s", why)
 			}
 		}
 	}
 	delete(b.blocks, down[100])
 	for range 200 { // each challenge has a one in three chance
-		if result, _ := a.challengeOne(t.Context(), pin, b.id); result == failed {
+		if result, _, _ := a.challengeOne(t.Context(), pin, b.id); result == failed {
 			return
 		}
 	}
@@ -79,7 +79,7 @@ func TestProveDepthLimited(t *testing.T) {
 		if in := a.newChallenge(t.Context(), pin); in.From.Defined() {
 			t.Fatalf("the challenge starts at %s", in.From)
 		}
-		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
+		if result, why, _ := a.challengeOne(t.Context(), pin, b.id); result != passed {
 			t.Fatalf("it has its five levels, and %s", why)
 		}
 	}
@@ -97,12 +97,12 @@ func TestProveAnotherMode(t *testing.T) {
 		pin, _ := w.chain(101, modes[0])
 		pin.Mode = modes[1]
 		for range 20 {
-			if result, why := a.challengeOne(t.Context(), pin, b.id); result != inconclusive || b.recovered > 0 {
+			if result, why, _ := a.challengeOne(t.Context(), pin, b.id); result != inconclusive || b.recovered > 0 {
 				t.Fatalf("%v: %d, %s", modes, result, why)
 			}
 		}
 		b.lies = true
-		if result, why := a.challengeOne(t.Context(), pin, b.id); result != failed {
+		if result, why, _ := a.challengeOne(t.Context(), pin, b.id); result != failed {
 			t.Errorf("%v: it lies, which is %d, %s", modes, result, why)
 		}
 	}
@@ -123,7 +123,7 @@ func TestProveAnotherModeKnowingly(t *testing.T) {
 			wg := pin
 			wg.Revision = test.revision
 			w.view = []api.PeerView{{State: api.PeerUp, Report: api.PeerReport{Peer: b.id, Applied: test.applied}}}
-			if result, why := a.challengeOne(t.Context(), wg, b.id); result != test.want {
+			if result, why, _ := a.challengeOne(t.Context(), wg, b.id); result != test.want {
 				t.Errorf("%s: %d, %s", test.what, result, why)
 			}
 		}
@@ -149,7 +149,7 @@ func TestProveDeepSlowly(t *testing.T) {
 		a, b := w.members[0], w.members[1]
 		pin, _ := w.chain(1001, api.ModeRecursive)
 		a.deps.Node = slowNode{a}
-		if result, why := a.challengeOne(t.Context(), pin, b.id); result != passed {
+		if result, why, _ := a.challengeOne(t.Context(), pin, b.id); result != passed {
 			t.Errorf("it has the chain, and %d, %s", result, why)
 		}
 	})
@@ -176,7 +176,7 @@ func TestProveDeepUncompared(t *testing.T) {
 	pin, _ := w.chain(101, api.ModeRecursive)
 	a.deps.Node, a.status = rootless{a, pin.Cid.Cid}, api.StatusPinning
 	for range 50 {
-		if result, why := a.challengeOne(t.Context(), pin, c.id); result != inconclusive || c.recovered > 0 {
+		if result, why, _ := a.challengeOne(t.Context(), pin, c.id); result != inconclusive || c.recovered > 0 {
 			t.Fatalf("%d, %s", result, why)
 		}
 	}

@@ -1,6 +1,7 @@
 package proving
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	mathrand "math/rand/v2"
@@ -11,7 +12,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
-	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Pacing and thresholds of the leader's rechecks.
@@ -44,6 +44,7 @@ type suspect struct {
 type examiner struct {
 	*Prover
 	suspects []*suspect
+	err      error // the first of the current round
 }
 
 // Examine rechecks copies that failed other peers' challenges, until ctx is cancelled. It runs on
@@ -57,8 +58,9 @@ func (p *Prover) Examine(ctx context.Context) {
 	}
 	e.publish()
 	for backoff.Sleep(ctx, examineInterval) {
+		e.err = nil
 		e.next(ctx)
-		worker.Report(ctx, nil)
+		reportRound(ctx, e.err)
 	}
 }
 
@@ -75,7 +77,8 @@ func (e *examiner) next(ctx context.Context) {
 	}
 	pin, _ := e.heldBy(one.Doubt)
 	one.challengedAt = time.Now()
-	result, why := e.challengeOne(ctx, pin, one.Peer)
+	result, why, err := e.challengeOne(ctx, pin, one.Peer)
+	e.err = cmp.Or(e.err, err)
 	switch result {
 	case failed:
 		if one.concludedAt = time.Now(); one.failed <= 0 {
@@ -101,6 +104,7 @@ func (e *examiner) next(ctx context.Context) {
 // excluded, because they cannot be moved.
 func (e *examiner) heldBy(d api.Doubt) (pin api.Pin, held bool) {
 	pin, exists, err := e.deps.State.Get(d.Cid.Cid)
+	e.err = cmp.Or(e.err, err)
 	return pin, err == nil && exists && !pin.IsEverywhere() && pin.AllocatedTo(d.Peer) && slices.Contains(e.deps.Peers.Members(), d.Peer)
 }
 
@@ -153,6 +157,7 @@ func (e *examiner) anotherOfDoubted() (api.Doubt, bool) {
 	}
 	holder := doubts[mathrand.IntN(len(doubts))].Peer
 	pin, found, err := e.randomPin(holder)
+	e.err = cmp.Or(e.err, err)
 	doubt := api.Doubt{Peer: holder, Cid: pin.Cid}
 	return doubt, err == nil && found && e.isNew(doubt)
 }
@@ -175,23 +180,23 @@ func (e *examiner) publish() {
 }
 
 // challengeOne challenges one holder. The result is inconclusive if the holder is unreachable or
-// does not claim the pin, or if no peer has the blocks to compare with.
-func (p *Prover) challengeOne(ctx context.Context, pin api.Pin, holder peer.ID) (result outcome, why string) {
+// does not claim the pin, or, with an error, if the blocks to compare with cannot be read.
+func (p *Prover) challengeOne(ctx context.Context, pin api.Pin, holder peer.ID) (result outcome, why string, err error) {
 	in := p.newChallenge(ctx, pin) // not counted against the challenge timeout
 	ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 	defer cancel()
 	report, outcomes, err := p.challenge(ctx, pin, in, []peer.ID{holder})
 	if err != nil {
-		return inconclusive, err.Error()
+		return inconclusive, "", err
 	}
 	if why = report.Peers[0].Error; outcomes[0] == passed && why != "" {
-		return inconclusive, why
+		return inconclusive, why, nil
 	}
-	return outcomes[0], why
+	return outcomes[0], why, nil
 }
 
 // Shows challenges holder now and reports whether it proved that it has pin.
 func (p *Prover) Shows(ctx context.Context, pin api.Pin, holder peer.ID) bool {
-	result, _ := p.challengeOne(ctx, pin, holder)
+	result, _, _ := p.challengeOne(ctx, pin, holder)
 	return result == passed
 }

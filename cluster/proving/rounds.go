@@ -2,6 +2,7 @@ package proving
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -26,11 +27,19 @@ func (p *Prover) Run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			p.deps.Logger.Debug("storage proof round failed", "err", err)
 		}
-		if code := api.CodeOf(err); code == api.CodeNotFound || code == api.CodeUnavailable {
-			err = nil // the chosen pin has no copy to challenge, which is not this worker's failure
-		}
-		worker.Report(ctx, err)
+		reportRound(ctx, err)
 	}
+}
+
+// reportRound records the outcome of a challenge. A pin whose blocks no peer sends in time has no copy to
+// challenge, which is not the worker's failure.
+func reportRound(ctx context.Context, err error) {
+	code := api.CodeOf(err)
+	missing := code == api.CodeNotFound || code == api.CodeUnavailable || errors.Is(err, context.DeadlineExceeded)
+	if missing && !errors.Is(err, api.ErrNodeAway) {
+		err = nil
+	}
+	worker.Report(ctx, err)
 }
 
 // round sends one challenge: a retry of the oldest failure if one is due, otherwise for a random pin.
