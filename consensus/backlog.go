@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfast-ipfs/holdfast/consensus/internal/snapshots"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // entryOverhead is the approximate size of an entry without its data, on disk and on the wire.
@@ -134,15 +136,15 @@ func (c *compactor) onSnapshot(index uint64) {
 
 // run takes a snapshot when the log has outgrown its byte budget or the newest snapshot is corrupt.
 // Raft also takes snapshots by entry count.
-func (c *compactor) run(r *raft.Raft) {
+func (c *compactor) run(ctx context.Context, r *raft.Raft) {
 	for {
 		select {
 		case <-c.grown:
 			if c.backlog.due(c.store.Size()) {
-				c.snapshot(r, "the log has grown")
+				worker.Report(ctx, c.snapshot(r, "the log has grown"))
 			}
 		case <-c.store.NeedsSnapshot():
-			c.snapshot(r, "the latest snapshot is corrupt")
+			worker.Report(ctx, c.snapshot(r, "the latest snapshot is corrupt"))
 		case <-c.stopping:
 			return
 		}
@@ -152,14 +154,16 @@ func (c *compactor) run(r *raft.Raft) {
 // snapshotForJoin takes a snapshot for a joining peer, which would otherwise have to replay many entries.
 func (c *compactor) snapshotForJoin() {
 	if r := c.handle.raft.Load(); r != nil && c.backlog.stale() {
-		c.snapshot(r, "a peer is joining")
+		_ = c.snapshot(r, "a peer is joining")
 	}
 }
 
-// snapshot takes a snapshot. A failure only leaves the log longer, so it is logged and ignored.
-func (c *compactor) snapshot(r *raft.Raft, why string) {
+// snapshot takes a snapshot. It logs a failure, which only leaves the log longer.
+func (c *compactor) snapshot(r *raft.Raft, why string) error {
 	err := r.Snapshot().Error()
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
 		c.logger.Warn("cannot take a snapshot", "why", why, "error", err)
+		return err
 	}
+	return nil
 }

@@ -34,6 +34,8 @@ type fakeMachine struct {
 	fail        error // returned by the next Apply
 	failRestore error
 	hold        chan struct{} // if not nil, Apply blocks until it is closed
+
+	failCheckpoint error
 }
 
 type machineState struct {
@@ -76,6 +78,7 @@ func (m *fakeMachine) Applied() uint64 {
 func (m *fakeMachine) Checkpoint(dir string) error {
 	m.mu.Lock()
 	data, err := json.Marshal(m.state)
+	err = errors.Join(err, m.failCheckpoint)
 	m.mu.Unlock()
 	if err != nil {
 		return err

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Run runs Raft until ctx is done or a fatal error occurs, such as an entry that cannot be applied
@@ -37,7 +39,8 @@ func (l *Log) Run(ctx context.Context) error {
 	fencing.Go(fence.run)
 	fencing.Go(func() { l.demander.run(l.transport) })
 	batching.Go(func() { l.batcher.run(r) })
-	compacting.Go(func() { l.compactor.run(r) })
+	compactor := worker.Essential("raft-snapshots", func(ctx context.Context) error { l.compactor.run(ctx, r); return nil })
+	compacting.Go(func() { _ = compactor.Run(ctx) })
 	stopped := make(chan struct{})
 	leadership.Go(func() { l.leaderLoop.run(context.WithoutCancel(ctx), notify, stopped) })
 

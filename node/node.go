@@ -188,7 +188,8 @@ func (n *Node) Run(ctx context.Context) error {
 		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
-	loops.Go(func() { refreshPinFilter(closing, o.store, n.logger) })
+	filter := worker.Loop("node-pin-filter", func(ctx context.Context) { refreshPinFilter(ctx, o.store, n.logger) })
+	loops.Go(func() { worker.Run(closing, filter) })
 	n.peers.setSelfID(o.core.Identity)
 	n.ops.start(o)
 	loops.Go(func() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -282,7 +283,8 @@ func (n *Node) Unpin(ctx context.Context, cids []cid.Cid) error {
 // unpinned ones.
 func refreshPinFilter(ctx context.Context, store *blockrepo.Store, logger *slog.Logger) {
 	for {
-		if err := store.LoadPinFilter(ctx); err != nil && ctx.Err() == nil {
+		err := store.LoadPinFilter(ctx)
+		if worker.Report(ctx, err); err != nil && ctx.Err() == nil {
 			logger.Warn("cannot load the filter of pinned CIDs; pinning will be slower", "error", err)
 		}
 		if !backoff.Sleep(ctx, 24*time.Hour) {

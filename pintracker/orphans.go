@@ -2,11 +2,13 @@ package pintracker
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -46,6 +48,7 @@ func (s *orphanScanner) run(ctx context.Context) error {
 		case err != nil || ctx.Err() != nil:
 			return err
 		case nodeErr != nil:
+			worker.Report(ctx, fmt.Errorf("list the pins of the IPFS node: %w", nodeErr))
 			s.logger.Warn("cannot list the pins of the IPFS node", "err", nodeErr, "next_try", nodePollInterval)
 			if !backoff.Sleep(ctx, nodePollInterval) {
 				return nil
@@ -56,6 +59,7 @@ func (s *orphanScanner) run(ctx context.Context) error {
 				"those allocated to other peers are unpinned once these have them, and "+
 				"those not in the pinset become user pins, listed by 'cluster-ctl ipfs pins'", "pins", found)
 		}
+		worker.Report(ctx, nil)
 		return records.SetMeta(store.MetaOrphanScan, repository, true)
 	}
 }

@@ -2,12 +2,14 @@ package pintracker
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/scrub"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/store"
 )
@@ -65,6 +67,7 @@ func (r *repoCheck) readVerified(read func() ([]store.Entry, error)) ([]store.En
 func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
 	id, err := r.node.RepoID(ctx)
 	for ; err != nil; id, err = r.node.RepoID(ctx) {
+		worker.Report(ctx, fmt.Errorf("read the IPFS repository ID: %w", err))
 		r.logger.Warn("cannot read the IPFS repository ID", "err", err, "next_try", nodePollInterval)
 		if !backoff.Sleep(ctx, nodePollInterval) {
 			return nil, nil

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
 
@@ -67,7 +68,8 @@ func (s *filterBuilder) Survey(ctx context.Context) error {
 		if s.upToDate() {
 			continue // signalled during the previous build
 		}
-		if err := s.build(ctx); err != nil {
+		err := s.build(ctx)
+		if worker.Report(ctx, err); err != nil {
 			// The filter is only an optimization, so retry after more misses. If the database is corrupt, the
 			// next Apply fails.
 			s.databases.current().filter.missed.Store(0)

@@ -35,7 +35,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 		return err
 	}
 	g.AtStop("pinset", d.state.Close)
-	g.Start("pinset survey", d.state.Survey)
+	g.Go(worker.Essential("pinset-filter", d.state.Survey))
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
 	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
 		return err

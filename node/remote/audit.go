@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
@@ -76,7 +77,8 @@ func (a *pinAudit) markComplete(root cid.Cid) {
 func (a *pinAudit) run(ctx context.Context) {
 	for {
 		start := time.Now()
-		if err := a.audit(ctx); err != nil && ctx.Err() == nil {
+		err := a.audit(ctx)
+		if worker.Report(ctx, err); err != nil && ctx.Err() == nil {
 			a.logger.Debug("cannot list the pins of the IPFS node", "err", err)
 		}
 		if gclock.Sleep(ctx, max(a.config.SurveyEvery, auditPauseFactor*time.Since(start))) != nil {

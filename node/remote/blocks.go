@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gc/gclock"
 )
 
@@ -163,11 +165,14 @@ func (n *Node) HoldOff(ctx context.Context) (release func(), err error) {
 // expireTempPins periodically removes the temporary pins of finished adds, including those left by a crash.
 func (n *Node) expireTempPins(ctx context.Context) {
 	for found := false; ; {
+		var loadErr error
 		if !found {
-			found = n.loadTempPins(ctx) == nil
+			loadErr = n.loadTempPins(ctx)
+			found = loadErr == nil
 		}
-		n.temp.removeExpired(time.Now(), func() bool { return n.config.Current == nil || n.config.Current(ctx) == nil },
+		err := n.temp.removeExpired(time.Now(), func() bool { return n.config.Current == nil || n.config.Current(ctx) == nil },
 			func(root cid.Cid) error { return n.pinRemove(ctx, root) })
+		worker.Report(ctx, cmp.Or(loadErr, err))
 		if gclock.Sleep(ctx, tempPinInterval) != nil {
 			return
 		}

@@ -147,8 +147,8 @@ func (n *Node) run(ctx context.Context) error {
 			}
 			n.operations.admit()
 			loops.Go(func() { n.peering.run(closing) })
-			loops.Go(func() { n.expireTempPins(closing) })
-			loops.Go(func() { n.pinAudit.run(closing) })
+			loops.Go(func() { worker.Run(closing, worker.Loop("temporary-pins", n.expireTempPins)) })
+			loops.Go(func() { worker.Run(closing, worker.Loop("external-pins", n.pinAudit.run)) })
 			close(n.ready)
 			n.logger.Info("connected to the IPFS node", "node", n.config.URL, "id", n.ID(), "version", n.lastHealth().version)
 		}

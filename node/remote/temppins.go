@@ -71,25 +71,30 @@ func (h *tempPins) track(root cid.Cid, made time.Time) {
 
 // removeExpired removes the expired temporary pins one at a time. pinMu keeps a concurrent add of
 // the same blocks from losing its pin. If current reports that the peer's pinset is out of date,
-// the peer may not have seen the add's own pin, so the expiry starts over.
-func (h *tempPins) removeExpired(now time.Time, current func() bool, remove func(root cid.Cid) error) {
+// the peer may not have seen the add's own pin, so the expiry starts over. So does that of a pin
+// that cannot be removed; the last such error is returned.
+func (h *tempPins) removeExpired(now time.Time, current func() bool, remove func(root cid.Cid) error) (failed error) {
 	due := h.takeExpired(now)
 	if len(due) > 0 && !current() {
 		for _, root := range due {
 			h.track(root, now)
 		}
-		return
+		return nil
 	}
 	for _, root := range due {
 		h.pinMu.Lock()
 		h.mu.Lock()
 		_, again := h.pins[root]
 		h.mu.Unlock()
-		if !again && remove(root) != nil {
-			h.track(root, time.Now())
+		if !again {
+			if err := remove(root); err != nil {
+				failed = err
+				h.track(root, time.Now())
+			}
 		}
 		h.pinMu.Unlock()
 	}
+	return failed
 }
 
 // takeExpired forgets and returns the pins that are no longer needed: the operations running at

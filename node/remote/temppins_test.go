@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -82,5 +83,15 @@ func TestTempPinWithoutLeader(t *testing.T) {
 	}
 	if !removed.After(heard) || removed.Sub(heard) > time.Hour+2*time.Minute {
 		t.Errorf("there is a leader after %s, and the pin goes after %s", heard.Sub(began), removed.Sub(began))
+	}
+}
+
+func TestTempPinRemovalFails(t *testing.T) {
+	h := &tempPins{running: map[uint64]time.Time{}, pins: map[cid.Cid]tempPin{}}
+	h.track(ownerMarker, time.Now())
+	refused := errors.New("refused")
+	err := h.removeExpired(time.Now().Add(time.Hour), func() bool { return true }, func(cid.Cid) error { return refused })
+	if !errors.Is(err, refused) || len(h.pins) != 1 {
+		t.Errorf("got %v with %d pins left to remove", err, len(h.pins))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 const (
@@ -95,6 +97,7 @@ func (w *worker) run(ctx context.Context) {
 		if err == nil {
 			wait = w.round(ctx, r)
 		} else {
+			registry.Report(ctx, fmt.Errorf("read the follow of %s: %w", w.name, err))
 			w.deps.Logger.Error("cannot read a follow", "namespace", w.namespace, "err", err)
 		}
 		timer := time.NewTimer(wait)

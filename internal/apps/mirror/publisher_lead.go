@@ -109,6 +109,9 @@ func (p *Publisher) maintain(ctx context.Context, namespace string) {
 		}
 		if err != nil && ctx.Err() == nil {
 			p.Logger.Warn("cannot update a published pinset; retrying", "namespace", namespace, "err", err)
+			if code := api.CodeOf(err); code != api.CodeOverQuota && code != api.CodeForbidden { // these are the tenant's to solve
+				registry.Report(ctx, fmt.Errorf("publish namespace %s: %w", namespace, err))
+			}
 			pause = retryInterval
 		}
 	}

@@ -104,7 +104,8 @@ func (d *Dispatcher) Lead(ctx context.Context) {
 	defer d.endpoints.Store(nil)
 	defer t.workers.Wait()
 	position := d.deps.Store.LastEvent()
-	t.workers.Go(func() { d.follow(ctx, position) })
+	reader := worker.Loop("webhook-events", func(ctx context.Context) { d.follow(ctx, position) })
+	t.workers.Go(func() { worker.Run(ctx, reader) })
 	for round := 0; ; round++ {
 		pause := commitInterval
 		err := t.reconcile(ctx)

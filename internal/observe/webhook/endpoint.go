@@ -2,12 +2,14 @@ package webhook
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -56,6 +58,7 @@ func (e *endpoint) run(ctx context.Context) {
 	defer requests.Wait()
 	for ctx.Err() == nil {
 		if err := e.catchUp(ctx); err != nil {
+			worker.Report(ctx, fmt.Errorf("read the events of webhook %s: %w", e.webhook.ID, err))
 			e.logger.Error("cannot read the events of a webhook; will retry", "err", err)
 			backoff.Sleep(ctx, readRetry)
 		}

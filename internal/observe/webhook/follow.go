@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // followInterval is the least time between two reads at the end of the event log. It keeps a stream of
@@ -56,6 +57,7 @@ func (d *Dispatcher) follow(ctx context.Context, position api.EventID) {
 			position = last
 		}
 		if position.Compare(last) >= 0 {
+			worker.Report(ctx, nil)
 			if backoff.Sleep(ctx, followInterval) {
 				select {
 				case <-changed:
@@ -65,7 +67,7 @@ func (d *Dispatcher) follow(ctx context.Context, position api.EventID) {
 			continue
 		}
 		from, events, until, err := readFrom(store, position, api.EventFilter{})
-		if err != nil {
+		if worker.Report(ctx, err); err != nil {
 			d.deps.Logger.Error("cannot read the events for webhooks; will retry", "err", err)
 			backoff.Sleep(ctx, readRetry)
 			continue

@@ -168,6 +168,7 @@ func (m *Monitor) checkBlockSpace(ctx context.Context) []api.Condition {
 	}
 	limit, cause, err := m.limit(ctx)
 	if err != nil {
+		worker.Report(ctx, fmt.Errorf("measure the space for blocks: %w", err))
 		return nil
 	}
 	low := limit / lowShare

@@ -9,11 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/workertest"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
 // Each disk problem raises an alert that names its cause.
@@ -152,4 +155,19 @@ func TestExternalStorageMax(t *testing.T) {
 	if len(got) != 1 || !strings.Contains(got[0].Message, "50 GB of 10 GB") || !strings.Contains(got[0].Message, "ipfs config Datastore.StorageMax") {
 		t.Errorf("got %+v", got)
 	}
+}
+
+// Space that cannot be measured raises no alert, so it fails the worker.
+func TestUnmeasuredSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Monitor{
+			free:  func(context.Context) (uint64, error) { return 1 << 40, nil },
+			used:  func(context.Context) (uint64, error) { return 0, syscall.EIO },
+			space: func(string) (uint64, uint64, error) { return 1 << 40, 1 << 40, nil },
+			write: func(string) error { return nil },
+		}
+		workers := workertest.Start(t, worker.Essential("disks", m.Run))
+		synctest.Wait()
+		workers.Fails("disks")
+	})
 }
