@@ -34,7 +34,6 @@ type Pins interface {
 // Statuses queries peers for the status of pins. See leading.Statuses.
 type Statuses interface {
 	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
-	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
 }
 
