@@ -54,7 +54,8 @@ func checkFailingBackupWorker(t *testing.T, leader, failing *testPeer, cause str
 		}
 	}
 	failure := failing.name + " | backups | failing | last success: - | last error: 2"
-	expect(leader.mustCtl(time.Minute, "workers"), failure, cause, " | voters | running | last success: 2")
+	expect(leader.mustCtl(time.Minute, "workers"), failure, cause, " | voters | running | last success: 2",
+		" | watcher | running", " | raft-snapshots | running", " | node-pin-filter | running | last success: 2")
 	if out := leader.mustCtl(time.Minute, "workers", "--failing", "--peer", failing.name); !strings.Contains(out, failure) || strings.Contains(out, "| running") {
 		t.Errorf("the failing workers are:\n%s", out)
 	}
