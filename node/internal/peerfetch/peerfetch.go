@@ -57,6 +57,7 @@ type Members struct {
 	avoid map[peer.ID]time.Time // failed members, with the end of their backoff
 	slow  map[peer.ID]time.Time // members left to bitswap, with the end of their backoff
 	links map[peer.ID]*link
+	batch *searchBatch // the latest, or nil
 }
 
 // link tracks the requests to one member.
