@@ -28,10 +28,10 @@ type AddressBook struct {
 	self      peer.ID
 	known     func() ([]api.Member, error)
 	contacts  func(known []api.Member) map[peer.ID]bool
-	used      func() map[peer.ID]bool // the members dialed or called since the last call
-	down      func(peer.ID) bool      // the leader has marked the member down
-	up        func(peer.ID) bool      // the member is up and has reported to the current leader
-	transfers func(peer.ID) bool      // see carriesBlocks
+	used      func() map[peer.ID]bool    // the members dialed or called since the last call
+	down      func(peer.ID) bool         // the leader has marked the member down
+	view      func(peer.ID) api.PeerView // the leader's view of the member
+	transfers func(peer.ID) bool         // see carriesBlocks
 	add       func(api.Member)
 	forget    func(peer.ID)
 	connected func(peer.ID) bool
@@ -52,6 +52,7 @@ type link struct {
 	addrs   []multiaddr.Multiaddr // as last added to the peerstore
 	usedAt  time.Time             // only Run's goroutine uses it
 	cutAt   time.Time             // since when the member is up and unreachable; like usedAt
+	process uint64                // the member's process at cutAt; like usedAt
 	contact bool
 	dialing bool
 	failed  bool // the last dial failed
@@ -66,11 +67,8 @@ func NewAddressBook(t *Trust, h host.Host, g *Gater, members locator, c Cluster)
 			t.contacts.Store(&contacts)
 			return contacts
 		},
-		down: func(id peer.ID) bool { view, _ := c.View(id); return view.State == api.PeerDown },
-		up: func(id peer.ID) bool {
-			view, _ := c.View(id)
-			return view.State == api.PeerUp && !view.Report.Wall.IsZero()
-		},
+		down:      func(id peer.ID) bool { view, _ := c.View(id); return view.State == api.PeerDown },
+		view:      func(id peer.ID) api.PeerView { view, _ := c.View(id); return view },
 		liveness:  liveness{signs: &g.signs, ping: func(ctx context.Context, id peer.ID) error { return ping(ctx, h, id) }},
 		transfers: func(id peer.ID) bool { return carriesBlocks(h, id) },
 		add: func(m api.Member) {

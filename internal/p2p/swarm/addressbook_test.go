@@ -27,7 +27,7 @@ func TestDeadMembersCauseNoDelay(t *testing.T) {
 		up, connected, dialled := true, map[peer.ID]bool{}, map[peer.ID]int{}
 		b := &AddressBook{self: "self", links: map[peer.ID]*link{}, add: func(api.Member) {}, forget: func(peer.ID) {},
 			contacts: (&topology{self: "self", cluster: ledBy("self")}).contacts, used: new(usage).take, clearBackoff: func(peer.ID) {},
-			liveness: responsive(), up: nobody, transfers: nobody,
+			liveness: responsive(), view: upIf(nobody), transfers: nobody,
 			known: func() ([]api.Member, error) { return known, nil },
 			connected: func(id peer.ID) bool {
 				mu.Lock()

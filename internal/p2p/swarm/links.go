@@ -18,9 +18,11 @@ const (
 	// idleCheckRounds is the number of rounds between pings to the neighbours. Pinging all contacts
 	// would make a voter's work grow with the cluster.
 	idleCheckRounds = 5
-	// cutAfter is how long a member must be unreachable and up before an alert is raised. The leader
-	// suspects a failed peer sooner.
+	// cutAfter is how long a member must be unreachable and up before an alert is raised.
 	cutAfter = 6 * time.Second
+	// reportedAfter is how far into that time the member must have reported to the leader, because a
+	// follower sees a stopped peer as up for up to 10 s. A follower can date a report up to 3 s too late.
+	reportedAfter = 3 * time.Second
 	// maxLinkAlerts limits the alerts of one peer, which all its reports carry.
 	maxLinkAlerts = 8
 )
@@ -48,12 +50,9 @@ func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round 
 				_ = b.ping(ctx, id) // no answer is needed
 			})
 		}
-		switch {
-		case b.Reaches(id) || !b.up(id):
+		if b.Reaches(id) {
 			l.link.cutAt = time.Time{}
-		case l.link.cutAt.IsZero():
-			l.link.cutAt = time.Now()
-		case time.Since(l.link.cutAt) >= cutAfter && len(cut) < maxLinkAlerts:
+		} else if l.link.confirmCut(b.view(id)) && len(cut) < maxLinkAlerts {
 			cut = append(cut, alerts.Raise(api.Condition{Name: api.AlertLink, Subject: id.String(),
 				Detail: "this peer cannot reach " + cmp.Or(l.member.Name, id.String()) + ", which is up, so it cannot write or read there"})...)
 		}
@@ -61,6 +60,20 @@ func (b *AddressBook) checkLinks(ctx context.Context, links []memberLink, round 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cut = cut
+}
+
+// confirmCut times an unreachable member, and reports whether one process of it has kept reporting to the
+// current leader meanwhile.
+func (l *link) confirmCut(view api.PeerView) bool {
+	if view.State != api.PeerUp || view.Report.Wall.IsZero() || view.Report.Stopping {
+		l.cutAt = time.Time{}
+		return false
+	}
+	if l.cutAt.IsZero() || l.process != view.Report.Process {
+		l.cutAt, l.process = time.Now(), view.Report.Process
+	}
+	lasted := time.Since(l.cutAt)
+	return lasted >= cutAfter && lasted-view.Silent >= reportedAfter
 }
 
 // Conditions returns an alert for each unreachable member that keeps reporting to the leader.

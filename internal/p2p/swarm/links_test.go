@@ -16,6 +16,16 @@ import (
 
 func nobody(peer.ID) bool { return false }
 
+// upIf returns views in which the selected members have just reported.
+func upIf(selected func(peer.ID) bool) func(peer.ID) api.PeerView {
+	return func(id peer.ID) api.PeerView {
+		if !selected(id) {
+			return api.PeerView{State: api.PeerSuspect}
+		}
+		return api.PeerView{State: api.PeerUp, Report: api.PeerReport{Wall: time.Now()}}
+	}
+}
+
 func responsive() liveness {
 	return liveness{signs: &signs{}, ping: func(context.Context, peer.ID) error { return nil }}
 }
@@ -45,7 +55,7 @@ func TestCutLinkRaisesAlert(t *testing.T) {
 		var cut, suspect atomic.Bool
 		var sent atomic.Int64
 		b := &AddressBook{self: "m10", down: nobody, transfers: func(id peer.ID) bool { return id == "m50" },
-			connected: func(peer.ID) bool { return true }, up: func(peer.ID) bool { return !suspect.Load() },
+			connected: func(peer.ID) bool { return true }, view: upIf(func(peer.ID) bool { return !suspect.Load() }),
 			liveness: liveness{signs: &signs{}, ping: func(ctx context.Context, id peer.ID) error {
 				if sent.Add(1); id == "m11" && cut.Load() {
 					<-ctx.Done()
@@ -90,13 +100,41 @@ func TestCutLinkRaisesAlert(t *testing.T) {
 	})
 }
 
+// The member is unreachable for 8 s, and this peer's view says all the time that it is up.
+func TestStoppedMemberIsNoCutLink(t *testing.T) {
+	for name, change := range map[string]func(*api.PeerView, time.Duration){
+		"cut":       func(v *api.PeerView, _ time.Duration) { v.Silent = 2 * addressInterval },
+		"stopping":  func(v *api.PeerView, _ time.Duration) { v.Report.Stopping = true },
+		"killed":    func(v *api.PeerView, since time.Duration) { v.Silent = since },
+		"restarted": func(v *api.PeerView, since time.Duration) { v.Report.Process = uint64(since / cutAfter) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began, links := time.Now(), []memberLink{{&api.Member{ID: "other"}, &link{}}}
+			b := &AddressBook{self: "self", liveness: responsive(), connected: nobody, transfers: nobody, view: func(peer.ID) api.PeerView {
+				view := api.PeerView{State: api.PeerUp, Report: api.PeerReport{Wall: began}}
+				change(&view, time.Since(began))
+				return view
+			}}
+			raised := false
+			for round := range 5 {
+				b.checkLinks(t.Context(), links, round, new(sync.WaitGroup))
+				raised = raised || len(b.Conditions()) > 0
+				time.Sleep(addressInterval)
+			}
+			if raised != (name == "cut") {
+				t.Errorf("%s: alert %t", name, raised)
+			}
+		})
+	}
+}
+
 // Only the destination's own pings get through, whenever in its round the sender probes.
 func TestSlowDestinationIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck := func(ctx context.Context, _ peer.ID) error { <-ctx.Done(); return ctx.Err() }
 		all := func(peer.ID) bool { return true }
 		sender := &liveness{signs: &signs{}, ping: stuck}
-		destination := &AddressBook{self: "to", down: nobody, up: all, connected: all, transfers: all,
+		destination := &AddressBook{self: "to", down: nobody, view: upIf(all), connected: all, transfers: all,
 			liveness: liveness{signs: &signs{}, ping: func(ctx context.Context, id peer.ID) error {
 				sender.signs.hear("to")
 				return stuck(ctx, id)

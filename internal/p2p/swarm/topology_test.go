@@ -103,7 +103,7 @@ func (f *fakeLinks) book() *AddressBook {
 	return &AddressBook{self: "m10", links: map[peer.ID]*link{}, known: func() ([]api.Member, error) { return numbered(20), nil },
 		contacts: (&topology{self: "m10", cluster: ledBy("m00")}).contacts, used: f.take,
 		add: func(api.Member) {}, forget: func(peer.ID) {}, clearBackoff: func(peer.ID) {},
-		liveness: responsive(), up: nobody, transfers: nobody,
+		liveness: responsive(), view: upIf(nobody), transfers: nobody,
 		connected: in(f.connected), busy: in(f.streams), down: in(f.downs),
 		hangUp: func(id peer.ID) { f.do(func() { delete(f.connected, id) }) },
 		find: func(_ context.Context, m api.Member, _ []api.Member, _ int) {
