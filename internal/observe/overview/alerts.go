@@ -43,14 +43,21 @@ func (s *snapshot) withNames(text string) string {
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// unconfirmedAlerts returns the leader's alerts that are recorded as started, and that the current
-// leader has neither raised nor ended.
-func (s *snapshot) unconfirmedAlerts() (out []api.HealthProblem) {
+// superseded reports whether an alert is from the last report of a former leader, and the current one has
+// raised it too.
+func (s *snapshot) superseded(alert api.Alert) bool {
+	return alert.Peer != s.leader && api.RaisedByLeader(alert.Name) &&
+		slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Peer == s.leader && alerts.KeyOf(a) == alerts.KeyOf(alert) })
+}
+
+// unconfirmedAlerts returns the leader's alerts that are recorded as started, that the current leader has
+// neither raised nor ended, and whose kind is not among the known problems.
+func (s *snapshot) unconfirmedAlerts(known []api.HealthProblem) (out []api.HealthProblem) {
 	open, starts := alerts.Recorded(s.ongoing)
 	for _, gone := range new(alerts.Tracker).Update(s.Alerts, open, nil).Unconfirmed {
 		kind := catalog.Of(gone.Name)
-		if !kind.Leader || gone.Subject == api.SubjectTenants ||
-			slices.ContainsFunc(out, func(p api.HealthProblem) bool { return p.Name == gone.Name }) {
+		same := func(p api.HealthProblem) bool { return p.Name == gone.Name }
+		if !kind.Leader || gone.Subject == api.SubjectTenants || slices.ContainsFunc(known, same) || slices.ContainsFunc(out, same) {
 			continue
 		}
 		out = append(out, api.HealthProblem{Name: gone.Name, Status: api.HealthUnknown, Since: starts[gone.Key].Time,

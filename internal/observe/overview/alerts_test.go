@@ -49,3 +49,24 @@ func TestReplicasProblemIsShort(t *testing.T) {
 		}
 	})
 }
+
+// After an election, the log, the reports and the peers' answers can each have the leader's alert.
+func TestLeaderAlertIsListedOnce(t *testing.T) {
+	former, current := api.Alert{Name: api.AlertStuck, Peer: "b"}, api.Alert{Name: api.AlertStuck, Peer: "c", Detail: "current"}
+	for name, reported := range map[string][]api.Alert{
+		"not reported yet":     nil,
+		"by the former leader": {former},
+		"by both leaders":      {former, current},
+		"with another subject": {{Name: api.AlertStuck, Peer: "c", Subject: "other"}},
+	} {
+		run(t, func(w *world) {
+			w.leader, w.newAlert, w.alerts = "c", api.AlertStuck, reported
+			w.ongoing = []api.Event{{Type: api.EventAlertStarted, Alert: api.AlertStuck}}
+		}, func(t *testing.T, _ *world, s *Service) {
+			got, err := s.CheckHealth(caller.Self(t.Context()))
+			if err != nil || len(got.Problems) != 1 || got.Status != api.HealthDegraded || len(reported) == 2 && got.Problems[0].Message != current.Detail {
+				t.Errorf("%s: %+v, %v", name, got.Problems, err)
+			}
+		})
+	}
+}

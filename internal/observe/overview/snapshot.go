@@ -14,6 +14,7 @@ import (
 type snapshot struct {
 	api.Overview
 	self            peer.ID
+	leader          peer.ID
 	hasLeader       bool
 	views           map[peer.ID]api.PeerView
 	removedReplicas uint64      // replicas allocated to peers that are no longer members
@@ -41,7 +42,7 @@ func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 	now := &snapshot{
 		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: stats.Pins,
 			Peers: []api.PeerOverview{}, Repair: repair},
-		self: s.deps.Self, hasLeader: hasLeader, views: map[peer.ID]api.PeerView{}, maintenance: pinset.Maintenance(),
+		self: s.deps.Self, leader: leader, hasLeader: hasLeader, views: map[peer.ID]api.PeerView{}, maintenance: pinset.Maintenance(),
 		rebalancing: pinset.Rebalance().Running(), applyingPolicy: pinset.Policy().Running(), ongoing: ongoing,
 	}
 	for _, view := range s.deps.View() {

@@ -30,11 +30,12 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 		problems = append(problems, s.peerProblems(member, found)...)
 	}
 	for _, alert := range s.Alerts {
-		if !alert.Tenant {
+		if !alert.Tenant && !s.superseded(alert) {
 			problems = append(problems, s.alertProblem(alert))
 		}
 	}
-	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems(), s.unconfirmedAlerts())
+	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems())
+	problems = append(problems, s.unconfirmedAlerts(problems)...)
 	// An absent peer comes first among equals, because it usually causes the other problems.
 	absent := func(p api.HealthProblem) int {
 		return slices.Index([]string{api.ProblemUnresponsive, api.AlertPing}, p.Name)
@@ -86,8 +87,11 @@ func (s *snapshot) leaderProblems(found probes) []api.HealthProblem {
 	return nil
 }
 
+// hasAlert reports whether a peer has reported an alert. The leader's alerts count whichever peer reported them.
 func (s *snapshot) hasAlert(of peer.ID, name string) bool {
-	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool { return a.Peer == of && a.Name == name && !a.Tenant })
+	return slices.ContainsFunc(s.Alerts, func(a api.Alert) bool {
+		return a.Name == name && !a.Tenant && (a.Peer == of || api.RaisedByLeader(name))
+	})
 }
 
 // peerProblems returns what is wrong with a peer or unknown about it, apart from its alerts.
