@@ -44,11 +44,12 @@ func errNotAdmitted(id peer.ID) error {
 		"it connects only to the cluster's nodes and to those in ipfs.admit", id)
 }
 
-// buildHost builds Kubo's libp2p host with the connection gater and with a stream muxer that
+// buildHost builds Kubo's libp2p host with the connection gater, memberDials and a stream muxer that
 // tolerates busy peers.
 func (p *peerManager) buildHost(id peer.ID, ps peerstore.Peerstore, options ...libp2p.Option) (host.Host, error) {
 	options = append(options, func(c *libp2p.Config) error {
 		c.Muxers = []upgrader.StreamMuxer{{ID: muxer.ID, Muxer: muxer.New()}}
+		c.ResourceManager = memberDials{ResourceManager: c.ResourceManager, members: p.memberSet, book: ps}
 		return nil
 	})
 	if p.config.membersOnly() {
