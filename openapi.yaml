@@ -8365,6 +8365,9 @@ components:
           items:
             type: string
           type: array
+        cluster_version:
+          description: the cluster's command version, as far as the peer has applied the log; absent from older releases
+          type: integer
         commit:
           type: string
         drain_pins_left:

@@ -36,6 +36,8 @@ type ID struct {
 	// LeaderChanges counts the times the peer has found a leader since it started,
 	// including the same leader after a loss of contact.
 	LeaderChanges uint64 `json:"leader_changes,omitempty"`
+	// ClusterVersion is the cluster's command version, as far as the peer has applied the log; absent from older releases.
+	ClusterVersion uint32 `json:"cluster_version,omitempty"`
 	// Wish is the role requested by an operator; absent means auto.
 	Wish Role `json:"role_wish,omitempty"`
 	// Reachable lists the other members that the peer is currently in contact with; nil if not reported.

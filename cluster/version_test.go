@@ -29,4 +29,7 @@ func TestNewerCommandIsHeldBack(t *testing.T) {
 	if version, err := w.cluster.agreement.MinVersion(); version != 1 || err != nil {
 		t.Errorf("all members know version %d, %v", version, err)
 	}
+	if id, err := w.cluster.LocalID(t.Context()); id.ClusterVersion != 1 || err != nil {
+		t.Errorf("the peer shows cluster version %d, %v", id.ClusterVersion, err)
+	}
 }

@@ -71,7 +71,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 	id := api.ID{
 		ID: c.cfg.Self, PeerName: c.cfg.Name, Addresses: c.deps.Peers.Addresses(),
 		ClusterPeers: []peer.ID{}, ClusterPeersAddresses: []multiaddr.Multiaddr{}, Reachable: []peer.ID{},
-		Version: c.cfg.Version.Version, Commit: c.cfg.Version.Commit, RPCProtocolVersion: api.RPCProtocol,
+		Version: c.cfg.Version.Version, Commit: c.cfg.Version.Commit, RPCProtocolVersion: api.RPCProtocol, ClusterVersion: c.deps.State.Version(),
 		IPFS: api.IPFSID{ID: c.deps.Node.ID(), Addresses: append([]multiaddr.Multiaddr{}, c.deps.Node.Addresses()...)},
 	}
 	for _, m := range members {
