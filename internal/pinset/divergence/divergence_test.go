@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -305,7 +306,7 @@ func TestSavedPinsetsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, rescue := newFake(nil).open(t, vfs.NewMem())
 		for i := range maxSaved + 1 {
-			if _, err := rescue.save(); (err != nil) != (i == maxSaved) {
+			if err := rescue.save(&marker{}); (err != nil) != (i == maxSaved) {
 				t.Fatalf("save %d: %v", i, err)
 			}
 			time.Sleep(time.Second)
@@ -353,3 +354,11 @@ func TestRescueKeepsTheTenants(t *testing.T) {
 }
 
 func (*fake) Record(state.RecordKey) (state.Record, error) { return state.Record{}, nil }
+
+func (*fake) Records(_, _ string) iter.Seq2[state.Record, error] {
+	return func(func(state.Record, error) bool) {}
+}
+
+func (*fake) Webhooks(string) iter.Seq2[api.StoredWebhook, error] {
+	return func(func(api.StoredWebhook, error) bool) {}
+}

@@ -48,8 +48,8 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 		return nil
 	}
 	if err == nil {
-		r.logger.Error("the diverged pinset had pins that the cluster lacks; restore them with 'cluster-service state import'",
-			"pins", missing, "file", r.path(missingName(saved)))
+		r.logger.Error("the diverged pinset had pins, namespaces, tokens or records that the cluster lacks; restore them with 'cluster-service state import'",
+			"entries", missing, "file", r.path(missingName(saved)))
 	}
 	return err
 }

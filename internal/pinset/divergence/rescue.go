@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ const (
 	savedDir      = "diverged"
 	savedPrefix   = "pinset-"  // the complete pinset
 	missingPrefix = "missing-" // the records of it that the cluster did not have
+	omittedPrefix = "omitted-" // the names of its secrets that the cluster did not have
 	savedSuffix   = ".ndjson.gz"
 )
 
@@ -42,6 +44,8 @@ type Pinset interface {
 	APIToken(id string) (api.StoredToken, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	Record(state.RecordKey) (state.Record, error)
+	Records(kind, namespace string) iter.Seq2[state.Record, error]
+	Webhooks(namespace string) iter.Seq2[api.StoredWebhook, error]
 	Applied() uint64
 }
 
@@ -52,6 +56,8 @@ type marker struct {
 	Resync bool `json:"resync"`
 	// Saved is the name of the file with the diverged pinset; empty until that is complete.
 	Saved string `json:"saved,omitempty"`
+	// Omitted names what that file omits because it has a secret.
+	Omitted []string `json:"omitted,omitempty"`
 }
 
 // Rescue saves a pinset that differs from the cluster's to a file and tracks its replacement across
@@ -84,7 +90,7 @@ func OpenRescue(fs vfs.FS, dir string, pinset Pinset, wall func() time.Time, log
 	if found.Saved != "" {
 		return r, nil
 	}
-	if found.Saved, err = r.save(); err != nil {
+	if err = r.save(&found); err != nil {
 		return nil, err
 	}
 	return r, r.writeMarker(found)
@@ -174,11 +180,11 @@ func (r *Rescue) BeforeRestore() error {
 	if m, _ := r.current(); m.Saved != "" {
 		return nil
 	}
-	saved, err := r.save()
-	if err != nil {
+	var m marker
+	if err := r.save(&m); err != nil {
 		return err
 	}
-	return r.begin(marker{Saved: saved})
+	return r.begin(m)
 }
 
 func (r *Rescue) path(name string) string { return r.fs.PathJoin(r.dir, savedDir, name) }
@@ -195,8 +201,8 @@ func (r *Rescue) savedFiles() ([]string, error) {
 	}), err
 }
 
-// save writes the pinset to a new file and returns the file's name.
-func (r *Rescue) save() (string, error) {
+// save writes the pinset to a new file and describes that file in m.
+func (r *Rescue) save(m *marker) error {
 	dir := r.fs.PathJoin(r.dir, savedDir)
 	earlier, err := r.savedFiles()
 	if err == nil && len(earlier) >= maxSaved {
@@ -213,10 +219,14 @@ func (r *Rescue) save() (string, error) {
 		})
 	}
 	if err != nil {
-		return "", fmt.Errorf("save this peer's diverged pinset: %w", err)
+		return fmt.Errorf("save this peer's diverged pinset: %w", err)
 	}
 	r.logger.Error("this peer's pinset diverged from the cluster's and was saved; it is replaced now", "file", r.path(name))
-	return name, nil
+	m.Saved = name
+	if m.Omitted, err = r.omitted(); err != nil {
+		r.logger.Warn("cannot list the webhooks and records with a secret, which the saved pinset omits", "err", err)
+	}
+	return nil
 }
 
 func (r *Rescue) export(name string, records func(each func(backup.Record) error) error) error {
@@ -245,6 +255,9 @@ func (r *Rescue) Finish(ctx context.Context) error {
 		r.logger.Warn("cannot list the pins that only the diverged pinset had; the complete file remains",
 			"file", r.path(m.Saved), "err", err)
 	}
+	if err := r.saveOmitted(m); err != nil {
+		r.logger.Warn("cannot list the secrets that only the diverged pinset had; check that the cluster has these", "names", m.Omitted, "err", err)
+	}
 	if err := errors.Join(r.fs.Remove(r.fs.PathJoin(r.dir, markerFile)), atomicfile.SyncDir(r.fs, r.dir)); err != nil {
 		return fmt.Errorf("record that this peer's pinset was replaced: %w", err)
 	}
@@ -261,6 +274,11 @@ func (r *Rescue) Conditions() []api.Condition {
 	var found []api.Condition
 	for _, name := range names {
 		detail, remedy := r.describe(name, name == m.Saved)
+		omitted := r.path(omittedName(name))
+		if _, err := r.fs.Stat(omitted); err == nil {
+			detail += ". Webhooks or records with a secret that only this peer had were not saved"
+			remedy = "Add those listed in " + omitted + " again if they are needed, and remove that list. " + remedy
+		}
 		found = append(found, alerts.Raise(api.Condition{Name: api.AlertDiverged, Subject: r.path(name), Detail: detail, Remedy: remedy})...)
 	}
 	return found
@@ -276,10 +294,10 @@ func (r *Rescue) describe(name string, replacing bool) (detail, remedy string) {
 	text += " and was replaced"
 	missing := r.path(missingName(name))
 	if _, err := r.fs.Stat(missing); err != nil {
-		return text, "To restore pins or their options from it, run 'cluster-service state import " + r.path(name) +
+		return text, "To restore pins, records or their settings from it, run 'cluster-service state import " + r.path(name) +
 			"' on this peer. Remove the file to end this alert."
 	}
-	return text + ". The cluster lacks some of its pins, and this peer keeps the content that it had of them",
+	return text + ". The cluster lacks some of its pins, namespaces, tokens or records, and this peer keeps the content that it had of the pins",
 		"To restore them, run 'cluster-service state import " + missing +
-			"' on this peer (this also restores pins that were removed in the meantime). Then remove both files to end this alert."
+			"' on this peer (this also restores those that were removed in the meantime). Then remove both files to end this alert."
 }
