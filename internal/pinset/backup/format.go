@@ -129,7 +129,17 @@ type claimFields struct {
 	// FallbackFor takes the place of ReplacedBy for a fallback, which older releases cannot store.
 	FallbackFor string          `json:"fallback_for,omitempty"`
 	Inherited   inheritedFields `json:"inherited,omitzero"`
-	Options     *api.PinOptions `json:"options,omitempty"` // nil if they equal the pin options on the same line
+	Options     *claimOptions   `json:"options,omitempty"` // nil if they equal the pin options on the same line
+}
+
+// claimOptions are options that are read in the same formats as those of a pin.
+type claimOptions api.PinOptions
+
+func (o *claimOptions) UnmarshalJSON(data []byte) error {
+	var pin api.Pin
+	err := pin.UnmarshalJSON(data)
+	*o = claimOptions(pin.PinOptions)
+	return err
 }
 
 // inheritedFields is api.Inherited with JSON names.
@@ -172,7 +182,7 @@ func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, e
 		}
 	}
 	if f.Options != nil {
-		claim.Options = *f.Options
+		claim.Options = api.PinOptions(*f.Options)
 	}
 	return claim, claim.Options.Validate()
 }

@@ -206,3 +206,15 @@ func TestFallbackIsExported(t *testing.T) {
 		t.Errorf("it names its successor twice: %s", text)
 	}
 }
+
+func TestClaimOptionsAreReadLikeThoseOfPins(t *testing.T) {
+	line := fmt.Sprintf(`{"cid":"bafkqaaa","allocations":[%q],"claims":[{"key":"k","created":"2030-01-01T00:00:00Z","options":`+
+		`{"replication_factor_min":1.0,"replication_factor_max":"2","expire_at":"2031-01-01 01:00:00+0100"}}]}`, testPeer(0))
+	claims, _, err := readClaims(line, backup.Rules{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := claims[0].Options; got.ReplicationFactorMin != 1 || got.ReplicationFactorMax != 2 || !got.ExpireAt.Equal(time.Date(2031, 1, 1, 0, 0, 0, 0, time.UTC)) {
+		t.Errorf("read %+v", got)
+	}
+}

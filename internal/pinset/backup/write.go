@@ -93,7 +93,7 @@ func defaultLine(claims []api.Claim, placed api.Pin) (line pinLine, err error) {
 	list := make([]claimFields, len(claims))
 	for i := range claims {
 		if list[i] = newClaimFields(claims[i]); len(claims) > 1 {
-			list[i].Options = &claims[i].Options
+			list[i].Options = (*claimOptions)(&claims[i].Options)
 		}
 	}
 	line.Pin = claimPin(merged, placed)
