@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"time"
@@ -50,7 +51,7 @@ type signedRecord struct {
 const maxDefaultFollows = 10 * api.MaxFollows
 
 // Kind declares the records of follows.
-var Kind = records.Kind[record]{Name: "follow", Limit: maxDefaultFollows, Restore: restore, Placement: func(r record) api.PinOptions {
+var Kind = records.Kind[record]{Name: "follow", Limit: maxDefaultFollows, Check: checkImported, Restore: restore, Placement: func(r record) api.PinOptions {
 	options, _ := r.parseOptions() // load reports invalid ones
 	return placement(options)
 }}
@@ -72,13 +73,33 @@ func (r *record) parseOptions() (api.PinOptions, error) {
 	return api.ReadPinOptions(query, r.Created)
 }
 
-// prepare checks a decoded record and sets the fields that are not stored.
-func (r *record) prepare(namespace, name string) (err error) {
+// parse sets the fields of a decoded record that are not stored, and returns its normalized settings.
+func (r *record) parse(namespace, name string) (spec api.FollowSpec, err error) {
 	r.namespace, r.name = namespace, name
-	var spec api.FollowSpec
-	if r.options, err = r.parseOptions(); err == nil {
-		spec, err = r.spec().Normalized()
+	if r.options, err = r.parseOptions(); err != nil {
+		return spec, err
 	}
+	return r.spec().Normalized()
+}
+
+// checkImported refuses a follow that could not be loaded, or not be found by its name or ID.
+func checkImported(saved records.Entry[record]) error {
+	switch spec, err := saved.Value.parse(saved.Namespace, saved.Name); {
+	case err != nil:
+		return err
+	case spec.Name != saved.Name:
+		return fmt.Errorf("its name must be written %q", spec.Name)
+	case saved.Namespace == records.ClusterWide:
+		return errors.New("it needs a namespace")
+	case saved.Value.ID == "":
+		return errors.New(`its value has no "id"`)
+	}
+	return nil
+}
+
+// prepare checks a decoded record and sets the fields that are not stored.
+func (r *record) prepare(namespace, name string) error {
+	spec, err := r.parse(namespace, name)
 	if err != nil {
 		return api.Errorf(api.CodeInternal, "the record of the follow %q is invalid; remove it with 'cluster-ctl follow rm --keep-pins': %w", name, err)
 	}

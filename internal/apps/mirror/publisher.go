@@ -21,12 +21,25 @@ import (
 const recordName = "pinset" // a namespace has one publication
 
 // Kind declares the records of publications. An import never lowers a sequence.
-var Kind = records.Kind[api.Publication]{Name: "publication", Limit: 1, Restore: func(current, saved api.Publication) api.Publication {
+var Kind = records.Kind[api.Publication]{Name: "publication", Limit: 1, Check: checkImported, Restore: func(current, saved api.Publication) api.Publication {
 	if saved.Sequence > current.Sequence {
 		return saved
 	}
 	return current
 }}
+
+// checkImported refuses a publication that load would not find, or that store would write to another namespace.
+func checkImported(saved records.Entry[api.Publication]) error {
+	switch {
+	case saved.Name != recordName:
+		return fmt.Errorf("its name must be %q", recordName)
+	case saved.Namespace == records.ClusterWide:
+		return errors.New("it needs a namespace")
+	case saved.Value.Namespace != saved.Namespace:
+		return fmt.Errorf("its value has the namespace %.64q", saved.Value.Namespace)
+	}
+	return nil
+}
 
 // Names distributes signed IPNS records.
 type Names interface {

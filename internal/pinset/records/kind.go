@@ -17,6 +17,9 @@ const DefaultLimit = 100
 type Kind[T any] struct {
 	Name  string // lowercase letters, digits and underscores
 	Limit uint32 // records per namespace, at most state.MaxRecords; an import may exceed it
+	// Check refuses a record of an import that the feature could not have written, if the kind is among
+	// the Restorers. It may be nil.
+	Check func(Entry[T]) error
 	// Restore returns the value to keep when an import has a record that exists. If it is nil, or the kind
 	// is not among the Restorers, the existing record stays.
 	Restore func(current, saved T) T

@@ -27,7 +27,7 @@ func (r Restorers) of(kind string) Restorer {
 	return nil
 }
 
-// Check returns an error with code invalid if the value of an exported record does not have its kind's type.
+// Check returns an error with code invalid if an exported record does not have its kind's type or fails its Check.
 func (r Restorers) Check(saved state.Record) error {
 	if kind := r.of(saved.Kind); kind != nil {
 		return kind.check(saved)
@@ -38,8 +38,13 @@ func (r Restorers) Check(saved state.Record) error {
 func (k Kind[T]) name() string { return k.Name }
 
 func (k Kind[T]) check(saved state.Record) error {
-	if err := json.Unmarshal([]byte(saved.Value), new(T)); err != nil {
-		return api.Errorf(api.CodeInvalid, "the value of %s is invalid; correct it, or remove its line and use --part: %w", saved.RecordKey, err)
+	entry := Entry[T]{Namespace: saved.Namespace, Name: saved.Name}
+	err := json.Unmarshal([]byte(saved.Value), &entry.Value)
+	if err == nil && k.Check != nil {
+		err = k.Check(entry)
+	}
+	if err != nil {
+		return api.Errorf(api.CodeInvalid, "%s is invalid; correct it, or remove its line and use --part: %w", saved.RecordKey, err)
 	}
 	return nil
 }
