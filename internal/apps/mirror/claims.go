@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 
@@ -36,6 +37,17 @@ func (s claimSet) get(c cid.Cid) (api.Claim, bool, error) {
 		}
 	}
 	return api.Claim{}, false, err
+}
+
+// all lists the claims, newest first.
+func (s claimSet) all(ctx context.Context) iter.Seq2[api.Claim, error] {
+	return func(yield func(api.Claim, error) bool) {
+		for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+			if (err != nil || claim.ID.Key == s.key) && !yield(claim, err) {
+				return
+			}
+		}
+	}
 }
 
 // put creates or replaces the claim on c.
@@ -91,13 +103,11 @@ func (s claimSet) remove(ctx context.Context, c cid.Cid) error {
 
 // charged returns the bytes with which the claims of the set count toward the quota.
 func (s claimSet) charged(ctx context.Context) (bytes uint64, err error) {
-	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+	for claim, err := range s.all(ctx) {
 		if err != nil {
 			return 0, err
 		}
-		if claim.ID.Key == s.key {
-			bytes += claim.Bytes
-		}
+		bytes += claim.Bytes
 	}
 	return bytes, nil
 }
@@ -107,11 +117,10 @@ func (s claimSet) charged(ctx context.Context) (bytes uint64, err error) {
 func (s claimSet) retireExcept(ctx context.Context, current cid.Cid, keep ...cid.Cid) error {
 	var old []api.Claim
 	var next api.Claim
-	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
+	for claim, err := range s.all(ctx) {
 		switch {
 		case err != nil:
 			return err
-		case claim.ID.Key != s.key:
 		case claim.ID.Cid.Cid == current:
 			next = claim
 		case !slices.Contains(keep, claim.ID.Cid.Cid):
@@ -128,8 +137,8 @@ func (s claimSet) retireExcept(ctx context.Context, current cid.Cid, keep ...cid
 // removeExcept removes all claims of the set but those on keep.
 func (s claimSet) removeExcept(ctx context.Context, keep ...cid.Cid) error {
 	writes := batches[cid.Cid]{flush: func(cids []cid.Cid) error { return concurrently(ctx, cids, s.remove) }}
-	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: s.namespace, Meta: map[string]string{s.label: s.key}}) {
-		if err == nil && claim.ID.Key == s.key && !slices.Contains(keep, claim.ID.Cid.Cid) {
+	for claim, err := range s.all(ctx) {
+		if err == nil && !slices.Contains(keep, claim.ID.Cid.Cid) {
 			err = writes.add(claim.ID.Cid.Cid)
 		}
 		if err != nil {

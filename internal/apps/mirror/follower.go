@@ -21,8 +21,8 @@ type version struct {
 	Budget api.Bytes `json:"budget,omitempty"`
 }
 
-// progress is the stored state of a follow. Every entry claim belongs to Applied or Next: Next is stored
-// before the first change for it, and every step can be repeated.
+// progress is the stored state of a follow. Unless Held is set, every entry claim belongs to Applied or Next:
+// Next is stored before the first change for it, and every step can be repeated.
 type progress struct {
 	Applied  version           `json:"applied,omitzero"`
 	Next     version           `json:"next,omitzero"`
@@ -30,6 +30,7 @@ type progress struct {
 	Selected api.FollowEntries `json:"selected"`        // includes the refused entries
 	Refused  refusals          `json:"refused,omitzero"`
 	Repaired time.Time         `json:"repaired,omitzero"`
+	retention
 }
 
 // Follower implements follow.PinsetHandler.
@@ -118,7 +119,10 @@ func (r *run) step(ctx context.Context, target version) error {
 		}
 	}
 	if target == r.Applied {
-		return r.repair(ctx)
+		if err := r.repair(ctx); err != nil {
+			return err
+		}
+		return r.releaseHeld(ctx)
 	}
 	if err := r.verify(ctx, r.Applied, target); err != nil {
 		return err
@@ -163,6 +167,12 @@ const slack = 64
 
 func sizeLimit(e pinindex.Entry) api.Bytes { return api.Bytes(e.Size + e.Size/slack + 1) }
 
+// publishedSize is the inverse of sizeLimit, for the claim on an entry.
+func publishedSize(claim api.Claim) uint64 {
+	limit := remainder(uint64(claim.Options.MaxSize), 1)
+	return limit - limit/(slack+1)
+}
+
 // open returns what this follower keeps of two versions.
 func (r *run) open(ctx context.Context, a, b version) (from, to pinindex.Selection, err error) {
 	selection := func(v version) (pinindex.Selection, error) {
@@ -176,8 +186,7 @@ func (r *run) open(ctx context.Context, a, b version) (from, to pinindex.Selecti
 	return from, to, err
 }
 
-// advance applies Next. It unpins what Next drops only once the new entries have as many copies, unless the
-// budget cannot hold both or Next is superseded.
+// advance applies Next. It waits for the new entries unless Next is superseded.
 func (r *run) advance(ctx context.Context, superseded bool) error {
 	if err := r.pinIndex(ctx, r.Next); err != nil {
 		return err
@@ -200,12 +209,7 @@ func (r *run) advance(ctx context.Context, superseded bool) error {
 	if complete, err := u.check(ctx, !superseded); err != nil || !complete && !superseded {
 		return err
 	}
-	if !superseded {
-		if safe, err := u.mayDrop(ctx); !safe {
-			return err
-		}
-	}
-	if err := u.unpinDropped(ctx); err != nil {
+	if done, err := u.finish(ctx, superseded); !done {
 		return err
 	}
 	if !r.Applied.Root.Defined() {
@@ -225,6 +229,7 @@ func (r *run) repair(ctx context.Context) error {
 		return err
 	}
 	r.Refused = refusals{}
+	r.Held = true // a leader of an earlier release does not store it
 	u := update{r, from, to}
 	if err := u.pinAdded(ctx); err != nil {
 		r.Repaired = time.Time{}

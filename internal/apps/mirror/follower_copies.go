@@ -2,47 +2,78 @@ package mirror
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
-// mayDrop asks the holders whether every added entry may replace every dropped one. An index does not say which
-// entry succeeds which, so there is no pair that the leader's loop could be given.
-func (u update) mayDrop(ctx context.Context) (bool, error) {
-	type count struct{ complete, possible, working int }
-	old := map[count]copies.Summary{} // one entry for each number of copies
-	err := u.eachSummary(ctx, dropped, func(s copies.Summary) { old[count{s.Complete, s.Possible(), s.Fetching + s.Waiting}] = s })
-	if err != nil || len(old) == 0 {
-		return err == nil, err
+// compareCopies asks the holders whether every new entry may replace every one of old, and returns one that may not.
+// If there is none, since is the next value of retention.Since. An index does not say which entry succeeds which, so
+// there is no pair that the leader's loop could be given.
+func (r *run) compareCopies(ctx context.Context, old entrySet) (lacking api.Claim, since time.Time, err error) {
+	if r.Since.IsZero() {
+		return lacking, since, nil
 	}
-	safe := true
-	err = u.eachSummary(ctx, added, func(next copies.Summary) {
-		for _, s := range old {
-			safe = safe && (next.MayReplace(s) || next.MatchesEverywhere(s))
-		}
+	type count struct{ complete, possible, working int }
+	distinct := map[count]copies.Summary{} // one entry for each number of copies
+	err = r.eachSummary(ctx, slices.Collect(maps.Keys(old)), func(_ api.Claim, s copies.Summary) {
+		distinct[count{s.Complete, s.Possible(), s.Fetching + s.Waiting}] = s
 	})
-	return safe && err == nil, err
+	if err != nil {
+		return lacking, since, err
+	}
+	compare := func(claim api.Claim, next copies.Summary) {
+		for _, s := range distinct {
+			if !mayReplace(next, s) && claim.Created.After(lacking.Created) {
+				lacking = claim
+			}
+		}
+		if next.Failed > 0 || !mayReplace(next, next) { // some holder has yet to complete it
+			since = earlier(since, claim.Created)
+		}
+	}
+	queries := batches[cid.Cid]{flush: func(cids []cid.Cid) error { return r.eachSummary(ctx, cids, compare) }}
+	for claim, err := range r.entries.all(ctx) {
+		if err == nil && claim.Created.Before(r.Since) {
+			break
+		}
+		if err == nil && !old[claim.ID.Cid.Cid] {
+			err = queries.add(claim.ID.Cid.Cid)
+		}
+		if err != nil || lacking.ID.Defined() {
+			return lacking, since, err
+		}
+	}
+	err = queries.finish()
+	return lacking, since, err
 }
 
-// eachSummary visits the copies of those entries that pick returns and that the follow has pinned.
-func (u update) eachSummary(ctx context.Context, pick func(pinindex.Change) *pinindex.Entry, visit func(copies.Summary)) error {
-	return u.each(ctx, pick, func(entries []pinindex.Entry) error {
-		query := api.StatusQuery{Pins: api.PinFilter{Namespace: u.follow.Namespace}, OmitRemote: true}
-		for _, e := range entries {
-			query.Cids = append(query.Cids, api.NewCid(e.Cid))
+func mayReplace(next, old copies.Summary) bool {
+	return next.MayReplace(old) || next.MatchesEverywhere(old)
+}
+
+// eachSummary asks for the copies of those of cids that the follow has pinned.
+func (r *run) eachSummary(ctx context.Context, cids []cid.Cid, visit func(api.Claim, copies.Summary)) error {
+	for batch := range slices.Chunk(cids, statusBatch) {
+		query := api.StatusQuery{Pins: api.PinFilter{Namespace: r.follow.Namespace}, OmitRemote: true}
+		for _, c := range batch {
+			query.Cids = append(query.Cids, api.NewCid(c))
 		}
-		for info, err := range u.Cluster.StatusAll(ctx, query) {
+		for info, err := range r.Cluster.StatusAll(ctx, query) {
 			if err != nil {
 				return err
 			}
-			if claim, exists, err := u.entries.get(info.Cid.Cid); err != nil {
+			if claim, exists, err := r.entries.get(info.Cid.Cid); err != nil {
 				return err
 			} else if exists {
-				visit(copies.Of(api.Pin{Cid: info.Cid, PinOptions: claim.Options, Allocations: info.Allocations}, info))
+				visit(claim, copies.Of(api.Pin{Cid: info.Cid, PinOptions: claim.Options, Allocations: info.Allocations}, info))
 			}
 		}
-		return ctx.Err()
-	})
+	}
+	return ctx.Err()
 }

@@ -15,10 +15,7 @@ import (
 
 // maxFetching bounds the entries that wait to be fetched. With maxOversized, it limits what a publisher
 // who understates sizes can make a follower download.
-const (
-	maxFetching  = 1024
-	fetchingPoll = 5 * time.Second // the longest pause
-)
+const maxFetching = 1024
 
 // An update changes a follow's claims from one selection to another.
 type update struct {
@@ -41,6 +38,20 @@ func (u update) each(ctx context.Context, pick func(pinindex.Change) *pinindex.E
 	return b.finish()
 }
 
+// eachClaim looks up the claim on each entry that pick returns.
+func (u update) eachClaim(ctx context.Context, pick func(pinindex.Change) *pinindex.Entry, visit func(_ api.Claim, exists bool)) error {
+	return u.each(ctx, pick, func(entries []pinindex.Entry) error {
+		for _, e := range entries {
+			claim, exists, err := u.entries.get(e.Cid)
+			if err != nil {
+				return err
+			}
+			visit(claim, exists)
+		}
+		return nil
+	})
+}
+
 func added(change pinindex.Change) *pinindex.Entry { return change.New }
 
 func dropped(change pinindex.Change) *pinindex.Entry {
@@ -52,15 +63,9 @@ func dropped(change pinindex.Change) *pinindex.Entry {
 
 // start pins the new entries, after it has made room for them if necessary.
 func (u update) start(ctx context.Context) error {
-	var droppedCost uint64
-	count, bytes, err := pinindex.Diff(ctx, u.read, u.follow.ID, u.from, u.to, func(change pinindex.Change) error {
-		if e := dropped(change); e != nil {
-			droppedCost += e.Size + pinindex.EntryOverhead
-		}
-		return nil
-	})
-	if err == nil && bytes+count*pinindex.EntryOverhead+droppedCost > u.to.Room {
-		err = u.unpinDropped(ctx)
+	count, bytes, err := pinindex.Diff(ctx, u.read, u.follow.ID, u.from, u.to, func(pinindex.Change) error { return nil })
+	if err == nil {
+		err = u.makeRoom(ctx, remainder(u.to.Room, bytes+count*pinindex.EntryOverhead))
 	}
 	if err != nil {
 		return err
@@ -74,12 +79,6 @@ func (u update) start(ctx context.Context) error {
 	}
 	u.Refused.Oversized = 0
 	return u.pinAdded(ctx)
-}
-
-func (u update) unpinDropped(ctx context.Context) error {
-	return u.each(ctx, dropped, func(entries []pinindex.Entry) error {
-		return concurrently(ctx, entries, func(ctx context.Context, e pinindex.Entry) error { return u.entries.remove(ctx, e.Cid) })
-	})
 }
 
 func (u update) pinAdded(ctx context.Context) error {
@@ -142,23 +141,40 @@ func (r *run) eachWithStatus(ctx context.Context, filter api.TrackerStatus, visi
 	return nil
 }
 
-// fetching counts the follow's entries that are queued or being fetched, up to limit.
-func (r *run) fetching(ctx context.Context, limit int) (n int, err error) {
-	err = r.eachWithStatus(ctx, api.StatusPinQueued|api.StatusPinning, func(api.Claim, api.GlobalPinInfo) bool {
-		n++
-		return n < limit
+// fetching returns the follow's entries that are queued or being fetched, up to limit.
+func (r *run) fetching(ctx context.Context, limit int) (cids []api.Cid, err error) {
+	err = r.eachWithStatus(ctx, api.StatusPinQueued|api.StatusPinning, func(claim api.Claim, _ api.GlobalPinInfo) bool {
+		cids = append(cids, claim.ID.Cid)
+		return len(cids) < limit
 	})
-	return n, err
+	return cids, err
 }
 
+// awaitFetches waits until fewer than maxFetching entries are queued or being fetched.
 func (r *run) awaitFetches(ctx context.Context) error {
-	return watch.Repeat(ctx, fetchingPoll, func() (bool, error) {
+	fetches := r.Watcher.Subscribe(watch.Options{})
+	defer fetches.Close()
+	for {
 		if err := r.removeOversized(ctx); err != nil {
-			return false, err
+			return err
 		}
-		n, err := r.fetching(ctx, maxFetching)
-		return n < maxFetching, err
-	})
+		cids, err := r.fetching(ctx, maxFetching)
+		if err != nil || len(cids) < maxFetching {
+			return err
+		}
+		fetches.Add(r.follow.Namespace, cids...)
+		for watched := fetches.Len(); fetches.Len() == watched; {
+			updates, err := fetches.Next(ctx)
+			if err != nil {
+				return err
+			}
+			for _, u := range updates {
+				if have := u.Copies(); have.Fetching+have.Waiting == 0 {
+					fetches.Remove(u.Pin.Cid)
+				}
+			}
+		}
+	}
 }
 
 // removeOversized unpins the entries whose fetch stopped at their size limit, so that GC can remove their
@@ -189,7 +205,7 @@ func (r *run) removeFailed(ctx context.Context, cids []api.Cid) error {
 			return err
 		}
 		if why := permanentFailure(claim, info); exists && why != nil {
-			r.Refused.add(info.Cid.Cid, uint64(claim.Options.MaxSize-1)*slack/(slack+1), why)
+			r.Refused.add(info.Cid.Cid, publishedSize(claim), why)
 			failed = append(failed, info.Cid.Cid)
 		}
 	}
@@ -200,7 +216,7 @@ func (r *run) removeFailed(ctx context.Context, cids []api.Cid) error {
 // which a size limit does not catch if the content was already there. With quick, it stops at the first
 // sign that the answer is no.
 func (u update) check(ctx context.Context, quick bool) (complete bool, err error) {
-	if n, err := u.fetching(ctx, 1); err != nil || n > 0 && quick && u.to.Index.Totals().Entries > statusBatch {
+	if cids, err := u.fetching(ctx, 1); err != nil || len(cids) > 0 && quick && u.to.Index.Totals().Entries > statusBatch {
 		return false, err
 	}
 	complete = true

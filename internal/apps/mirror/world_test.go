@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -8,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -36,7 +38,9 @@ type world struct {
 
 	second   map[cid.Cid]api.PinInfoShort // the status on a second peer
 	maxBytes uint64                       // the namespace's quota
-	refusal  error                        // if set, the result of pinning an entry
+	maxPins  uint64
+	listings atomic.Int64 // status queries that name no pins
+	refusal  error        // if set, the result of pinning an entry
 }
 
 func newWorld() *world {
@@ -77,7 +81,8 @@ func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error
 		return api.PinResult{}, w.refusal
 	}
 	return w.write(req.Cid, func() {
-		w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options, Bytes: w.sizeOf[req.Cid.Cid]}
+		created := cmp.Or(w.claims[id].Created, time.Unix(int64(len(w.changes)), 0))
+		w.claims[id] = api.Claim{Namespace: api.DefaultNamespace, ID: id, Options: req.Options, Bytes: w.sizeOf[req.Cid.Cid], Created: created}
 	})
 }
 
@@ -88,9 +93,16 @@ func (w *world) Unpin(_ context.Context, req api.UnpinRequest) (api.PinResult, e
 	return w.write(req.Cid, func() { delete(w.claims, api.ClaimID{Cid: req.Cid, Key: *req.Claim}) })
 }
 
-func (w *world) where(match func(api.Claim) bool) []api.Claim {
+// where returns the claims that match, newest first.
+func (w *world) where(match func(api.Claim) bool) (found []api.Claim) {
 	defer w.lock()()
-	return slices.DeleteFunc(slices.Collect(maps.Values(w.claims)), func(claim api.Claim) bool { return !match(claim) })
+	for _, claim := range w.claims {
+		if match(claim) {
+			found = append(found, claim)
+		}
+	}
+	slices.SortFunc(found, func(a, b api.Claim) int { return b.Created.Compare(a.Created) })
+	return found
 }
 
 // each yields what convert returns for the claims that match.
@@ -117,6 +129,9 @@ func (w *world) status(claim api.Claim) api.PinInfoShort {
 }
 
 func (w *world) StatusAll(_ context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	if len(q.Cids) == 0 {
+		w.listings.Add(1)
+	}
 	replicas := func(claim api.Claim) map[string]api.PinInfoShort {
 		all := map[string]api.PinInfoShort{"peer": w.status(claim)}
 		if status, exists := w.second[claim.ID.Cid.Cid]; exists {
@@ -176,9 +191,10 @@ func (w *world) Lease(context.Context) (func(), error)           { return func()
 func (w *world) Namespaces() []api.Namespace                     { return []api.Namespace{{Name: api.DefaultNamespace}} }
 
 func (w *world) Namespace(name string) (api.Namespace, bool) {
-	namespace := api.Namespace{Name: name, Quota: api.Quota{MaxBytes: w.maxBytes}}
+	namespace := api.Namespace{Name: name, Quota: api.Quota{MaxBytes: w.maxBytes, MaxPins: w.maxPins}}
 	for _, claim := range w.where(func(api.Claim) bool { return true }) {
 		namespace.Usage.Bytes += claim.Bytes
+		namespace.Usage.Pins++
 	}
 	return namespace, name == api.DefaultNamespace
 }
@@ -197,11 +213,9 @@ func (w *world) SomeChanges(since uint64, enough int) ([]api.Change, error) {
 	return w.NamespaceChanges("", since, enough)
 }
 
-func (w *world) statusOf(ctx context.Context, pins []api.Pin, q api.StatusQuery) (infos []api.GlobalPinInfo) {
+func (w *world) statusOf(ctx context.Context, pins []api.Pin, _ api.StatusQuery) (infos []api.GlobalPinInfo) {
 	for _, pin := range pins {
-		q.Cids = append(q.Cids, pin.Cid)
-	}
-	for info := range w.StatusAll(ctx, q) {
+		info, _ := w.Status(ctx, pin.Cid, false)
 		infos = append(infos, info)
 	}
 	return infos
