@@ -178,6 +178,27 @@ func TestVersionsOnEveryPeerDoNotAccumulate(t *testing.T) {
 	})
 }
 
+func TestVersionsDoNotAccumulateBehindASlowHolder(t *testing.T) {
+	for complete, want := range []string{"0>3 3", "1>3 3", "2>3 3", "3"} { // the slow holder has 0 and this version
+		tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+			w.others[testPeer(1)].statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
+				if c == testCid(0) || c == testCid(complete) {
+					return w.holderStatus(testPeer(1), c)
+				}
+				return api.PinInfoShort{Status: api.StatusPinning}, true
+			}
+			for i := range 4 {
+				w.provide(i, 100)
+				if w.pin(defaultNS, i, factors(1, 2)); i > 0 {
+					wantCode(t, "replace", w.replace(defaultNS, i-1, i), "")
+				}
+			}
+			defer w.lead()()
+			w.wantVersions(defaultNS, want)
+		})
+	}
+}
+
 func TestUpdateIsCancelled(t *testing.T) {
 	for _, size := range []int{1, api.MaxMetadataBytes - 1} {
 		tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {

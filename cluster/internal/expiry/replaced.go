@@ -174,6 +174,7 @@ func (r *Replacer) confirm(ctx context.Context, candidates []candidate) (done []
 	if err != nil {
 		return nil, err
 	}
+	var skippable []*replacement
 	for i, one := range candidates {
 		if current, err := r.isCurrent(one); err != nil {
 			return nil, err
@@ -182,18 +183,23 @@ func (r *Replacer) confirm(ctx context.Context, candidates []candidate) (done []
 		}
 		old, next := fresh[2*i].Copies().For(one.Options), fresh[2*i+1].Copies().For(one.next.Options)
 		one.needed, one.revision, one.checked = next.NeededToReplace(old), one.next.Revision, time.Now()
-		if one.due = next.MayReplace(old) || next.MatchesEverywhere(old) && r.isIntermediate(one.replacement); one.due {
+		if one.due = next.MayReplace(old); one.due {
 			done = append(done, one.replacement)
+		} else if next.MaySkip(old) {
+			skippable = append(skippable, one.replacement)
 		}
+	}
+	for _, one := range slices.DeleteFunc(skippable, func(one *replacement) bool { return !r.isIntermediate(one) }) {
+		one.due, done = true, append(done, one)
 	}
 	return done, nil
 }
 
-// isIntermediate reports whether an older version waits for one, and for at least as many copies. That one stays
-// for the holders that are down, so the versions after it need not accumulate.
+// isIntermediate reports whether an older version keeps waiting for one, and for at least as many copies. That one
+// stays for the holders that are slow or down, so the versions after it need not accumulate.
 func (r *Replacer) isIntermediate(one *replacement) bool {
 	return slices.ContainsFunc(r.list.bySuccessor[one.ID.Cid], func(older *replacement) bool {
-		return r.list.after(older) == one && older.needed >= one.needed
+		return r.list.after(older) == one && !older.due && older.needed >= one.needed
 	})
 }
 

@@ -99,6 +99,33 @@ func TestDoesNotTradeTwoCopiesForOne(t *testing.T) {
 	})
 }
 
+func TestVersionsDoNotAccumulateAtAHeldVersion(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		w.locked(func() { w.slow = true })
+		for i, text := range []string{"b", "c", "d"} {
+			w.publish(uint64(6+i), pathOf(text))
+			w.after(nextCheck, w.name, api.FollowCurrent, text, "a")
+		}
+	})
+}
+
+// The leader skips only versions that an older one waits for.
+func TestVersionsThatRetireTogetherFormAChain(t *testing.T) {
+	following(t, 3, func(t *testing.T, w *world) {
+		w.locked(func() { w.leaderReplaces = true })
+		for i, text := range []string{"b", "c"} {
+			w.publish(uint64(6+i), pathOf(text))
+			time.Sleep(nextCheck)
+		}
+		w.add(api.FollowSpec{Name: w.name, Keep: 1})
+		for old, next := range map[string]string{"a": "b", "b": "c"} {
+			if claims, _ := w.ClaimsOf("", content(old).Cid); claims[0].ReplacedBy.Cid != content(next) {
+				t.Errorf("%s does not wait for %s", old, next)
+			}
+		}
+	})
+}
+
 func TestRemovesTheOldVersionBeforeTheNextCheck(t *testing.T) {
 	following(t, 1, func(_ *testing.T, w *world) {
 		w.locked(func() { w.lagging = content("b") })

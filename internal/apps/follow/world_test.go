@@ -43,6 +43,7 @@ type world struct {
 	failEvery      int              // if set, every nth write fails
 	missing        map[api.Cid]bool // content that cannot be fetched
 	lagging        api.Cid          // content that only one of the two holders has
+	slow           bool             // the second holder has only "a"
 	offered        []byte           // the record that lookups of name find
 	put            [][]byte
 	txt            map[string][]string
@@ -164,7 +165,7 @@ func (w *world) recordReplacement(req api.UnpinRequest) error {
 func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
 	info := api.GlobalPinInfo{Cid: c, PeerMap: map[string]api.PinInfoShort{}}
 	w.locked(func() {
-		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.lagging == c} {
+		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.lagging == c || w.slow && c != content("a")} {
 			if info.PeerMap[holder] = (api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}); fetching {
 				info.PeerMap[holder] = api.PinInfoShort{Status: api.StatusPinning}
 			}

@@ -109,6 +109,14 @@ func (s Summary) MatchesEverywhere(old Summary) bool {
 	return s.Pin.IsEverywhere() && s.Complete >= max(old.Complete+old.Fetching+old.Waiting, s.Needed())
 }
 
+// MaySkip reports whether old may be removed, provided that a still older version stays until MayReplace holds:
+// the pin has as many copies, and only the holders that are working on old are not waited for. MFS skips roots
+// itself, because the copy on its own peer does not count.
+func (s Summary) MaySkip(old Summary) bool {
+	return s.MatchesEverywhere(old) ||
+		!s.Pin.IsFiles() && s.Complete >= max(old.Complete, s.Needed()) && s.Possible() >= old.Possible()
+}
+
 // SafeToDrop reports whether peer id may delete its copy: enough other holders keep the pin for each
 // of its claims. The summary must be fresh.
 func (s Summary) SafeToDrop(id peer.ID, claims []api.Claim) bool {

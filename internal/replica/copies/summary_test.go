@@ -96,6 +96,7 @@ func TestProperties(t *testing.T) {
 			"only complete copies have a size":         s.Size == 9*uint64(min(s.Complete, 1)),
 			"less depth loses no copy":                 direct.Complete >= s.Complete && reflect.DeepEqual(before, s.Info().PeerMap),
 			"a replacement loses no wanted copy":       !s.MayReplace(other) || s.MinimumReached() && (s.Complete >= other.Complete || hi > 0 && s.Complete >= hi),
+			"skipping a version loses no copy":         !s.MaySkip(other) || s.MinimumReached() && s.Complete >= other.Complete,
 			"a drop leaves the minimum":                complete.SafeToDrop("a", nil) == failed.MinimumReached(),
 			"an unproven copy is no success":           successes(unproven) == successes(failed),
 			"an unproven copy prevents giving up":      unproven.Service() != api.ServiceFailed && unproven.FailedForGood() == "",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -21,15 +22,17 @@ type Pinset interface {
 const quotaWait = time.Second
 
 // RetireClaims retires an application's earlier versions, even protected ones. They have the namespace and key of
-// next. If postponed is set, the caller must call again once next has more copies.
+// next, and are ordered newest first. Each waits for the one after it, so that intermediate ones can be skipped.
+// If postponed is set, the caller must call again once next has more copies.
 func RetireClaims(ctx context.Context, cluster Cluster, pinset Pinset, old []api.Claim, next api.Claim) (postponed bool, _ error) {
 	lookup := claimLookup(pinset, next.Namespace, next.ID.Key)
 	var recorded []api.Cid
-	for _, claim := range old {
-		if claim.ReplacedBy.Defined() {
-			continue
-		}
-		switch outcome, err := retireClaim(ctx, cluster, lookup, claim.ID, next.ID.Cid); {
+	chain := slices.DeleteFunc(slices.Clone(old), func(claim api.Claim) bool { return claim.ReplacedBy.Defined() })
+	chain = slices.Insert(chain, 0, next)
+	intermediate := false
+	for i, claim := range slices.Backward(chain[1:]) {
+		outcome, err := retireClaim(ctx, cluster, lookup, claim.ID, chain[i].ID.Cid, intermediate)
+		switch intermediate = err == nil && outcome == Postponed; {
 		case err != nil && !errors.Is(err, api.ErrNotFound) && !errors.Is(err, api.ErrConflict):
 			return true, fmt.Errorf("cannot unpin %s: %w", claim.ID.Cid, err)
 		case outcome == Postponed:
@@ -42,8 +45,8 @@ func RetireClaims(ctx context.Context, cluster Cluster, pinset Pinset, old []api
 	return postponed, nil
 }
 
-func retireClaim(ctx context.Context, cluster Cluster, lookup Lookup, old api.ClaimID, next api.Cid) (_ Outcome, err error) {
-	r := Request{Claim: &old.Key, Force: true, series: true}
+func retireClaim(ctx context.Context, cluster Cluster, lookup Lookup, old api.ClaimID, next api.Cid, intermediate bool) (_ Outcome, err error) {
+	r := Request{Claim: &old.Key, Force: true, series: true, intermediate: intermediate}
 	if r.Old, err = lookup(ctx, old.Cid); err != nil {
 		return Postponed, err
 	}

@@ -53,7 +53,7 @@ func mayReplace(ctx context.Context, cluster Cluster, r Request) (bool, error) {
 		return false, err
 	}
 	old, err := ask(r.Old)
-	return err == nil && (next.MayReplace(old) || r.series && next.MatchesEverywhere(old)), err
+	return err == nil && (next.MayReplace(old) || r.series && next.MatchesEverywhere(old) || r.intermediate && next.MaySkip(old)), err
 }
 
 // replacedBy returns a filter for the pins whose metadata marks them as being replaced by next.

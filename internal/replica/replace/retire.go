@@ -28,6 +28,8 @@ type Request struct {
 
 	// series means that more versions follow. Below api.FallbackSince they would accumulate while a member is down.
 	series bool
+	// intermediate means that an older version has just been postponed because Old has too few copies.
+	intermediate bool
 }
 
 // unpin returns the request that removes Old at once, unless it has changed.
