@@ -166,6 +166,9 @@ type PinRequest struct {
 	// Reallocate marks a request with a Revision that repeats the pin's options and only asks for other
 	// holders. What each namespace has requested (its Claim) stays unchanged.
 	Reallocate bool `json:",omitempty" codec:",omitempty"`
+	// Annotate marks a request with a Revision by which the cluster stores its own notes in the metadata of an
+	// existing Claim. It causes no event and no audit record. Only peers set it.
+	Annotate bool `json:"-" codec:",omitempty"`
 	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,

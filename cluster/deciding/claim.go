@@ -79,6 +79,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	cmd := set.Change(withAdopters(set, claim), nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
+	if req.Annotate && req.Revision != 0 {
+		cmd.Action = ""
+	}
 	merged := *cmd.Pin
 	merged.UserAllocations = prefer
 	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, set, claim, merged, have, by)

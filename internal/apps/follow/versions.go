@@ -68,6 +68,7 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 		}
 		if req.Revision = pin.Revision; v.Options == digest(r.Options) {
 			req.Options, req.Allocations = v.claim.Options, pin.Allocations
+			req.Annotate = !v.claim.ReplacedBy.Defined() // keeping a retired version is a new request
 		} else if v.complete() {
 			req.Options.MaxSize = v.claim.Options.MaxSize // a lower limit applies only to later versions
 		}
