@@ -176,6 +176,8 @@ func (s *placement) notEnoughPeersError() error {
 	what := "pin " + s.Cid.String()
 	if s.Near != "" {
 		what = "the added content" // s.Cid is only a placeholder
+	} else if s.Probe {
+		what = "each pin"
 	}
 	text := fmt.Sprintf("%s needs at least %d peers, but %d can hold it", what, s.Min, len(able))
 	if len(able) > 0 {

@@ -19,6 +19,8 @@ type Request struct {
 	Bytes    uint64    // the pin's size in bytes; 0 if unknown
 	More     bool      // the pin may be larger: Bytes is only a lower bound
 	Levels   bool      // the pin is depth-limited
+	// Probe means that Cid is a placeholder, and that only the options are being checked.
+	Probe bool
 	// Copied is true if a live holder has a complete copy. Otherwise holders that are not live, even
 	// removed ones, stay allocated because they may have the last copy.
 	Copied bool

@@ -6,6 +6,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 )
@@ -16,7 +17,11 @@ func (c *Decider) CheckPlacement(ctx context.Context, by api.Caller, options api
 		return err
 	}
 	empty := api.NewCid(cid.NewCidV1(cid.Raw, []byte{multihash.IDENTITY, 0}))
+	probe := func(ctx context.Context, req allocator.Request) (allocator.Decision, error) {
+		req.Probe = true
+		return c.place(ctx, req)
+	}
 	_, err := c.planClaim(ctx, api.PinRequest{Cid: empty, Options: options, By: by}, claims.Set{Cid: empty}, c.deps.Wall(),
-		placer{c.place, c.members, c.holderStatuses})
+		placer{probe, c.members, c.holderStatuses})
 	return err
 }

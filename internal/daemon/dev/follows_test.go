@@ -2,6 +2,7 @@ package dev
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -46,6 +47,8 @@ func TestFollowsOfNamespaces(t *testing.T) {
 		t.Errorf("the follow has %+v, and the user's pin must stay", f)
 	}
 
+	wantEventsOnce(t, a, second)
+
 	var text strings.Builder
 	for i := range 200 {
 		text.WriteString(strings.Repeat("x", i%7) + string(rune('一'+i)) + " distinct blocks")
@@ -77,6 +80,23 @@ func TestFollowsOfNamespaces(t *testing.T) {
 	}
 }
 
+// wantEventsOnce expects that a complete version was accepted and pinned once.
+func wantEventsOnce(t *testing.T, c tenant, version api.Cid) {
+	var got []api.EventType
+	eventually(t, "the version has pin.pinned", func() bool {
+		got = nil
+		for _, e := range must(collect(c.Events(t.Context(), api.EventQuery{Oldest: true, NoFollow: true})))(t) {
+			if e.Cid == version {
+				got = append(got, e.Type)
+			}
+		}
+		return slices.Contains(got, api.EventPinPinned)
+	})
+	if !slices.Equal(got, []api.EventType{api.EventPinAccepted, api.EventPinPinned}) {
+		t.Errorf("the version has the events %v", got)
+	}
+}
+
 func adminIn(t *testing.T, p Peer, namespace string) *client.Client {
 	return must(client.New(client.Config{Addrs: []string{p.REST}, Namespace: namespace}))(t)
 }
@@ -95,7 +115,11 @@ func testRefusedFollows(t *testing.T, a, b tenant, spec api.FollowSpec) {
 		_, err := a.AddFollow(ctx, test.spec)
 		wantCode(t, what, err, test.want)
 	}
-	_, err := b.Follow(ctx, spec.Name)
+	_, err := a.AddFollow(ctx, api.FollowSpec{Name: spec.Name, Options: api.PinOptions{ReplicationFactorMin: 9, ReplicationFactorMax: 9}})
+	if api.CodeOf(err) != api.CodeNotEnoughPeers || !strings.Contains(err.Error(), "each pin needs at least 9 peers") {
+		t.Errorf("too many replicas: %v", err)
+	}
+	_, err = b.Follow(ctx, spec.Name)
 	wantCode(t, "another namespace's follow", err, api.CodeNotFound)
 	wantCode(t, "removing another namespace's follow", b.RemoveFollow(ctx, spec.Name, false), api.CodeNotFound)
 	wantCode(t, "removing without unpin", a.withScopes(api.ScopeRead, api.ScopePin).RemoveFollow(ctx, spec.Name, false), api.CodeForbidden)
