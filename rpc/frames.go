@@ -103,7 +103,7 @@ func batch[T any](ctx context.Context, weigh func(T) int, limit int, items iter.
 			if !pass() {
 				return
 			}
-			next, flushed, weight = Frame[T]{Items: make([]T, 0, len(next.Items))}, time.Now(), 0
+			next, flushed, weight = Frame[T]{}, time.Now(), 0
 		}
 	}
 	next.End = true

@@ -29,7 +29,7 @@ const (
 type Stalled struct {
 	Holder peer.ID
 	// Pins is one page of a pass over all such pins. First and Last mark the ends of the pass.
-	Pins        []StalledPin
+	Pins        []api.PinInfo
 	First, Last bool
 	// Settled is a log index that the holder has had time to apply. The status of a newer pin may predate it.
 	Settled uint64
@@ -37,13 +37,6 @@ type Stalled struct {
 	Resumed []api.Cid
 	// Stale means that the last complete pass can no longer be trusted.
 	Stale bool
-}
-
-// StalledPin is the part of a status that listeners need.
-type StalledPin struct {
-	Cid    api.Cid
-	Reason api.PinReason
-	Blocks uint64
 }
 
 // stallSurvey finds the stalled pins, which nobody may have registered. It lists a holder's pins when the
@@ -205,7 +198,7 @@ func (s *stallSurvey) list(ctx context.Context, id peer.ID, l *listing, settled 
 			break // a peer that does not answer has its own alert
 		}
 		if listed, last = listed+1, info.Cid; info.Status == api.StatusPinError || info.Reason != "" {
-			page.Pins = append(page.Pins, StalledPin{info.Cid, info.Reason, info.Blocks})
+			page.Pins = append(page.Pins, info)
 		}
 	}
 	s.mu.Lock()

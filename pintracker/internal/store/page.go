@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -114,9 +113,6 @@ func (s *Store) pageIndex(filter api.TrackerStatus, after string, limit int) (ou
 		}
 		// The record may have changed since the iterators were opened, and its CID may appear under two statuses.
 		if known && rec.Status.Match(filter) && (len(out) == 0 || out[len(out)-1].Cid != cid) {
-			if len(out) == fewEntries {
-				out = slices.Grow(out, min(limit, PageSize)-len(out))
-			}
 			out = append(out, Entry{Cid: cid, Rec: rec})
 		}
 	}
@@ -125,6 +121,3 @@ func (s *Store) pageIndex(filter api.TrackerStatus, after string, limit int) (ou
 	}
 	return out, err
 }
-
-// fewEntries is the length from which a page is expected to fill, and is allocated whole.
-const fewEntries = 32
