@@ -136,14 +136,20 @@ func (s claimSet) retireExcept(ctx context.Context, current cid.Cid, keep ...cid
 
 // removeExcept removes all claims of the set but those on keep.
 func (s claimSet) removeExcept(ctx context.Context, keep ...cid.Cid) error {
-	writes := batches[cid.Cid]{flush: func(cids []cid.Cid) error { return concurrently(ctx, cids, s.remove) }}
+	return s.each(ctx, func(c cid.Cid) bool { return !slices.Contains(keep, c) },
+		func(cids []cid.Cid) error { return concurrently(ctx, cids, s.remove) })
+}
+
+// each passes the claimed CIDs that match to flush, in batches.
+func (s claimSet) each(ctx context.Context, match func(cid.Cid) bool, flush func([]cid.Cid) error) error {
+	b := batches[cid.Cid]{flush: flush}
 	for claim, err := range s.all(ctx) {
-		if err == nil && !slices.Contains(keep, claim.ID.Cid.Cid) {
-			err = writes.add(claim.ID.Cid.Cid)
+		if err == nil && match(claim.ID.Cid.Cid) {
+			err = b.add(claim.ID.Cid.Cid)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return writes.finish()
+	return b.finish()
 }

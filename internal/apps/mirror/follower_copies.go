@@ -12,20 +12,24 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
+// distinctCopies asks the holders about old, and returns one summary for each number of copies.
+func (r *run) distinctCopies(ctx context.Context, old droppedSet) ([]copies.Summary, error) {
+	type count struct{ complete, possible, working int }
+	distinct := map[count]copies.Summary{}
+	err := old.each(func(cids []cid.Cid) error {
+		return r.eachSummary(ctx, cids, func(_ api.Claim, s copies.Summary) {
+			distinct[count{s.Complete, s.Possible(), s.Fetching + s.Waiting}] = s
+		})
+	})
+	return slices.Collect(maps.Values(distinct)), err
+}
+
 // compareCopies asks the holders whether every new entry may replace every one of old, and returns one that may not.
 // If there is none, since is the next value of retention.Since. An index does not say which entry succeeds which, so
 // there is no pair that the leader's loop could be given.
-func (r *run) compareCopies(ctx context.Context, old entrySet) (lacking api.Claim, since time.Time, err error) {
+func (r *run) compareCopies(ctx context.Context, old droppedSet, distinct []copies.Summary) (lacking api.Claim, since time.Time, err error) {
 	if r.Since.IsZero() {
 		return lacking, since, nil
-	}
-	type count struct{ complete, possible, working int }
-	distinct := map[count]copies.Summary{} // one entry for each number of copies
-	err = r.eachSummary(ctx, slices.Collect(maps.Keys(old)), func(_ api.Claim, s copies.Summary) {
-		distinct[count{s.Complete, s.Possible(), s.Fetching + s.Waiting}] = s
-	})
-	if err != nil {
-		return lacking, since, err
 	}
 	compare := func(claim api.Claim, next copies.Summary) {
 		for _, s := range distinct {
@@ -42,7 +46,7 @@ func (r *run) compareCopies(ctx context.Context, old entrySet) (lacking api.Clai
 		if err == nil && claim.Created.Before(r.Since) {
 			break
 		}
-		if err == nil && !old[claim.ID.Cid.Cid] {
+		if err == nil && !old.has(claim.ID.Cid.Cid) {
 			err = queries.add(claim.ID.Cid.Cid)
 		}
 		if err != nil || lacking.ID.Defined() {

@@ -3,7 +3,6 @@ package mirror
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -28,30 +27,38 @@ type retention struct {
 // maxLackingBytes keeps a long CID out of the stored state.
 const maxLackingBytes = 48
 
-// entrySet is a set of entries that the follow has pinned.
-type entrySet map[cid.Cid]bool
+// droppedSet is the entries that may be pinned and that an update does not select. There can be millions, so each
+// use lists them again.
+type droppedSet struct {
+	has func(cid.Cid) bool
+	// each passes them to flush, in batches. It never passes a selected entry.
+	each func(flush func([]cid.Cid) error) error
+}
 
-// droppedEntries returns the pinned entries that the update does not select.
-func (u update) droppedEntries(ctx context.Context) (entrySet, error) {
-	old := entrySet{}
-	if !u.Held {
-		return old, u.eachClaim(ctx, dropped, func(claim api.Claim, exists bool) {
-			if exists {
-				old[claim.ID.Cid.Cid] = true
+// droppedEntries finds the dropped entries among the changes of the update or, if some are held, among all claims.
+func (u update) droppedEntries(ctx context.Context) (droppedSet, error) {
+	set := newFingerprints()
+	collect := func(entries []pinindex.Entry) error {
+		for _, e := range entries {
+			set.add(set.of(e.Cid))
+		}
+		return nil
+	}
+	if u.Held {
+		unselected := func(c cid.Cid) bool { return !set.has(c) }
+		each := func(flush func([]cid.Cid) error) error { return u.entries.each(ctx, unselected, flush) }
+		return droppedSet{unselected, each}, update{run: u.run, to: u.to}.each(ctx, added, collect)
+	}
+	each := func(flush func([]cid.Cid) error) error {
+		return u.each(ctx, dropped, func(entries []pinindex.Entry) error {
+			cids := make([]cid.Cid, len(entries))
+			for i, e := range entries {
+				cids[i] = e.Cid
 			}
+			return flush(cids)
 		})
 	}
-	for claim, err := range u.entries.all(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		old[claim.ID.Cid.Cid] = true
-	}
-	_, _, err := pinindex.Diff(ctx, u.read, u.follow.ID, pinindex.Selection{}, u.to, func(change pinindex.Change) error {
-		delete(old, change.New.Cid)
-		return nil
-	})
-	return old, err
+	return droppedSet{set.has, each}, u.each(ctx, dropped, collect)
 }
 
 // release unpins the dropped entries if the new ones may replace them (INV-REPLACE). Otherwise it returns a new
@@ -61,13 +68,18 @@ func (u update) release(ctx context.Context) (lacking api.Claim, _ error) {
 	if err != nil {
 		return lacking, err
 	}
+	counts, err := u.distinctCopies(ctx, old)
+	if err != nil {
+		return lacking, err
+	}
 	since := u.Since
-	if len(old) > 0 {
-		if lacking, since, err = u.compareCopies(ctx, old); err != nil || lacking.ID.Defined() {
+	if len(counts) > 0 {
+		if lacking, since, err = u.compareCopies(ctx, old, counts); err != nil || lacking.ID.Defined() {
 			return lacking, err
 		}
+		err = old.each(func(cids []cid.Cid) error { return concurrently(ctx, cids, u.entries.remove) })
 	}
-	if err = concurrently(ctx, slices.Collect(maps.Keys(old)), u.entries.remove); err == nil {
+	if err == nil {
 		u.retention = retention{Since: since}
 	}
 	return lacking, err
@@ -134,7 +146,11 @@ func (r *run) releaseHeld(ctx context.Context) error {
 // adds. Those with the fewest copies go first, and among them the oldest.
 func (u update) makeRoom(ctx context.Context, room uint64) error {
 	old, err := u.droppedEntries(ctx)
-	if err != nil || len(old) == 0 {
+	if err != nil {
+		return err
+	}
+	count, cost, err := u.costOf(old)
+	if err != nil || count == 0 {
 		return err
 	}
 	namespace, _ := u.Pinset.Namespace(u.follow.Namespace)
@@ -147,30 +163,49 @@ func (u update) makeRoom(ctx context.Context, room uint64) error {
 			pins++
 		}
 	})
-	if err != nil {
+	tooMany := func() bool { return cost > room || namespace.Quota.MaxPins > 0 && pins > namespace.Quota.MaxPins }
+	if err != nil || !tooMany() {
 		return err
 	}
 	type candidate struct {
-		cid      cid.Cid
-		cost     uint64
-		complete int
-		created  time.Time
+		hash, cost uint64
+		complete   int
+		created    int64
 	}
-	var candidates []candidate
-	var cost uint64
-	err = u.eachSummary(ctx, slices.Collect(maps.Keys(old)), func(claim api.Claim, s copies.Summary) {
-		one := candidate{claim.ID.Cid.Cid, publishedSize(claim) + pinindex.EntryOverhead, s.Complete, claim.Created}
-		candidates, cost = append(candidates, one), cost+one.cost
+	candidates, leaving := make([]candidate, 0, count), newFingerprints()
+	err = old.each(func(cids []cid.Cid) error {
+		return u.eachSummary(ctx, cids, func(claim api.Claim, s copies.Summary) {
+			candidates = append(candidates, candidate{leaving.of(claim.ID.Cid.Cid), entryCost(claim), s.Complete, claim.Created.UnixMicro()})
+		})
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Or(a.complete-b.complete, a.created.Compare(b.created)) })
-	var leaving []cid.Cid
+	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Or(a.complete-b.complete, cmp.Compare(a.created, b.created)) })
 	for _, one := range candidates {
-		if cost > room || namespace.Quota.MaxPins > 0 && pins > namespace.Quota.MaxPins {
-			leaving, cost, pins = append(leaving, one.cid), cost-one.cost, remainder(pins, 1)
+		if tooMany() {
+			leaving.add(one.hash)
+			cost, pins = remainder(cost, one.cost), remainder(pins, 1)
 		}
 	}
-	return concurrently(ctx, leaving, u.entries.remove)
+	return old.each(func(cids []cid.Cid) error {
+		return concurrently(ctx, slices.DeleteFunc(cids, func(c cid.Cid) bool { return !leaving.has(c) }), u.entries.remove)
+	})
 }
+
+// costOf returns how many of old are pinned, and what they take of the budget.
+func (r *run) costOf(old droppedSet) (count int, cost uint64, err error) {
+	err = old.each(func(cids []cid.Cid) error {
+		for _, c := range cids {
+			if claim, exists, err := r.entries.get(c); err != nil {
+				return err
+			} else if exists {
+				count, cost = count+1, cost+entryCost(claim)
+			}
+		}
+		return nil
+	})
+	return count, cost, err
+}
+
+func entryCost(claim api.Claim) uint64 { return publishedSize(claim) + pinindex.EntryOverhead }
