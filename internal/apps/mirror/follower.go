@@ -228,9 +228,11 @@ func (r *run) repair(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Refused = refusals{}
-	r.Held = true // a leader of an earlier release does not store it
 	u := update{r, from, to}
+	if err := u.holdForgotten(ctx); err != nil {
+		return err
+	}
+	r.Refused = refusals{}
 	if err := u.pinAdded(ctx); err != nil {
 		r.Repaired = time.Time{}
 		return err

@@ -36,7 +36,7 @@ type droppedSet struct {
 }
 
 // droppedEntries finds the dropped entries among the changes of the update or, if some are held, among all claims.
-func (u update) droppedEntries(ctx context.Context) (droppedSet, error) {
+func (u update) droppedEntries(ctx context.Context, held bool) (droppedSet, error) {
 	set := newFingerprints()
 	collect := func(entries []pinindex.Entry) error {
 		for _, e := range entries {
@@ -44,7 +44,7 @@ func (u update) droppedEntries(ctx context.Context) (droppedSet, error) {
 		}
 		return nil
 	}
-	if u.Held {
+	if held {
 		unselected := func(c cid.Cid) bool { return !set.has(c) }
 		each := func(flush func([]cid.Cid) error) error { return u.entries.each(ctx, unselected, flush) }
 		return droppedSet{unselected, each}, update{run: u.run, to: u.to}.each(ctx, added, collect)
@@ -64,7 +64,7 @@ func (u update) droppedEntries(ctx context.Context) (droppedSet, error) {
 // release unpins the dropped entries if the new ones may replace them (INV-REPLACE). Otherwise it returns a new
 // entry that has too few copies.
 func (u update) release(ctx context.Context) (lacking api.Claim, _ error) {
-	old, err := u.droppedEntries(ctx)
+	old, err := u.droppedEntries(ctx, u.Held)
 	if err != nil {
 		return lacking, err
 	}
@@ -94,6 +94,22 @@ func (r *run) hold(lacking api.Cid) {
 	if r.Held, r.Lacking = true, lacking; lacking.ByteLen() > maxLackingBytes {
 		r.Lacking = api.Cid{}
 	}
+}
+
+// holdForgotten holds the dropped entries that a leader of an earlier release, which stores no retention, has left.
+// It is not known which entries they wait for, so all count as new.
+func (u update) holdForgotten(ctx context.Context) error {
+	if u.Held {
+		return nil
+	}
+	old, err := u.droppedEntries(ctx, true)
+	if err != nil {
+		return err
+	}
+	return old.each(func([]cid.Cid) error {
+		u.retention = retention{Held: true, Since: time.Unix(0, 0).UTC()}
+		return nil
+	})
 }
 
 // finish releases or holds the dropped entries. Unless the update is superseded, it is not done while they wait
@@ -145,7 +161,7 @@ func (r *run) releaseHeld(ctx context.Context) error {
 // makeRoom unpins dropped entries until the rest cost at most room, and the quota allows the pins that the update
 // adds. Those with the fewest copies go first, and among them the oldest.
 func (u update) makeRoom(ctx context.Context, room uint64) error {
-	old, err := u.droppedEntries(ctx)
+	old, err := u.droppedEntries(ctx, u.Held)
 	if err != nil {
 		return err
 	}

@@ -90,6 +90,8 @@ func TestRepairFindsForgottenEntries(t *testing.T) {
 	_ = json.Unmarshal([]byte(f.last.State), &stored)
 	older, _ := json.Marshal(progress{Applied: stored.Applied, Selected: stored.Selected, Repaired: stored.Repaired})
 	f.last.State, f.now = string(older), f.now.Add(repairInterval)
+	_ = f.sync()
+	f.want("while a new entry has no copy", true, all...)
 	clear(f.missing)
 	_ = f.sync()
 	f.want("after the repair", true, all[1:]...)
