@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,12 +197,24 @@ func followCheckCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			checked, err := p.cluster.CheckFollow(c.Context, name)
+			checked, err := p.checkFollow(c, name)
 			if err != nil {
 				return err
 			}
 			return p.finishFollow(c, checked, true)
 		},
+	}
+}
+
+// checkFollow requests a check. With --wait, it retries while the cluster's rate limit refuses that.
+func (p *program) checkFollow(c *cli.Context, name string) (api.Follow, error) {
+	waits := c.Bool("wait") || c.IsSet("wait-timeout")
+	deadline := time.Now().Add(min(cmp.Or(c.Duration("wait-timeout"), followPatience), followPatience))
+	for retry := backoff.New(100*time.Millisecond, time.Second); ; {
+		f, err := p.cluster.CheckFollow(c.Context, name)
+		if !waits || api.CodeOf(err) != api.CodeRateLimited || time.Now().After(deadline) || !retry.Wait(c.Context) {
+			return f, err
+		}
 	}
 }
 
