@@ -8161,6 +8161,9 @@ components:
         record:
           $ref: '#/components/schemas/NameRecord'
           description: the first IPNS record on the way to the target; absent for a plain DNSLink
+        refetching:
+          description: means that the target was complete, but no peer has it now, as after a restore
+          type: boolean
         state:
           description: resolving, fetching, current, failing or removing
           type: string

@@ -71,6 +71,8 @@ type FollowHealth struct {
 	LastCheck    time.Time `json:"last_check,omitzero"`    // absent until the current leader has checked the name
 	FailingSince time.Time `json:"failing_since,omitzero"` // absent unless the follow is failing
 	LastError    string    `json:"last_error,omitempty"`   // why it is failing
+	// Refetching means that the target was complete, but no peer has it now, as after a restore.
+	Refetching bool `json:"refetching,omitempty"`
 }
 
 // FollowVersion is one target of a followed name.

@@ -26,7 +26,13 @@ type fetchProgress struct {
 // the holders will announce.
 func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error) {
 	var awaited api.Cid
-	defer func() { w.await(awaited) }()
+	w.refetching = false
+	defer func() {
+		if w.refetching {
+			awaited = r.Target
+		}
+		w.await(awaited)
+	}()
 	switch {
 	case !r.Target.Defined():
 		return false, nil
@@ -48,11 +54,13 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 			awaited = newest.Cid
 			return err == nil && have.MinimumReached() && newest.claim.Pending, err
 		}
-		newest.Completed, newest.Bytes = w.deps.now(), size
+		newest.Completed, newest.Bytes, w.fetch = w.deps.now(), size, fetchProgress{}
 		if _, err := w.deps.pinVersion(ctx, r, newest); err != nil {
 			return false, err
 		}
 		w.deps.Logger.Info("a new version of a followed name is complete", "namespace", r.namespace, "name", r.name, "cid", newest.Cid)
+	} else if err := w.checkCopies(ctx, r); err != nil || w.refetching {
+		return false, err
 	}
 	var old []api.Claim
 	for _, v := range versions[min(r.Keep, len(versions)):] {
@@ -173,6 +181,9 @@ func (w *worker) syncPinset(ctx context.Context, r *record) (poll bool, err erro
 	})
 	if failure != nil {
 		return false, failure
+	}
+	if err == nil && synced.Complete {
+		err = w.checkCopies(ctx, r)
 	}
 	return !synced.Complete, err
 }

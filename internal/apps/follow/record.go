@@ -194,7 +194,7 @@ func (r *record) describe(versions []version, health api.FollowHealth) api.Follo
 		f.State = api.FollowFailing
 	case !r.Target.Defined():
 		f.State = api.FollowResolving
-	case current.Cid != r.Target:
+	case current.Cid != r.Target || health.Refetching:
 		f.State = api.FollowFetching
 	default:
 		f.State = api.FollowCurrent

@@ -170,6 +170,9 @@ func (l *Leader) remove(ctx context.Context, key followKey, keepPins bool) error
 	}
 	var err error
 	if keepPins {
+		if err := l.deps.cancelReplacements(ctx, key); err != nil {
+			return err
+		}
 		err = l.deps.records().Audited(actionRemove).Remove(ctx, key.namespace, key.name)
 	} else {
 		_, err = l.deps.save(ctx, key, actionRemove, func(r *record) { r.Removing = true })

@@ -90,6 +90,26 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 	return v, nil
 }
 
+// cancelReplacements pins again the versions of a follow that the leader would remove once they are replaced.
+func (d *Deps) cancelReplacements(ctx context.Context, key followKey) error {
+	ctx = api.WithCaller(ctx, api.Caller{Namespace: key.namespace, User: auditUser}) // the caller may lack the scope pin
+	versions, err := d.versions(ctx, &record{namespace: key.namespace, name: key.name})
+	for _, v := range versions {
+		if !v.claim.ReplacedBy.Defined() {
+			continue
+		}
+		pin, _, err := d.Pinset.Get(v.Cid.Cid)
+		if err == nil {
+			_, err = d.Cluster.Pin(ctx, api.PinRequest{Cid: v.Cid, Claim: v.claim.ID.Key, Options: v.claim.Options,
+				Revision: pin.Revision, Allocations: pin.Allocations})
+		}
+		if err != nil {
+			return fmt.Errorf("cannot keep %s, so the follow stays; try again: %w", v.Cid, err)
+		}
+	}
+	return err
+}
+
 // unpinVersions removes the follow's own claims on versions. Other claims on the same CIDs stay.
 func (d *Deps) unpinVersions(ctx context.Context, versions []version) error {
 	for _, v := range slices.Backward(versions) {

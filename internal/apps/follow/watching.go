@@ -24,6 +24,22 @@ func (w *worker) await(c api.Cid) {
 	}
 }
 
+// checkCopies sets w.refetching if no holder has the target, which was once complete. An error says why they
+// cannot fetch it.
+func (w *worker) checkCopies(ctx context.Context, r *record) error {
+	claim := api.Claim{Namespace: r.namespace, ID: api.ClaimID{Cid: r.Target}, Options: api.PinOptions{Mode: api.ModeRecursive}}
+	have, err := w.copiesOf(ctx, claim)
+	if err != nil {
+		return err
+	}
+	if w.refetching = have.Total() > 0 && have.Possible() == 0; !w.refetching {
+		w.fetch = fetchProgress{}
+		return nil
+	}
+	_, _, err = w.progressOf(r, version{FollowVersion: api.FollowVersion{Cid: r.Target}, claim: claim}, have)
+	return err
+}
+
 // copiesOf returns the copies of a version: from the report that started this round, or else from its holders.
 func (w *worker) copiesOf(ctx context.Context, claim api.Claim) (copies.Summary, error) {
 	var updates []watch.Update

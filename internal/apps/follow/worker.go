@@ -48,6 +48,7 @@ type worker struct {
 	poll, retry time.Duration
 	fetch       fetchProgress
 	awaited     awaited
+	refetching  bool
 
 	mu      sync.Mutex
 	id      string // of the follow; empty until its record has been read
@@ -197,7 +198,7 @@ func (w *worker) report(ctx context.Context, failure error, checked bool) {
 		return
 	}
 	_, before := w.status()
-	now, health := w.deps.now(), api.FollowHealth{LastCheck: before.LastCheck}
+	now, health := w.deps.now(), api.FollowHealth{LastCheck: before.LastCheck, Refetching: w.refetching}
 	if checked {
 		health.LastCheck = now
 	}
