@@ -31,7 +31,7 @@ func TestRecordsAreRestored(t *testing.T) {
 	slow.Test(t)
 	p := newStoppedPeer(t)
 	publication := func(sequence int) string {
-		return recordLine("publication", "a", "pinset", fmt.Sprintf(`{"sequence":%d}`, sequence))
+		return recordLine("publication", "a", "pinset", fmt.Sprintf(`{"namespace":"a","sequence":%d}`, sequence))
 	}
 	later := func(value string) string {
 		return recordLine("later", "", "x", value) + recordLine("later", "a", "y", value) + recordLine("later", "default", "z", value)
