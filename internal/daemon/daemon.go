@@ -190,6 +190,13 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 	if err == nil {
 		err = d.serve(ctx, listeners, components)
 	}
+	select {
+	case <-d.ready:
+	default:
+		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+			err = nil // a stop during startup is not a failure
+		}
+	}
 	return errors.Join(err, listeners.Stop(), components.Stop())
 }
 

@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"path/filepath"
 
@@ -69,10 +68,11 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	if err = d.startCore(g); err == nil {
 		err = d.awaitResync(ctx, g)
 	}
-	if err == nil {
-		d.startPinsetUsers(g)
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, ctx.Err())
+	d.startPinsetUsers(g)
+	return ctx.Err()
 }
 
 // startCore starts the components that must run even while the pinset is being replaced because it
