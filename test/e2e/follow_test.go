@@ -169,7 +169,7 @@ func restoreWithOlderRecord(t *testing.T, k namePublisher, export, oldRecord str
 		}
 		return nil
 	})
-	p.awaitFollow(t, k.name, api.FollowCurrent, versions...)
+	p.awaitFollow(t, k.name, api.FollowFetching, versions...) // this cluster has no source for the content
 }
 
 // startDnsmasq serves one DNSLink record for site.test on loopback, and forwards nothing.
