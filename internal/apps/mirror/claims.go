@@ -80,6 +80,27 @@ func (s claimSet) complete(ctx context.Context, c cid.Cid) (bool, error) {
 	return copies.In(info).HasCopy(), err
 }
 
+// lost reports whether no peer has all blocks of the pin of c, not even one that is down.
+func (s claimSet) lost(ctx context.Context, c cid.Cid) (bool, error) {
+	info, err := s.Cluster.Status(ctx, api.NewCid(c), false)
+	if errors.Is(err, api.ErrNotFound) {
+		return true, nil
+	}
+	return err == nil && copies.In(info).Possible() == 0, err
+}
+
+// removeLost removes the claims of the set that are lost, except the one on keep.
+func (s claimSet) removeLost(ctx context.Context, keep cid.Cid) error {
+	return s.each(ctx, func(c cid.Cid) bool { return c != keep }, func(cids []cid.Cid) error {
+		return concurrently(ctx, cids, func(ctx context.Context, c cid.Cid) error {
+			if lost, err := s.lost(ctx, c); !lost {
+				return err
+			}
+			return s.remove(ctx, c)
+		})
+	})
+}
+
 // remove removes the claim on c, if there is one. Naming the revision exempts the request from the guard
 // against mass unpins, which nobody could confirm here.
 func (s claimSet) remove(ctx context.Context, c cid.Cid) error {

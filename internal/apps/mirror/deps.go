@@ -21,6 +21,7 @@ type Cluster interface {
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 	Barrier(context.Context) error
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	Recover(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	StatusAll(context.Context, api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error]
 	Sizes(context.Context, api.PinFilter) iter.Seq2[api.SizedPin, error]
 }

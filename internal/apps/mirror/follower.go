@@ -70,6 +70,9 @@ func (f Follower) Sync(ctx context.Context, followed api.Follow, saved string) (
 		target = version{followed.Target, budget}
 	}
 	err := r.step(ctx, target)
+	if errors.Is(err, api.ErrNotFound) && (r.lostIndex(ctx, r.Applied, target) || r.lostIndex(ctx, r.Next, target)) {
+		err = r.startOver(ctx, target)
+	}
 	complete := target.Root.Defined() && r.Applied == target && !r.Next.Root.Defined()
 	if err == nil && complete {
 		err = r.Refused.err()
@@ -137,6 +140,28 @@ func (r *run) step(ctx context.Context, target version) error {
 		return err
 	}
 	r.Next, r.Added = target, false
+	return nil
+}
+
+// lostIndex reports whether v is an earlier index than target that neither the cluster nor a connected node has, as
+// after a restore. Publishers do not keep earlier indexes, so waiting would not help.
+func (r *run) lostIndex(ctx context.Context, v, target version) bool {
+	if !v.Root.Defined() || v.Root == target.Root {
+		return false
+	}
+	lost, _ := r.indexes.lost(ctx, v.Root.Cid) // the next check asks again
+	return lost && errors.Is(r.verify(ctx, version{}, v), api.ErrNotFound)
+}
+
+// startOver forgets the earlier indexes if target is valid, so that it is applied in full. The entries that it
+// does not list are held until its own have as many copies.
+func (r *run) startOver(ctx context.Context, target version) error {
+	if err := r.verify(ctx, version{}, target); err != nil {
+		return err
+	}
+	r.Logger.Warn("an earlier index of a followed pinset is lost; comparing all pins with the newest",
+		"namespace", r.follow.Namespace, "name", r.follow.Name)
+	r.progress = progress{Selected: r.Selected, retention: holdAll()}
 	return nil
 }
 

@@ -24,6 +24,9 @@ type retention struct {
 	Lacking api.Cid `json:"lacking,omitzero"`
 }
 
+// holdAll returns the retention under which any claim may be a dropped entry, and all others count as new.
+func holdAll() retention { return retention{Held: true, Since: time.Unix(0, 0).UTC()} }
+
 // maxLackingBytes keeps a long CID out of the stored state.
 const maxLackingBytes = 48
 
@@ -107,7 +110,7 @@ func (u update) holdForgotten(ctx context.Context) error {
 		return err
 	}
 	return old.each(func([]cid.Cid) error {
-		u.retention = retention{Held: true, Since: time.Unix(0, 0).UTC()}
+		u.retention = holdAll()
 		return nil
 	})
 }

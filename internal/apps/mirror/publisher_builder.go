@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ type builder struct {
 	scanned    bool
 	cursor     uint64              // position in the change feed
 	incomplete *watch.Subscription // the pins that have no complete copy yet
+
+	rebuilding bool    // base is unreadable, so index was started from nothing
+	lacking    api.Cid // the pin without a copy that stopped the last rebuild
 
 	put    []pinindex.Entry
 	remove []cid.Cid
@@ -65,7 +69,7 @@ func (b *builder) write(ctx context.Context, commit func(pinindex.Index) error) 
 	if err := commit(b.index); err != nil {
 		return err
 	}
-	b.base = b.index.Root
+	b.base, b.rebuilding = b.index.Root, false
 	return nil
 }
 
@@ -93,20 +97,15 @@ func (b *builder) add(pin api.Pin, size uint64) {
 }
 
 // scan compares the entire namespace with the last committed index. A listed pin whose size is unknown,
-// for example because its holders are down, keeps its entry. So an unreadable index is an error: one built
-// from nothing could lack such pins, and followers would unpin them.
+// for example because its holders are down, keeps its entry. So an index whose blocks are gone is rebuilt
+// only if every size is known: it could otherwise lack such pins, and followers would unpin them.
 func (b *builder) scan(ctx context.Context) (err error) {
 	b.cursor, b.put, b.remove = b.Pinset.Applied(), nil, nil
-	if b.index, err = pinindex.Open(ctx, b.read, b.base); err != nil {
-		return err
+	err = b.openBase(ctx)
+	if b.rebuilding = errors.Is(err, api.ErrNotFound); b.rebuilding {
+		b.index, b.remove = pinindex.Index{}, nil
+		err = b.checkLacking(ctx)
 	}
-	err = b.index.Each(ctx, b.read, func(e pinindex.Entry) error {
-		pin, exists, err := b.Pinset.View(b.namespace, e.Cid)
-		if !exists || !published(pin) {
-			b.remove = append(b.remove, e.Cid)
-		}
-		return err
-	})
 	if err != nil {
 		return err
 	}
@@ -115,6 +114,9 @@ func (b *builder) scan(ctx context.Context) (err error) {
 		case err != nil:
 			return err
 		case !published(pin.Pin):
+		case pin.Bytes == nil && b.rebuilding:
+			b.lacking = pin.Cid
+			return b.errLacking()
 		case pin.Bytes == nil:
 			b.incomplete.Add(b.namespace, pin.Cid)
 		default:
@@ -127,6 +129,39 @@ func (b *builder) scan(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// openBase reads the last committed index, and collects the entries that no longer belong in it.
+func (b *builder) openBase(ctx context.Context) (err error) {
+	if b.index, err = pinindex.Open(ctx, b.read, b.base); err != nil {
+		return err
+	}
+	return b.index.Each(ctx, b.read, func(e pinindex.Entry) error {
+		pin, exists, err := b.Pinset.View(b.namespace, e.Cid)
+		if !exists || !published(pin) {
+			b.remove = append(b.remove, e.Cid)
+		}
+		return err
+	})
+}
+
+// checkLacking fails if the pin that stopped the last rebuild would stop this one, which saves asking about all others.
+func (b *builder) checkLacking(ctx context.Context) error {
+	if !b.lacking.Defined() {
+		return nil
+	}
+	if pin, exists, err := b.Pinset.View(b.namespace, b.lacking.Cid); err != nil || !exists || !published(pin) {
+		return err
+	}
+	if sizes, err := b.sizes(ctx, b.namespace, []api.Cid{b.lacking}); err != nil || len(sizes) > 0 {
+		return err
+	}
+	return b.errLacking()
+}
+
+func (b *builder) errLacking() error {
+	return api.Errorf(api.CodeUnavailable, "no connected node has the index; it is rebuilt once every pin of the namespace has a copy, "+
+		"and %s has none; provide or unpin such pins (see 'cluster-ctl status --namespace %s')", b.lacking, b.namespace)
 }
 
 // readChanges collects the entries of the pins that have changed or become complete.

@@ -145,7 +145,7 @@ func (w *worker) report(ctx context.Context, outcome error) error {
 
 // publish brings the index and the IPNS record up to date. The record is renewed even if the index cannot be.
 func (w *worker) publish(ctx context.Context, publication api.Publication) error {
-	if w.builder == nil {
+	if w.builder == nil || w.builder.base != publication.Root.Cid { // an import can change the root
 		w.builder = &builder{Deps: w.Deps, namespace: w.namespace, base: publication.Root.Cid, incomplete: w.incomplete}
 	}
 	if publication.Root != w.announced { // an update would unpin the index to which the name still points
@@ -164,11 +164,21 @@ func (w *worker) publish(ctx context.Context, publication api.Publication) error
 // the followers that are reading it, and it replaces all earlier ones.
 func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.Index) error {
 	indexes := w.indexes(w.namespace)
+	if w.builder.rebuilding { // lost indexes serve no follower, and take up the quota
+		if err := indexes.removeLost(ctx, index.Root); err != nil {
+			return err
+		}
+	}
 	if err := indexes.retireExcept(ctx, previous, index.Root); err != nil {
 		return err
 	}
 	if err := indexes.putIndex(ctx, index.Root, previous, api.PinOptions{Name: "published pinset"}); err != nil {
 		return fmt.Errorf("pin the index: %w", err)
+	}
+	if w.builder.rebuilding {
+		w.Logger.Info("rebuilt the unreadable index of a published pinset", "namespace", w.namespace, "cid", index.Root)
+		// The same pins give the same root, whose holders have failed. After an error they retry later by themselves.
+		_, _ = w.Cluster.Recover(ctx, api.NewCid(index.Root), false)
 	}
 	waiting, cancel := context.WithTimeout(ctx, indexTimeout)
 	defer cancel()

@@ -250,3 +250,11 @@ func (w *world) NameRecord(context.Context, string) ([]byte, error) {
 	defer w.lock()()
 	return w.signed, nil
 }
+
+func (w *world) Recover(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
+	defer w.lock()()
+	if w.blocks[c.Cid] != nil {
+		delete(w.missing, c.Cid)
+	}
+	return api.GlobalPinInfo{}, nil
+}
