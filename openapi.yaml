@@ -8675,6 +8675,11 @@ components:
           items:
             type: string
           type: array
+        incomplete:
+          description: the pinned indexes of which no reachable peer has a complete copy, as during an update or after a restore
+          items:
+            type: string
+          type: array
         indexes:
           description: the pins that keep the database. There are several only while an update is unfinished
           items:

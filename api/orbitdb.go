@@ -20,6 +20,8 @@ type OrbitDB struct {
 	Indexes []Cid  `json:"indexes"`
 	Added   uint64 `json:"added,omitempty"` // in the response to a pin request, the number of entries that it verified and added
 	Error   string `json:"error,omitempty"` // in a listing, why the index cannot be read; only the address and the indexes are then set
+	// Incomplete are the pinned indexes of which no reachable peer has a complete copy, as during an update or after a restore.
+	Incomplete []Cid `json:"incomplete,omitempty"`
 }
 
 // OrbitDBLog describes the log of one OrbitDB database.

@@ -106,6 +106,9 @@ func orbitDBHeadsCommand(p *program) *cli.Command {
 					return usagef("the access controller of %s is not a database, so it has no heads; omit --access", api.OrbitDBAddress(manifest))
 				}
 			}
+			if problem := show.OrbitDBProblem(db); problem != "" {
+				p.Notef("%s", problem)
+			}
 			return printResult(&p.Screen, *log, err, show.OrbitDBHeads)
 		},
 	}

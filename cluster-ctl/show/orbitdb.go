@@ -22,7 +22,7 @@ func OrbitDBs() Listing[api.OrbitDB] {
 			{Name: "TYPE", Fit: Wrapped, Cell: kind}, {Name: "ENTRIES", Right: true, Cell: entries},
 			{Name: "HEADS", Right: true, Cell: func(d db) string { return strconv.Itoa(len(d.Heads)) }},
 			{Name: "SIZE", Right: true, Cell: func(d db) string { return humanize.IBytes(d.Bytes) }}},
-		Notes: func(d db) []string { return []string{"index " + orbitDBIndexes(d), d.Error} },
+		Notes: func(d db) []string { return []string{"index " + orbitDBIndexes(d), OrbitDBProblem(d)} },
 		Empty: "no databases; pin one with 'cluster-ctl orbitdb pin ADDRESS --head CID'",
 		Fields: []Field[db]{{Name: "address", Value: address}, {Name: "name", Value: name}, {Name: "type", Value: kind}, {Name: "entries", Value: entries},
 			{Name: "bytes", Value: func(d db) string { return numberIf(d.Error == "", d.Bytes) }},
@@ -43,9 +43,17 @@ func writeOrbitDB(w io.Writer, d api.OrbitDB) {
 	// The name is last, so that it cannot imitate the other columns.
 	fmt.Fprintf(w, "%s | %s | Entries: %d | Heads: %d | Size: %s | Index: %s | Name: %s\n",
 		cell(d.Address), cell(d.Type), d.Entries, len(d.Heads), humanize.IBytes(d.Bytes), orbitDBIndexes(d), Name(d.Name))
-	if d.Error != "" {
-		fmt.Fprintf(w, "    > %s\n", Sentence(d.Error))
+	if problem := OrbitDBProblem(d); problem != "" {
+		fmt.Fprintf(w, "    > %s\n", Sentence(problem))
 	}
+}
+
+// OrbitDBProblem returns why a database may not be restorable in full, or "".
+func OrbitDBProblem(d api.OrbitDB) string {
+	if len(d.Incomplete) == 0 {
+		return d.Error
+	}
+	return fmt.Sprintf("an index has no complete copy, so entries may be missing; see 'cluster-ctl status %s'", d.Incomplete[0])
 }
 
 // PinnedOrbitDB writes the result of pinning a database.
@@ -54,6 +62,9 @@ func PinnedOrbitDB(w io.Writer, d api.OrbitDB) {
 		Name(d.Address), d.Entries, d.Added, len(d.Heads), humanize.IBytes(d.Bytes), orbitDBIndexes(d))
 	if d.Access != nil {
 		fmt.Fprintf(w, "  access:  %s (entries: %d)\n", Name(d.Access.Address), d.Access.Entries)
+	}
+	if problem := OrbitDBProblem(d); problem != "" {
+		fmt.Fprintf(w, "  note:    %s\n", Sentence(problem))
 	}
 }
 

@@ -48,7 +48,8 @@ func readIndex(ctx context.Context, s *store, address string, c api.Cid) (index,
 	if api.IsOrbitDBCid(c) {
 		data, err := s.read(ctx, "index", hashOf(c.Cid))
 		if api.CodeOf(err) == api.CodeNotFound {
-			return x, api.Errorf(api.CodeUnavailable, "no peer sent the index of %s; check it with 'cluster-ctl status %s'", address, c)
+			return x, api.Errorf(api.CodeUnavailable, "no peer sent the index of %s; check it with 'cluster-ctl status %s', "+
+				"and if it is lost, pin the database again with a writer's heads", address, c)
 		}
 		if err != nil {
 			return x, err

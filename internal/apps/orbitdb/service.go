@@ -19,6 +19,7 @@ type Cluster interface {
 	ClaimsEnabled() bool
 	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
 	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	Recover(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
 	Unpin(context.Context, api.UnpinRequest) (api.PinResult, error)
 }
@@ -101,12 +102,16 @@ func notPinned(address string) error {
 
 // describe returns the database that pins keep. It leaves out an incomplete index, whose heads a client
 // might be unable to restore, unless none is complete.
-func (s *Service) describe(ctx context.Context, pins []api.Pin) (_ api.OrbitDB, err error) {
+func (s *Service) describe(ctx context.Context, pins []api.Pin) (api.OrbitDB, error) {
 	blocks := &store{node: s.deps.Node}
-	var indexes []index
-	if len(pins) > 1 {
-		if indexes, err = s.completeIndexes(ctx, blocks, pins); err != nil {
-			return api.OrbitDB{}, err
+	indexes, err := s.completeIndexes(ctx, blocks, pins)
+	if err != nil {
+		return api.OrbitDB{}, err
+	}
+	var incomplete []api.Cid
+	for _, pin := range pins {
+		if !slices.ContainsFunc(indexes, func(x index) bool { return x.cid == pin.Cid }) {
+			incomplete = append(incomplete, pin.Cid)
 		}
 	}
 	if len(indexes) == 0 {
@@ -118,7 +123,9 @@ func (s *Service) describe(ctx context.Context, pins []api.Pin) (_ api.OrbitDB, 
 			indexes = append(indexes, x)
 		}
 	}
-	return newSets(blocks).describe(ctx, indexes)
+	db, err := newSets(blocks).describe(ctx, indexes)
+	db.Incomplete = incomplete
+	return db, err
 }
 
 // List yields the databases in the order of their addresses. One that cannot be read has an Error.

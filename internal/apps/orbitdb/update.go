@@ -103,6 +103,10 @@ func (u update) extend(ctx context.Context) (x, base index, err error) {
 	}
 	if len(indexes) > 0 {
 		base = slices.MaxFunc(indexes, index.compare)
+	} else if len(u.request.Heads)+len(u.request.AccessHeads) == 0 {
+		// An index of the empty log would hide that entries are missing.
+		return x, base, api.Errorf(api.CodeUnavailable, "no reachable peer has a complete index of %s; see 'cluster-ctl status %s', "+
+			"or give the heads of its log (--head in cluster-ctl) to rebuild it", u.address, pins[0].Cid)
 	}
 	if x, err = u.build(ctx, base, indexes); err != nil {
 		return x, base, err
@@ -110,6 +114,10 @@ func (u update) extend(ctx context.Context) (x, base index, err error) {
 	pin, err := u.pin(ctx, x, base, pins)
 	if err != nil {
 		return x, base, err
+	}
+	if x.cid != base.cid && slices.ContainsFunc(pins, func(p api.Pin) bool { return p.Cid == x.cid }) {
+		// Its holders may have failed before the blocks were written again. After an error they retry later by themselves.
+		_, _ = u.deps.Cluster.Recover(ctx, x.cid, false)
 	}
 	return x, base, u.awaitReplicas(ctx, pin)
 }
