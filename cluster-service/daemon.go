@@ -58,7 +58,7 @@ func daemonCommand(p program) *cli.Command {
 			defer p.tuneGC(1)()
 			dataDir, secret, err := p.openDataDir(c, &settings, logger)
 			if err != nil {
-				return err
+				return daemon.UnlessStopped(c.Context, err)
 			}
 			if err := datadir.GuardRollback(dataDir.Dir, settings); err != nil {
 				return err

@@ -171,7 +171,7 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 	if !d.opts.Seams.simulated() {
 		unlock, locked := datadir.Await(ctx, d.opts.Dir, d.logger)
 		if locked != nil {
-			return locked
+			return UnlessStopped(ctx, locked)
 		}
 		defer func() { err = errors.Join(err, unlock()) }()
 		diskmonitor.InitReserve(d.opts.reserve, d.opts.Dir, d.logger) // first, because the disk may be full
@@ -193,11 +193,18 @@ func (d *Daemon) Run(ctx context.Context) (err error) {
 	select {
 	case <-d.ready:
 	default:
-		if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-			err = nil // a stop during startup is not a failure
-		}
+		err = UnlessStopped(ctx, err)
 	}
 	return errors.Join(err, listeners.Stop(), components.Stop())
+}
+
+// UnlessStopped returns the error of a startup step, or nil if the step ended because ctx did. A stop during
+// startup is not a failure.
+func UnlessStopped(ctx context.Context, err error) error {
+	if errors.Is(err, ctx.Err()) {
+		return nil
+	}
+	return err
 }
 
 // recordExit stores why the peer stopped, so that later commands can report it.

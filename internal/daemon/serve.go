@@ -40,6 +40,9 @@ func (d *Daemon) serve(ctx context.Context, listeners, components *worker.Group)
 	if err := firstReport(ctx, d.monitor.Report, expected); err != nil {
 		d.logger.Debug("first report to the leader failed; will retry", "err", err)
 	}
+	if err := ctx.Err(); err != nil { // the waits above were cut short, so the pinset may be stale
+		return err
+	}
 	if err := d.checker.Compare(ctx); err != nil { // uses the reports that the leader just sent
 		return err
 	}

@@ -155,7 +155,7 @@ func (e candidate) enter(ctx context.Context, bootstraps bool) (datadir.ClusterI
 			logged = waited + waitLogInterval
 		}
 		if !retry.Wait(ctx) {
-			return datadir.ClusterInfo{}, fmt.Errorf("stopped before a cluster member admitted this peer: %w", err)
+			return datadir.ClusterInfo{}, fmt.Errorf("stopped before a cluster member admitted this peer: %w", errors.Join(err, ctx.Err()))
 		}
 	}
 }

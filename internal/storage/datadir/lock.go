@@ -58,7 +58,7 @@ func Await(ctx context.Context, dir string, logger *slog.Logger) (unlock func() 
 		case <-giveUp:
 			return nil, err
 		case <-ctx.Done():
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}
 }
