@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -195,6 +196,34 @@ func TestVersionsDoNotAccumulateBehindASlowHolder(t *testing.T) {
 			}
 			defer w.lead()()
 			w.wantVersions(defaultNS, want)
+		})
+	}
+}
+
+// Only version 1 is on two disks. Its second holder has restarted, and cannot say so yet.
+func TestIntermediateVersionStaysWhileAHolderChecksIt(t *testing.T) {
+	for _, checking := range []api.TrackerStatus{api.StatusPinQueued, api.StatusPinning, api.StatusClusterError} {
+		t.Run(checking.String(), func(t *testing.T) {
+			tenants(t, 2, nil, func(t *testing.T, w *tenantWorld) {
+				var checked atomic.Bool
+				w.others[testPeer(1)].statusOf = func(c api.Cid) (api.PinInfoShort, bool) {
+					if c == testCid(1) && checked.Load() {
+						return w.holderStatus(testPeer(1), c)
+					}
+					return api.PinInfoShort{Status: checking}, true
+				}
+				for i := range 4 {
+					w.provide(i, 100)
+					if w.pin(defaultNS, i, factors(1, 2)); i > 0 {
+						wantCode(t, "replace", w.replace(defaultNS, i-1, i), "")
+					}
+				}
+				defer w.lead()()
+				w.wantVersions(defaultNS, "0>1 1>2 2>3 3")
+				checked.Store(true)
+				time.Sleep(time.Minute)
+				w.wantVersions(defaultNS, "1>3 3")
+			})
 		})
 	}
 }

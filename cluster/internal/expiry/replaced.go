@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -166,41 +167,75 @@ func (r *Replacer) confirm(ctx context.Context, candidates []candidate) (done []
 	if len(candidates) == 0 {
 		return nil, nil
 	}
-	var cids []api.Cid
-	for _, one := range candidates {
-		cids = append(cids, one.ID.Cid, one.next.ID.Cid)
-	}
-	fresh, err := r.Watcher.Fresh(ctx, cids...)
+	fresh, err := r.ask(ctx, candidates)
 	if err != nil {
 		return nil, err
 	}
-	var skippable []*replacement
-	for i, one := range candidates {
+	copiesOf := func(claim api.Claim) copies.Summary { return fresh[claim.ID.Cid].Copies().For(claim.Options) }
+	var waiting []candidate
+	for _, one := range candidates {
 		if current, err := r.isCurrent(one); err != nil {
 			return nil, err
 		} else if !current { // it stays due, and the change starts another round
 			continue
 		}
-		old, next := fresh[2*i].Copies().For(one.Options), fresh[2*i+1].Copies().For(one.next.Options)
+		old, next := copiesOf(one.Claim), copiesOf(one.next.Claim)
 		one.needed, one.revision, one.checked = next.NeededToReplace(old), one.next.Revision, time.Now()
 		if one.due = next.MayReplace(old); one.due {
 			done = append(done, one.replacement)
-		} else if next.MaySkip(old) {
-			skippable = append(skippable, one.replacement)
+		} else {
+			waiting = append(waiting, one)
 		}
 	}
-	for _, one := range slices.DeleteFunc(skippable, func(one *replacement) bool { return !r.isIntermediate(one) }) {
-		one.due, done = true, append(done, one)
+	stays := func(one candidate) bool {
+		kept := r.oldestWaiting(one.replacement)
+		return kept == one.replacement || !copiesOf(one.next.Claim).MaySkip(copiesOf(one.Claim), copiesOf(kept.Claim))
+	}
+	for _, one := range slices.DeleteFunc(waiting, stays) {
+		one.due, done = true, append(done, one.replacement)
 	}
 	return done, nil
 }
 
-// isIntermediate reports whether an older version keeps waiting for one, and for at least as many copies. That one
-// stays for the holders that are slow or down, so the versions after it need not accumulate.
-func (r *Replacer) isIntermediate(one *replacement) bool {
-	return slices.ContainsFunc(r.list.bySuccessor[one.ID.Cid], func(older *replacement) bool {
-		return r.list.after(older) == one && !older.due && older.needed >= one.needed
-	})
+// ask polls the candidates, their successors and the versions before them.
+func (r *Replacer) ask(ctx context.Context, candidates []candidate) (map[api.Cid]watch.Update, error) {
+	var cids []api.Cid
+	fresh := map[api.Cid]watch.Update{}
+	add := func(c api.Cid) {
+		if _, listed := fresh[c]; !listed {
+			fresh[c], cids = watch.Update{}, append(cids, c)
+		}
+	}
+	for _, one := range candidates {
+		add(one.ID.Cid)
+	}
+	for i := 0; i < len(cids); i++ {
+		for _, older := range r.list.bySuccessor[cids[i]] {
+			if r.list.after(older) != nil {
+				add(older.ID.Cid)
+			}
+		}
+	}
+	for _, one := range candidates {
+		add(one.next.ID.Cid)
+	}
+	updates, err := r.Watcher.Fresh(ctx, cids...)
+	for i, update := range updates {
+		fresh[cids[i]] = update
+	}
+	return fresh, err
+}
+
+// oldestWaiting returns the oldest version that keeps waiting for one, directly or through others, and for at least
+// as many copies; or else one itself. That version stays for the holders that are slow or down, so those after it
+// need not accumulate. The list must have no cycle.
+func (r *Replacer) oldestWaiting(one *replacement) *replacement {
+	for _, older := range r.list.bySuccessor[one.ID.Cid] {
+		if r.list.after(older) == one && !older.due && older.needed >= one.needed {
+			return r.oldestWaiting(older)
+		}
+	}
+	return one
 }
 
 // isCurrent reports whether neither pin of a candidate has been written since it was read.

@@ -109,6 +109,18 @@ func TestVersionsDoNotAccumulateAtAHeldVersion(t *testing.T) {
 	})
 }
 
+func TestIntermediateVersionStaysWhileAHolderChecksItAtAHeldVersion(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		w.locked(func() { w.checking = true })
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "b", "a")
+		w.publish(7, pathOf("c"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "c", "b", "a")
+		w.locked(func() { w.checking, w.lagging = false, content("c") })
+		w.after(time.Minute, w.name, api.FollowCurrent, "c", "b")
+	})
+}
+
 // The leader skips only versions that an older one waits for.
 func TestVersionsThatRetireTogetherFormAChain(t *testing.T) {
 	following(t, 3, func(t *testing.T, w *world) {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records/recordtest"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
@@ -44,6 +45,8 @@ type world struct {
 	missing        map[api.Cid]bool // content that cannot be fetched
 	lagging        api.Cid          // content that only one of the two holders has
 	slow           bool             // the second holder has only "a"
+	checking       bool             // the second holder reports nothing as complete
+	frozen         bool             // the second holder does not answer the watcher
 	offered        []byte           // the record that lookups of name find
 	put            [][]byte
 	txt            map[string][]string
@@ -70,7 +73,7 @@ func newWorld(t *testing.T) *world {
 // elect replaces the leader with one that remembers nothing.
 func (w *world) elect() {
 	w.resign()
-	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.Over(w, w.statusOf), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.New(watch.Deps{Pinset: w, Peers: w, Ask: w.ask}), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
 	w.leader, w.service = leader, NewService(deps, leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -165,7 +168,7 @@ func (w *world) recordReplacement(req api.UnpinRequest) error {
 func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo, error) {
 	info := api.GlobalPinInfo{Cid: c, PeerMap: map[string]api.PinInfoShort{}}
 	w.locked(func() {
-		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.lagging == c || w.slow && c != content("a")} {
+		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.checking || w.lagging == c || w.slow && c != content("a")} {
 			if info.PeerMap[holder] = (api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}); fetching {
 				info.PeerMap[holder] = api.PinInfoShort{Status: api.StatusPinning}
 			}
@@ -174,13 +177,25 @@ func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo,
 	return info, nil
 }
 
-func (w *world) statusOf(ctx context.Context, pins []api.Pin, _ api.StatusQuery) (infos []api.GlobalPinInfo) {
+// peerTimeout is how long a call to a frozen holder takes.
+const peerTimeout = 5 * time.Second
+
+func (w *world) ask(ctx context.Context, holder peer.ID, pins []api.Pin, _ bool) (answers []api.PinInfoShort) {
+	var frozen bool
+	if w.locked(func() { frozen = w.frozen && holder == "second" }); frozen {
+		backoff.Sleep(ctx, peerTimeout)
+		return slices.Repeat([]api.PinInfoShort{{Status: api.StatusClusterError}}, len(pins))
+	}
 	for _, pin := range pins {
 		info, _ := w.Status(ctx, pin.Cid, false)
-		infos = append(infos, info)
+		answers = append(answers, info.PeerMap[string(holder)])
 	}
-	return infos
+	return answers
 }
+
+func (w *world) Self() peer.ID                     { return "first" }
+func (w *world) Members() []peer.ID                { return []peer.ID{"first", "second"} }
+func (w *world) WithView(use func([]api.PeerView)) { use(nil) }
 
 func (w *world) StatusOfClaim(_ api.Claim, _ api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
 	return info

@@ -109,12 +109,14 @@ func (s Summary) MatchesEverywhere(old Summary) bool {
 	return s.Pin.IsEverywhere() && s.Complete >= max(old.Complete+old.Fetching+old.Waiting, s.Needed())
 }
 
-// MaySkip reports whether old may be removed, provided that a still older version stays until MayReplace holds:
-// the pin has as many copies, and only the holders that are working on old are not waited for. MFS skips roots
-// itself, because the copy on its own peer does not count.
-func (s Summary) MaySkip(old Summary) bool {
+// MaySkip reports whether old may be removed while kept, a still older version, stays until MayReplace holds. The
+// pin must have as many copies. A holder that is working on old or does not answer may be checking a complete copy,
+// so kept must have the copies that the pin lacks. MFS skips roots itself, because the copy on its own peer does
+// not count.
+func (s Summary) MaySkip(old, kept Summary) bool {
+	covered := kept.Complete >= s.NeededToReplace(old) || kept.MatchesEverywhere(old)
 	return s.MatchesEverywhere(old) ||
-		!s.Pin.IsFiles() && s.Complete >= max(old.Complete, s.Needed()) && s.Possible() >= old.Possible()
+		covered && !s.Pin.IsFiles() && s.Complete >= max(old.Complete, s.Needed()) && s.Possible() >= old.Possible()
 }
 
 // SafeToDrop reports whether peer id may delete its copy: enough other holders keep the pin for each

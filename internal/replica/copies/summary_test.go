@@ -65,6 +65,28 @@ func TestMayReplace(t *testing.T) {
 	}
 }
 
+func TestMaySkip(t *testing.T) {
+	for _, test := range []struct {
+		lo, hi          int
+		kept, old, next string
+		want            bool
+	}{
+		{1, 2, "cc", "cf", "cf", true},
+		{1, 2, "cc", "c?", "cf", false},
+		{1, 2, "cf", "cf", "cf", false},
+		{1, 2, "cu", "cw", "cw", false},
+		{1, 2, "c?", "c?", "c?", false},
+		{-1, -1, "cw", "cw", "cw", false},
+		{-1, -1, "c?", "c?", "c?", true},
+		{-1, -1, "cc?", "cf?", "cf?", true},
+	} {
+		of := func(holders string) Summary { return summaryOf(test.lo, test.hi, holders) }
+		if of(test.next).MaySkip(of(test.old), of(test.kept)) != test.want {
+			t.Errorf("%+v", test)
+		}
+	}
+}
+
 func TestProperties(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	letters := func() (out string) {
@@ -96,7 +118,7 @@ func TestProperties(t *testing.T) {
 			"only complete copies have a size":         s.Size == 9*uint64(min(s.Complete, 1)),
 			"less depth loses no copy":                 direct.Complete >= s.Complete && reflect.DeepEqual(before, s.Info().PeerMap),
 			"a replacement loses no wanted copy":       !s.MayReplace(other) || s.MinimumReached() && (s.Complete >= other.Complete || hi > 0 && s.Complete >= hi),
-			"skipping a version loses no copy":         !s.MaySkip(other) || s.MinimumReached() && s.Complete >= other.Complete,
+			"skipping a version loses no copy":         !s.MaySkip(other, complete) || s.MinimumReached() && s.Complete >= other.Complete,
 			"a drop leaves the minimum":                complete.SafeToDrop("a", nil) == failed.MinimumReached(),
 			"an unproven copy is no success":           successes(unproven) == successes(failed),
 			"an unproven copy prevents giving up":      unproven.Service() != api.ServiceFailed && unproven.FailedForGood() == "",

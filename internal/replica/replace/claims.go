@@ -29,10 +29,13 @@ func RetireClaims(ctx context.Context, cluster Cluster, pinset Pinset, old []api
 	var recorded []api.Cid
 	chain := slices.DeleteFunc(slices.Clone(old), func(claim api.Claim) bool { return claim.ReplacedBy.Defined() })
 	chain = slices.Insert(chain, 0, next)
-	intermediate := false
+	var kept api.Cid // the oldest version that stays
 	for i, claim := range slices.Backward(chain[1:]) {
-		outcome, err := retireClaim(ctx, cluster, lookup, claim.ID, chain[i].ID.Cid, intermediate)
-		switch intermediate = err == nil && outcome == Postponed; {
+		outcome, err := retireClaim(ctx, cluster, lookup, claim.ID, chain[i].ID.Cid, kept)
+		if err == nil && outcome == Postponed && !kept.Defined() {
+			kept = claim.ID.Cid
+		}
+		switch {
 		case err != nil && !errors.Is(err, api.ErrNotFound) && !errors.Is(err, api.ErrConflict):
 			return true, fmt.Errorf("cannot unpin %s: %w", claim.ID.Cid, err)
 		case outcome == Postponed:
@@ -45,13 +48,18 @@ func RetireClaims(ctx context.Context, cluster Cluster, pinset Pinset, old []api
 	return postponed, nil
 }
 
-func retireClaim(ctx context.Context, cluster Cluster, lookup Lookup, old api.ClaimID, next api.Cid, intermediate bool) (_ Outcome, err error) {
-	r := Request{Claim: &old.Key, Force: true, series: true, intermediate: intermediate}
+func retireClaim(ctx context.Context, cluster Cluster, lookup Lookup, old api.ClaimID, next, kept api.Cid) (_ Outcome, err error) {
+	r := Request{Claim: &old.Key, Force: true, series: true}
 	if r.Old, err = lookup(ctx, old.Cid); err != nil {
 		return Postponed, err
 	}
 	if r.Next, err = lookup(ctx, next); err != nil {
 		return Postponed, err
+	}
+	if kept.Defined() {
+		if r.kept, err = lookup(ctx, kept); err != nil {
+			return Postponed, err
+		}
 	}
 	return Retire(ctx, cluster, r)
 }

@@ -53,7 +53,14 @@ func mayReplace(ctx context.Context, cluster Cluster, r Request) (bool, error) {
 		return false, err
 	}
 	old, err := ask(r.Old)
-	return err == nil && (next.MayReplace(old) || r.series && next.MatchesEverywhere(old) || r.intermediate && next.MaySkip(old)), err
+	if err != nil {
+		return false, err
+	}
+	if safe := next.MayReplace(old) || r.series && next.MatchesEverywhere(old); safe || !r.kept.Cid.Defined() {
+		return safe, nil
+	}
+	kept, err := ask(r.kept)
+	return err == nil && next.MaySkip(old, kept), err
 }
 
 // replacedBy returns a filter for the pins whose metadata marks them as being replaced by next.

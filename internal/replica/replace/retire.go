@@ -28,8 +28,8 @@ type Request struct {
 
 	// series means that more versions follow. Below api.FallbackSince they would accumulate while a member is down.
 	series bool
-	// intermediate means that an older version has just been postponed because Old has too few copies.
-	intermediate bool
+	// kept, if its CID is defined, is an older version whose removal has just been postponed.
+	kept api.Pin
 }
 
 // unpin returns the request that removes Old at once, unless it has changed.
