@@ -41,3 +41,41 @@ func TestTargetWithoutCopiesIsNotCurrent(t *testing.T) {
 		})
 	}
 }
+
+func TestFrozenHolderDoesNotDelayChecks(t *testing.T) {
+	following(t, 2, func(t *testing.T, w *world) {
+		w.locked(func() { w.frozen = true })
+		for i, text := range []string{"a", "a", "b", "b"} {
+			w.publish(uint64(6+i), pathOf(text))
+			start := time.Now()
+			f, err := w.service.Check(caller.Self(t.Context()), w.name)
+			if took := time.Since(start); err != nil || f.State != api.FollowCurrent || f.Target != content(text) || took > time.Second {
+				t.Errorf("check %d took %s: %s, %v", i, took, f.State, err)
+			}
+		}
+	})
+}
+
+func TestFetchCompletesDespiteAFrozenHolder(t *testing.T) {
+	following(t, 2, func(_ *testing.T, w *world) {
+		w.locked(func() { w.frozen, w.missing[content("b")] = true, true })
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowFetching, "b", "a")
+		w.locked(func() { clear(w.missing) })
+		w.after(2*peerTimeout, w.name, api.FollowCurrent, "b", "a")
+	})
+}
+
+// A holder that does not answer is no evidence that a copy was lost, nor that one was fetched.
+func TestFrozenHolderDoesNotChangeTheState(t *testing.T) {
+	following(t, 1, func(_ *testing.T, w *world) {
+		w.locked(func() { w.frozen, w.missing[content("a")] = true, true })
+		w.after(stallTime+2*nextCheck, w.name, api.FollowCurrent, "a")
+		w.locked(func() { w.frozen = false })
+		w.after(nextCheck+time.Minute, w.name, api.FollowFetching, "a")
+		w.locked(func() { w.frozen = true })
+		w.after(time.Minute, w.name, api.FollowFetching, "a")
+		w.locked(func() { clear(w.missing) })
+		w.after(time.Minute, w.name, api.FollowCurrent, "a")
+	})
+}

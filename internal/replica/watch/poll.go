@@ -231,3 +231,14 @@ func (w *Watcher) deliverOverdue(now time.Time) {
 		return true
 	})
 }
+
+// updatesOf returns the answers that polls have so far. Unless all have finished, w.mu must be held.
+func updatesOf(polls []*poll) []Update {
+	updates := make([]Update, len(polls))
+	for i, p := range polls {
+		if updates[i] = p.Update; p.waiting > 0 {
+			updates[i].Partial, updates[i].Status.PeerMap = true, maps.Clone(p.Status.PeerMap)
+		}
+	}
+	return updates
+}

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -28,6 +29,12 @@ func (w *Watcher) Wait(ctx context.Context, namespace string, c api.Cid, done fu
 // Fresh polls pins now, outside the budget, and returns their updates in the same order. Every holder is asked
 // after the call began, so the result may justify deleting a copy. Concurrent calls share batches.
 func (w *Watcher) Fresh(ctx context.Context, cids ...api.Cid) ([]Update, error) {
+	return w.FreshUntil(ctx, nil, cids...)
+}
+
+// FreshUntil is like Fresh, but stops waiting for slow holders once enough accepts every update that is still
+// partial. A nil enough accepts none.
+func (w *Watcher) FreshUntil(ctx context.Context, enough func(Update) bool, cids ...api.Cid) ([]Update, error) {
 	w.loop.acquire(w.run)
 	defer w.loop.release()
 	polls, done := make([]*poll, len(cids)), make(chan struct{}, len(cids))
@@ -41,18 +48,26 @@ func (w *Watcher) Fresh(ctx context.Context, cids ...api.Cid) ([]Update, error) 
 	if err := w.begin(polls, at); err != nil {
 		return nil, err
 	}
-	for range polls {
+	var overdue <-chan time.Time
+	if enough != nil {
+		overdue = time.Tick(patience)
+	}
+	for left := len(polls); left > 0; {
 		select {
 		case <-done:
+			left--
+		case <-overdue:
+			w.mu.Lock()
+			updates := updatesOf(polls)
+			w.mu.Unlock()
+			if !slices.ContainsFunc(updates, func(u Update) bool { return u.Partial && !enough(u) }) {
+				return updates, nil
+			}
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-	updates := make([]Update, len(polls))
-	for i, p := range polls {
-		updates[i] = p.Update
-	}
-	return updates, nil
+	return updatesOf(polls), nil
 }
 
 // shortestRepeat is the least pause of Repeat.
