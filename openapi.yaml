@@ -8175,6 +8175,9 @@ components:
           items:
             $ref: '#/components/schemas/FollowVersion'
           type: array
+        waiting:
+          $ref: '#/components/schemas/FollowWait'
+          description: absent unless a new version has too few copies, and for a published pinset
       required:
         - name
         - keep
@@ -8224,6 +8227,24 @@ components:
       required:
         - cid
         - seen
+      type: object
+    FollowWait:
+      properties:
+        cid:
+          type: string
+        copies:
+          description: complete copies that can be relied on
+          type: integer
+        needed:
+          description: the number of copies that ends the wait
+          type: integer
+        replaces:
+          description: the old version that is unpinned then; absent while the new one is incomplete
+          type: string
+      required:
+        - cid
+        - copies
+        - needed
       type: object
     FormerHolder:
       properties:

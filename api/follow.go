@@ -63,7 +63,16 @@ type Follow struct {
 	Record   *NameRecord     `json:"record,omitempty"` // the first IPNS record on the way to the target; absent for a plain DNSLink
 	Versions []FollowVersion `json:"versions"`         // the pinned versions, newest first
 	Entries  *FollowEntries  `json:"entries,omitempty"`
+	Waiting  *FollowWait     `json:"waiting,omitempty"` // absent unless a new version has too few copies, and for a published pinset
 	FollowHealth
+}
+
+// FollowWait counts the copies of a version that a follow waits for.
+type FollowWait struct {
+	Cid      Cid `json:"cid"`
+	Copies   int `json:"copies"`            // complete copies that can be relied on
+	Needed   int `json:"needed"`            // the number of copies that ends the wait
+	Replaces Cid `json:"replaces,omitzero"` // the old version that is unpinned then; absent while the new one is incomplete
 }
 
 // FollowHealth is the result of the latest checks of a follow.

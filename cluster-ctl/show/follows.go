@@ -80,6 +80,15 @@ func followNotes(f api.Follow, now time.Time) (notes []string) {
 	if e := f.Entries; e != nil {
 		notes = append(notes, fmt.Sprintf("keeps %d of %d entries (%s)", e.Kept, e.Published, api.Bytes(e.KeptBytes)))
 	}
+	if w := f.Waiting; w != nil {
+		note := fmt.Sprintf("waiting for copies of %s: %d of %d complete", w.Cid, w.Copies, w.Needed)
+		if w.Replaces.Defined() {
+			note += fmt.Sprintf("; %s stays pinned until then", w.Replaces)
+		}
+		notes = append(notes, note)
+	} else if f.Pinset && f.State == api.FollowFetching {
+		notes = append(notes, "waiting for copies of the index or of new entries; see 'cluster-ctl status'")
+	}
 	if f.LastError != "" {
 		notes = append(notes, fmt.Sprintf("failing for %s: %s", timeSince(f.FailingSince, now, ""), f.LastError))
 	}

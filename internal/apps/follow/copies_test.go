@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -78,4 +79,34 @@ func TestFrozenHolderDoesNotChangeTheState(t *testing.T) {
 		w.locked(func() { clear(w.missing) })
 		w.after(time.Minute, w.name, api.FollowCurrent, "a")
 	})
+}
+
+func TestCountsTheCopiesThatItWaitsFor(t *testing.T) {
+	for _, leaderReplaces := range []bool{false, true} {
+		following(t, 1, func(t *testing.T, w *world) {
+			expect := func(want *api.FollowWait) {
+				t.Helper()
+				time.Sleep(nextCheck)
+				start := time.Now()
+				list, err := w.service.List(caller.Self(t.Context()))
+				if err != nil || time.Since(start) >= peerTimeout/2 {
+					t.Fatalf("the listing took %s: %v", time.Since(start), err)
+				}
+				one, err := w.service.Get(caller.Self(t.Context()), w.name)
+				if err != nil || !reflect.DeepEqual(one.Waiting, want) || !reflect.DeepEqual(list[0].Waiting, want) {
+					t.Errorf("got %+v and %+v, want %+v: %v", one.Waiting, list[0].Waiting, want, err)
+				}
+			}
+			expect(nil)
+			w.locked(func() { w.leaderReplaces, w.slow, w.missing[content("b")] = leaderReplaces, true, true })
+			w.publish(6, pathOf("b"))
+			expect(&api.FollowWait{Cid: content("b"), Needed: 1})
+			for _, frozen := range []bool{false, true} {
+				w.locked(func() { clear(w.missing); w.frozen = frozen })
+				expect(&api.FollowWait{Cid: content("b"), Copies: 1, Needed: 2, Replaces: content("a")})
+			}
+			w.locked(func() { w.slow, w.frozen = false, false })
+			expect(nil)
+		})
+	}
 }

@@ -87,16 +87,28 @@ func (s *Service) get(ctx context.Context, name string, health map[string]api.Fo
 	if err != nil {
 		return api.Follow{}, err
 	}
-	return s.describe(ctx, r, health)
+	follows, err := s.describe(ctx, health, r)
+	if err != nil {
+		return api.Follow{}, err
+	}
+	return follows[0], nil
 }
 
-func (s *Service) describe(ctx context.Context, r *record, all map[string]api.FollowHealth) (api.Follow, error) {
-	health, known := all[r.ID]
-	if !known {
-		health = r.health()
+func (s *Service) describe(ctx context.Context, all map[string]api.FollowHealth, list ...*record) ([]api.Follow, error) {
+	follows, awaited := make([]api.Follow, len(list)), make([]awaitedCopies, len(list))
+	for i, r := range list {
+		health, known := all[r.ID]
+		if !known {
+			health = r.health()
+		}
+		versions, err := s.deps.versions(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		follows[i] = r.describe(versions, health)
+		awaited[i] = awaitedBy(follows[i], versions)
 	}
-	versions, err := s.deps.versions(ctx, r)
-	return r.describe(versions, health), err
+	return follows, s.deps.countCopies(ctx, follows, awaited)
 }
 
 // List returns the follows of the caller's namespace, which may be api.AllNamespaces, by namespace and name.
@@ -108,16 +120,12 @@ func (s *Service) List(ctx context.Context) (follows []api.Follow, err error) {
 	if len(stored) == 0 {
 		return nil, err
 	}
-	health := s.health(ctx)
-	follows = make([]api.Follow, len(stored))
+	list := make([]*record, len(stored))
 	for i, entry := range stored {
-		r := &entry.Value
-		if err := r.prepare(entry.Namespace, entry.Name); err != nil {
-			return nil, err
-		}
-		if follows[i], err = s.describe(ctx, r, health); err != nil {
+		list[i] = &entry.Value
+		if err := list[i].prepare(entry.Namespace, entry.Name); err != nil {
 			return nil, err
 		}
 	}
-	return follows, nil
+	return s.describe(ctx, s.health(ctx), list...)
 }
