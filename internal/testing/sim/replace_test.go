@@ -98,6 +98,7 @@ func TestReplaceUnderRandomFaults(t *testing.T) {
 					c.WaitAllUp()
 				}
 				c.awaitOnly(versions)
+				time.Sleep(25 * time.Second) // a delayed fetch cannot be cancelled, and may outlast the time that a stop allows
 			})
 		})
 	}
