@@ -134,9 +134,7 @@ func TestRootIsAnnouncedAfterOutage(t *testing.T) {
 	}
 	for i, n := range []*Node{member, outside} {
 		kubo := n.ops.current().core
-		if err := kubo.PeerHost.Connect(ctx, info(holder)); err != nil {
-			t.Fatal(err)
-		}
+		dialUntilConnected(t, n, holder)
 		for {
 			if found, _ := kubo.DHT.LAN.ProviderStore().GetProviders(ctx, blk.Cid().Hash()); len(found) > 0 {
 				break

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // quickRetryConfig returns the config of a node that retries stalled fetches often.
@@ -17,6 +18,22 @@ func quickRetryConfig(t *testing.T) Config {
 	c := testConfig(t)
 	c.StallTimeout, c.StallLimit = 2*time.Second, 20
 	return c
+}
+
+// dialUntilConnected connects two nodes. A single dial can fail if the other node dials at the same time.
+func dialUntilConnected(t testing.TB, from, to *Node) {
+	t.Helper()
+	ctx, o := testContext(t), from.ops.current()
+	for {
+		clearBackoff(o, info(to))
+		err := o.core.PeerHost.Connect(ctx, info(to))
+		if err == nil {
+			return
+		}
+		if !backoff.Sleep(ctx, 20*time.Millisecond) {
+			t.Fatal(err)
+		}
+	}
 }
 
 // Two nodes that dial each other simultaneously can always fetch from each other, even when both dials

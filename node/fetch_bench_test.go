@@ -14,7 +14,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // BenchmarkAddAndFetch adds a file of 512 MiB to one node through Kubo's RPC,
@@ -72,12 +71,7 @@ func BenchmarkFetch(b *testing.B) {
 			_ = s.Close()
 		})
 		host := sink.ops.current().core.PeerHost
-		ctx := testContext(b)
-		for err := host.Connect(ctx, info(source)); err != nil; err = host.Connect(ctx, info(source)) {
-			if !backoff.Sleep(ctx, 100*time.Millisecond) { // both may have dialled at the same instant
-				b.Fatal(err)
-			}
-		}
+		dialUntilConnected(b, sink, source)
 		at, used := time.Now(), cpuTime(b)
 		s, err := host.NewStream(b.Context(), source.ID(), copying)
 		if err != nil {
