@@ -115,9 +115,12 @@ func (d *Daemon) probeTargets() []peer.ID {
 // blockSources returns the means to fetch blocks directly from the other members.
 func (d *Daemon) blockSources() blocktransfer.Peers {
 	return blocktransfer.Peers{
-		Fetch:  d.remote.Blocks,
-		Up:     func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
-		ByNode: func(node peer.ID) peer.ID { return blocktransfer.PeerOfNode(d.monitor.View(), node) },
+		Fetch: d.remote.Blocks,
+		Up:    func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
+		ByNode: func(node peer.ID) (id peer.ID) {
+			d.monitor.WithView(func(views []api.PeerView) { id = blocktransfer.PeerOfNode(views, node) })
+			return id
+		},
 		Holders: func(c api.Cid) []peer.ID {
 			pin, _, _ := d.state.Get(c.Cid) // without a pin, all peers are asked
 			return pin.Allocations

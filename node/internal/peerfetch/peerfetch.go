@@ -57,7 +57,6 @@ type Members struct {
 	avoid map[peer.ID]time.Time // failed members, with the end of their backoff
 	slow  map[peer.ID]time.Time // members left to bitswap, with the end of their backoff
 	links map[peer.ID]*link
-	batch *searchBatch // the latest, or nil
 }
 
 // link tracks the requests to one member.
@@ -68,6 +67,8 @@ type link struct {
 	active int       // requests in progress
 	since  time.Time // start of the current rate measurement; see rateWindow
 	bytes  int
+
+	searches searchQueue
 }
 
 // NewMembers returns a Members whose sources fetch blocks by calling request. If request is nil it

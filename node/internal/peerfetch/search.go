@@ -4,23 +4,23 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
-	searchWidth   = 16 // members that one search asks at a time
 	searchTimeout = 10 * time.Second
-	// A batch collects up to batchCids while the one before it runs, for at most batchDelay.
-	batchCids  = 512
-	batchDelay = 100 * time.Millisecond
+	batchCids     = 512 // the most CIDs that searches combine in one request
+	// After a request that found nothing, searches collect for delayPerMember times the number of members, so
+	// that a larger cluster does not send more requests. The limit leaves time to answer before a fetch is cancelled.
+	delayPerMember = 50 * time.Millisecond
+	maxBatchDelay  = 2 * time.Second
 )
 
 // Finding is the result of a search.
@@ -31,106 +31,179 @@ type Finding struct {
 	Denied bool
 }
 
-// searchBatch is a set of searches that share one request to each member.
-type searchBatch struct {
-	members []peer.ID // sorted
-	done    chan struct{}
-	found   Finding // valid once done is closed
+// search is one call of Search.
+type search struct {
+	ctx     context.Context
+	wanted  []cid.Cid
+	delay   time.Duration // see delayPerMember
+	answers chan Finding  // has room for one from each member
+}
 
-	// These are guarded by Members.mu until closed is set.
-	wanted   *cid.Set
-	searches int
-	closed   bool
+func (s *search) ended() bool { return s.ctx.Err() != nil }
+
+// searchQueue holds the searches that have yet to ask one member. It is guarded by Members.mu.
+type searchQueue struct {
+	waiting  []*search
+	running  bool      // runSearches is working on it
+	lastMiss time.Time // when a request last ended without a block
 }
 
 // Search asks all members, including slow and failing ones, until one sends a wanted block.
 //
-// Most searches are for content that no member has, so concurrent ones ask together. Only a denial holds for all
-// of them. After a block or an error, each asks alone.
+// Concurrent searches share requests, and a member gets one request at a time. An overloaded member therefore
+// gets fewer, and does not affect the requests to the others.
 func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid) Finding {
-	b, previous := m.joinBatch(slices.Sorted(slices.Values(all)), wanted)
-	if b != previous {
-		m.runBatch(ctx, b, previous)
-	}
-	select {
-	case <-b.done:
-	case <-ctx.Done():
-		return Finding{}
-	}
-	if b.found.Denied || b.searches == 1 {
-		return b.found
-	}
-	return m.askAll(ctx, all, wanted)
-}
-
-// joinBatch adds a search to the latest batch, or else to a new one, which the caller must run.
-func (m *Members) joinBatch(members []peer.ID, wanted []cid.Cid) (joined, latest *searchBatch) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	latest = m.batch
-	if latest == nil || latest.closed || latest.wanted.Len()+len(wanted) > batchCids || !slices.Equal(latest.members, members) {
-		m.batch = &searchBatch{members: members, wanted: cid.NewSet(), done: make(chan struct{})}
-	}
-	for _, c := range wanted {
-		m.batch.wanted.Add(c)
-	}
-	m.batch.searches++
-	return m.batch, latest
-}
-
-func (m *Members) runBatch(ctx context.Context, b, previous *searchBatch) {
-	defer close(b.done)
-	if previous != nil {
-		select {
-		case <-previous.done:
-		case <-time.After(batchDelay):
-		case <-ctx.Done():
-		}
-	}
-	m.mu.Lock()
-	b.closed = true
-	m.mu.Unlock()
-	b.found = m.askAll(ctx, b.members, b.wanted.Keys())
-}
-
-func (m *Members) askAll(ctx context.Context, all []peer.ID, wanted []cid.Cid) Finding {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	var found Finding
-	var first sync.Once
-	var requests errgroup.Group
-	requests.SetLimit(searchWidth)
+	s := &search{ctx: ctx, wanted: wanted, answers: make(chan Finding, len(all)),
+		delay: min(time.Duration(len(all))*delayPerMember, maxBatchDelay)}
 	for _, id := range all {
-		requests.Go(func() error {
-			b, err := m.anyOf(ctx, id, wanted)
-			if b != nil {
-				first.Do(func() { found = Finding{Block: b, From: id} })
-				cancel()
-			}
-			return err
-		})
+		m.enqueue(id, s)
 	}
-	err := requests.Wait()
-	found.Denied = err == nil && found.Block == nil
-	return found
+	denied := true
+	for range all {
+		select {
+		case answer := <-s.answers:
+			if answer.Block != nil {
+				return answer
+			}
+			denied = denied && answer.Denied
+		case <-ctx.Done():
+			return Finding{}
+		}
+	}
+	return Finding{Denied: denied}
 }
 
-// anyOf returns the first of the wanted blocks that a member sends, or nil if it has none or is down.
-func (m *Members) anyOf(ctx context.Context, id peer.ID, wanted []cid.Cid) (blocks.Block, error) {
+func (m *Members) enqueue(id peer.ID, s *search) {
+	q := &m.linkTo(id).searches
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if q.waiting = append(q.waiting, s); !q.running {
+		q.running = true
+		go m.runSearches(id, q)
+	}
+}
+
+// runSearches asks one member until every search in its queue has been answered or has ended.
+func (m *Members) runSearches(id peer.ID, q *searchQueue) {
+	for {
+		m.mu.Lock()
+		batch, wait := q.next()
+		m.mu.Unlock()
+		switch {
+		case len(batch) == 0:
+			return
+		case wait > 0:
+			backoff.Sleep(batch[0].ctx, wait)
+		case !m.answer(id, batch):
+			m.mu.Lock()
+			q.lastMiss = time.Now()
+			m.mu.Unlock()
+		}
+	}
+}
+
+// next returns the oldest searches that fit in one request. If wait is positive, they are not due and stay queued.
+func (q *searchQueue) next() (batch []*search, wait time.Duration) {
+	if q.waiting = slices.DeleteFunc(q.waiting, (*search).ended); len(q.waiting) == 0 {
+		q.waiting, q.running = nil, false
+		return nil, 0
+	}
+	cids := 0
+	for _, s := range q.waiting {
+		if cids += len(s.wanted); cids > batchCids && len(batch) > 0 {
+			break
+		}
+		batch = append(batch, s)
+	}
+	if wait = time.Until(q.lastMiss.Add(batch[0].delay)); wait > 0 && cids < batchCids {
+		return batch, wait
+	}
+	q.waiting = slices.Delete(q.waiting, 0, len(batch))
+	return batch, 0
+}
+
+// answer gives each search the answer of one member, and reports whether the member sent a block.
+func (m *Members) answer(id peer.ID, batch []*search) (supplied bool) {
+	if batch = slices.DeleteFunc(batch, (*search).ended); len(batch) == 0 {
+		return false
+	}
+	rest, err := m.deliver(id, batch)
+	supplied = len(rest) < len(batch)
+	switch {
+	case err != nil && supplied:
+		m.answer(id, rest)
+	case err != nil && len(rest) > 1: // one unreadable block must not fail the other searches
+		supplied = m.answer(id, rest[:len(rest)/2])
+		supplied = m.answer(id, rest[len(rest)/2:]) || supplied
+	default:
+		for _, s := range rest {
+			s.answers <- Finding{Denied: err == nil}
+		}
+	}
+	return supplied
+}
+
+var errSurplusBlock = errors.New("no search needs the block")
+
+// deliver makes one request, hands each search the first of its blocks, and returns the searches that got none.
+// Without an error, the member lacks their blocks or is down.
+func (m *Members) deliver(id peer.ID, batch []*search) (rest []*search, err error) {
+	ctx, cancel := untilAllEnd(batch)
+	defer cancel()
+	rest = slices.Clone(batch)
 	slots := m.linkTo(id).slots
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return rest, ctx.Err()
 	}
-	for b, err := range m.request(ctx, id, wanted) {
-		if errors.Is(err, api.ErrNotFound) {
-			return nil, nil
+	wanted := cid.NewSet()
+	for _, s := range batch {
+		for _, c := range s.wanted {
+			wanted.Add(c)
 		}
-		return b, err
 	}
-	return nil, ctx.Err()
+	for b, err := range m.request(ctx, id, wanted.Keys()) {
+		if errors.Is(err, api.ErrNotFound) {
+			return rest, nil
+		} else if err != nil {
+			return rest, err
+		}
+		var others []*search
+		for _, s := range rest {
+			if slices.Contains(s.wanted, b.Cid()) {
+				s.answers <- Finding{Block: b, From: id}
+			} else {
+				others = append(others, s)
+			}
+		}
+		if len(others) == len(rest) {
+			return rest, errSurplusBlock
+		}
+		if rest = others; len(rest) == 0 {
+			break
+		}
+	}
+	return rest, ctx.Err()
+}
+
+// untilAllEnd returns a context that ends with the last of the searches.
+func untilAllEnd(batch []*search) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(batch[0].ctx))
+	go func() {
+		defer cancel()
+		for _, s := range batch {
+			select {
+			case <-s.ctx.Done():
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // Only returns a Source that uses one member, however slow.

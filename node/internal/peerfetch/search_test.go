@@ -3,6 +3,7 @@ package peerfetch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"sync"
@@ -13,12 +14,14 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // delayed answers after a round trip. The member "frozen" never answers, and a request that names bad fails.
 func (w *fakeMembers) delayed(bad cid.Cid) RequestFunc {
 	return func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
-		if time.Sleep(time.Millisecond); node == "frozen" {
+		if backoff.Sleep(ctx, time.Millisecond); node == "frozen" {
 			<-ctx.Done()
 		}
 		if slices.Contains(wanted, bad) || len(wanted) > 512 {
@@ -101,4 +104,77 @@ func TestSearchAmongOthers(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Steady searches cost a healthy member few requests, whatever happens to other members and searches.
+func TestSearchRequestsAreBounded(t *testing.T) {
+	stored, cids := makeBlocks(500)
+	for name, c := range map[string]struct {
+		other  peer.ID
+		cancel bool
+	}{
+		"missing content":    {other: "empty"},
+		"frozen member":      {other: "frozen"},
+		"member with blocks": {other: "holder"},
+		"cancelled searches": {other: "empty", cancel: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, all := &fakeMembers{has: map[peer.ID][]blocks.Block{"holder": stored[:250]}}, []peer.ID{c.other}
+			for i := range 39 {
+				all = append(all, peer.ID(fmt.Sprint(i)))
+			}
+			m := NewMembers(w.delayed(cid.Undef), nil)
+			var searches sync.WaitGroup
+			for i := range cids {
+				searches.Go(func() {
+					ctx, cancel := context.WithCancel(t.Context())
+					defer cancel()
+					want := Finding{Denied: c.other != "frozen"}
+					if c.cancel && i%2 == 0 {
+						want = Finding{}
+						time.AfterFunc(time.Microsecond, cancel)
+					} else if c.other == "holder" && i < 250 {
+						want = Finding{Block: stored[i], From: "holder"}
+					}
+					if found := m.Search(ctx, all, cids[i:i+1]); found != want {
+						t.Errorf("%s: search %d found %+v, want %+v", name, i, found, want)
+					}
+				})
+				time.Sleep(20 * time.Millisecond)
+			}
+			searches.Wait()
+			synctest.Wait()
+			if asked := slices.DeleteFunc(w.asked, func(id peer.ID) bool { return id != "0" }); len(asked) > 10 {
+				t.Errorf("%s: %d searches in 10 s made %d requests to one member", name, len(cids), len(asked))
+			}
+		})
+	}
+}
+
+// A search needs one block, so the member is not left to send the others.
+func TestSearchReadsFewBlocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stored, cids := makeBlocks(500)
+		ask, sent := (&fakeMembers{has: map[peer.ID][]blocks.Block{"a": stored}}).delayed(cid.Undef), 0
+		m := NewMembers(func(ctx context.Context, id peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+			return func(yield func(blocks.Block, error) bool) {
+				for b, err := range ask(ctx, id, wanted) {
+					if sent++; !yield(b, err) {
+						return
+					}
+				}
+			}
+		}, nil)
+		var searches sync.WaitGroup
+		for wanted := range slices.Chunk(cids, 100) {
+			searches.Go(func() {
+				if found := m.Search(t.Context(), []peer.ID{"a"}, wanted); found.Block == nil || found.Block.Cid() != wanted[0] {
+					t.Errorf("the search for %s found %+v", wanted[0], found)
+				}
+			})
+		}
+		if searches.Wait(); sent > 10 {
+			t.Errorf("5 searches read %d blocks", sent)
+		}
+	})
 }
