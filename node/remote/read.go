@@ -41,7 +41,11 @@ func (n *Node) LentBlocks(ctx context.Context, wanted []api.Cid) iter.Seq2[api.B
 // block is missing or corrupt.
 func (n *Node) LocalBlock(ctx context.Context, c cid.Cid) ([]byte, error) {
 	if !n.transport.cluster.Load() {
-		return n.readBlock(ctx, c, options{"offline": true}, n.quickTimeout)
+		data, err := n.readBlock(ctx, c, options{"offline": true}, n.quickTimeout)
+		if errors.Is(err, errBlockTimeout) { // Kubo reports a missing block at once
+			err = api.Errorf(api.CodeUnavailable, "%s did not read block %s within %s", n.name, c, n.quickTimeout).Because(api.ReasonTimeout)
+		}
+		return data, err
 	}
 	wait := clusterTimeout
 	if time.Since(time.Unix(0, n.lastMiss.Load())) < 2*clusterTimeout {

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -88,4 +89,27 @@ func TestRepairedInCluster(t *testing.T) {
 	check("lost again", c)
 	n.pinAudit.cachedUntil, meanwhile = time.Time{}, mend
 	check("mended meanwhile", cid.Undef)
+}
+
+// Kubo reports a missing block at once, so a timeout must not be taken for one.
+func TestSlowKuboDeniesNoBlock(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice the cancellation
+		<-r.Context().Done()
+	}))
+	defer server.Close()
+	n, err := New(Config{URL: server.URL}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.operations.admit()
+	defer n.operations.close()
+	n.quickTimeout = time.Millisecond
+	c, err := cid.V1Builder{Codec: cid.Raw, MhType: 0x12, MhLength: -1}.Sum([]byte("on a slow disk"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.LocalBlock(t.Context(), c); api.CodeOf(err) != api.CodeUnavailable || errors.Is(err, api.ErrNotFound) {
+		t.Errorf("code %s: %v", api.CodeOf(err), err)
+	}
 }
