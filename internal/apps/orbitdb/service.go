@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
@@ -64,15 +65,37 @@ func (s *Service) currentPins(ctx context.Context, address string) ([]api.Pin, e
 	return s.pinsOf(ctx, address)
 }
 
+func (s *Service) hasCopy(ctx context.Context, c api.Cid) (bool, error) {
+	info, err := s.deps.Cluster.Status(ctx, c, false)
+	if errors.Is(err, api.ErrNotFound) {
+		return false, nil
+	}
+	return copies.In(info).HasCopy(), err
+}
+
+// statusWait is how long mayHaveCopy waits for the holders.
+const statusWait = 500 * time.Millisecond
+
+// mayHaveCopy is like hasCopy, but assumes that a slow holder has a copy.
+func (s *Service) mayHaveCopy(ctx context.Context, c api.Cid) (bool, error) {
+	short, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	has, err := s.hasCopy(short, c)
+	if short.Err() != nil {
+		return true, ctx.Err()
+	}
+	return has, err
+}
+
 // completeIndexes reads those of the indexes that some peer has in full. The others belong to
 // unfinished updates, or have all their holders down.
-func (s *Service) completeIndexes(ctx context.Context, blocks *store, pins []api.Pin) (out []index, err error) {
+func completeIndexes(ctx context.Context, blocks *store, pins []api.Pin, hasCopy func(context.Context, api.Cid) (bool, error)) (out []index, err error) {
 	for _, pin := range pins {
-		info, err := s.deps.Cluster.Status(ctx, pin.Cid, false)
-		if err != nil && !errors.Is(err, api.ErrNotFound) {
+		complete, err := hasCopy(ctx, pin.Cid)
+		if err != nil {
 			return nil, err
 		}
-		if copies.In(info).HasCopy() {
+		if complete {
 			x, err := readIndex(ctx, blocks, pin.Name, pin.Cid)
 			if err != nil {
 				return nil, err
@@ -104,7 +127,11 @@ func notPinned(address string) error {
 // might be unable to restore, unless none is complete.
 func (s *Service) describe(ctx context.Context, pins []api.Pin) (api.OrbitDB, error) {
 	blocks := &store{node: s.deps.Node}
-	indexes, err := s.completeIndexes(ctx, blocks, pins)
+	hasCopy := s.hasCopy
+	if len(pins) == 1 { // the answer does not affect the heads
+		hasCopy = s.mayHaveCopy
+	}
+	indexes, err := completeIndexes(ctx, blocks, pins, hasCopy)
 	if err != nil {
 		return api.OrbitDB{}, err
 	}

@@ -97,7 +97,7 @@ func (u update) extend(ctx context.Context) (x, base index, err error) {
 		return x, base, api.Errorf(api.CodeInvalid, "%s is not pinned yet, and an address does not lead to the entries; "+
 			"give the heads of its log (--head in cluster-ctl)", u.address)
 	}
-	indexes, err := u.completeIndexes(ctx, u.blocks, pins)
+	indexes, err := completeIndexes(ctx, u.blocks, pins, u.hasCopy)
 	if err != nil {
 		return x, base, err
 	}
@@ -290,6 +290,6 @@ func (u update) replaceContained(ctx context.Context, x index) (again bool, err 
 		}
 	}
 	replace.AwaitRemoval(ctx, u.deps.Cluster.Allocation, removalTimeout, replaced...) // they take up the quota of the next update
-	unmerged, err := u.completeIndexes(ctx, u.blocks, others)
+	unmerged, err := completeIndexes(ctx, u.blocks, others, u.hasCopy)
 	return len(unmerged) > 0, err
 }
