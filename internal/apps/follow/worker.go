@@ -203,8 +203,7 @@ func (w *worker) report(ctx context.Context, failure error, checked bool) {
 		health.LastCheck = now
 	}
 	if failure != nil {
-		text := failure.Error()
-		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
+		health.FailingSince, health.LastError = cmp.Or(before.FailingSince, now), errorText(failure)
 		if before.LastError == "" {
 			w.deps.Logger.Warn("a follow is failing; its versions stay pinned", "namespace", w.namespace, "name", w.name, "err", health.LastError)
 		}
@@ -239,4 +238,14 @@ func (w *worker) keepRecords(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// errorText shortens a long error in the middle, because it starts with the cause and ends with the remedy.
+func errorText(err error) string {
+	const gap = " ... "
+	text, half := err.Error(), (maxErrorBytes-len(gap))/2
+	if len(text) > maxErrorBytes {
+		text = text[:half] + gap + text[len(text)-half:]
+	}
+	return strings.ToValidUTF8(text, "")
 }
