@@ -13,7 +13,6 @@ import (
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
-
 )
 
 // BenchmarkAddAndFetch adds a file of 512 MiB to one node through Kubo's RPC,

@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 const (
@@ -33,13 +32,20 @@ type Finding struct {
 
 // search is one call of Search.
 type search struct {
-	ctx     context.Context
+	done    <-chan struct{} // closed when it needs no more answers
 	wanted  []cid.Cid
 	delay   time.Duration // see delayPerMember
 	answers chan Finding  // has room for one from each member
 }
 
-func (s *search) ended() bool { return s.ctx.Err() != nil }
+func (s *search) ended() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
+}
 
 // searchQueue holds the searches that have yet to ask one member. It is guarded by Members.mu.
 type searchQueue struct {
@@ -55,10 +61,10 @@ type searchQueue struct {
 func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid) Finding {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	s := &search{ctx: ctx, wanted: wanted, answers: make(chan Finding, len(all)),
+	s := &search{done: ctx.Done(), wanted: wanted, answers: make(chan Finding, len(all)),
 		delay: min(time.Duration(len(all))*delayPerMember, maxBatchDelay)}
 	for _, id := range all {
-		m.enqueue(id, s)
+		m.enqueue(ctx, id, s)
 	}
 	denied := true
 	for range all {
@@ -75,18 +81,18 @@ func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid) F
 	return Finding{Denied: denied}
 }
 
-func (m *Members) enqueue(id peer.ID, s *search) {
+func (m *Members) enqueue(ctx context.Context, id peer.ID, s *search) {
 	q := &m.linkTo(id).searches
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if q.waiting = append(q.waiting, s); !q.running {
 		q.running = true
-		go m.runSearches(id, q)
+		go m.runSearches(context.WithoutCancel(ctx), id, q)
 	}
 }
 
 // runSearches asks one member until every search in its queue has been answered or has ended.
-func (m *Members) runSearches(id peer.ID, q *searchQueue) {
+func (m *Members) runSearches(ctx context.Context, id peer.ID, q *searchQueue) {
 	for {
 		m.mu.Lock()
 		batch, wait := q.next()
@@ -95,8 +101,11 @@ func (m *Members) runSearches(id peer.ID, q *searchQueue) {
 		case len(batch) == 0:
 			return
 		case wait > 0:
-			backoff.Sleep(batch[0].ctx, wait)
-		case !m.answer(id, batch):
+			select {
+			case <-time.After(wait):
+			case <-batch[0].done:
+			}
+		case !m.answer(ctx, id, batch):
 			m.mu.Lock()
 			q.lastMiss = time.Now()
 			m.mu.Unlock()
@@ -125,18 +134,18 @@ func (q *searchQueue) next() (batch []*search, wait time.Duration) {
 }
 
 // answer gives each search the answer of one member, and reports whether the member sent a block.
-func (m *Members) answer(id peer.ID, batch []*search) (supplied bool) {
+func (m *Members) answer(ctx context.Context, id peer.ID, batch []*search) (supplied bool) {
 	if batch = slices.DeleteFunc(batch, (*search).ended); len(batch) == 0 {
 		return false
 	}
-	rest, err := m.deliver(id, batch)
+	rest, err := m.deliver(ctx, id, batch)
 	supplied = len(rest) < len(batch)
 	switch {
 	case err != nil && supplied:
-		m.answer(id, rest)
+		m.answer(ctx, id, rest)
 	case err != nil && len(rest) > 1: // one unreadable block must not fail the other searches
-		supplied = m.answer(id, rest[:len(rest)/2])
-		supplied = m.answer(id, rest[len(rest)/2:]) || supplied
+		supplied = m.answer(ctx, id, rest[:len(rest)/2])
+		supplied = m.answer(ctx, id, rest[len(rest)/2:]) || supplied
 	default:
 		for _, s := range rest {
 			s.answers <- Finding{Denied: err == nil}
@@ -149,8 +158,8 @@ var errSurplusBlock = errors.New("no search needs the block")
 
 // deliver makes one request, hands each search the first of its blocks, and returns the searches that got none.
 // Without an error, the member lacks their blocks or is down.
-func (m *Members) deliver(id peer.ID, batch []*search) (rest []*search, err error) {
-	ctx, cancel := untilAllEnd(batch)
+func (m *Members) deliver(ctx context.Context, id peer.ID, batch []*search) (rest []*search, err error) {
+	ctx, cancel := untilAllEnd(ctx, batch)
 	defer cancel()
 	rest = slices.Clone(batch)
 	slots := m.linkTo(id).slots
@@ -191,13 +200,13 @@ func (m *Members) deliver(id peer.ID, batch []*search) (rest []*search, err erro
 }
 
 // untilAllEnd returns a context that ends with the last of the searches.
-func untilAllEnd(batch []*search) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(batch[0].ctx))
+func untilAllEnd(parent context.Context, batch []*search) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(parent)
 	go func() {
 		defer cancel()
 		for _, s := range batch {
 			select {
-			case <-s.ctx.Done():
+			case <-s.done:
 			case <-ctx.Done():
 				return
 			}
