@@ -38,7 +38,7 @@ func (s *memberSearch) start(ctx context.Context) {
 	n, result := s.fetch.node, make(chan peerfetch.Finding, 1)
 	wanted := slices.Collect(maps.Values(s.fetch.pending))
 	s.result = result
-	s.running.Go(func() { result <- n.members.Search(ctx, n.peers.memberIDs(), wanted) })
+	s.running.Go(func() { result <- n.members.Search(ctx, n.peers.memberIDs(), wanted, n.config.StallTimeout/10) })
 }
 
 // useFinding records the result of a search. If a member has sent a block, it returns errNextRound,

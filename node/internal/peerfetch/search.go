@@ -57,12 +57,12 @@ type searchQueue struct {
 // Search asks all members, including slow and failing ones, until one sends a wanted block.
 //
 // Concurrent searches share requests, and a member gets one request at a time. An overloaded member therefore
-// gets fewer, and does not affect the requests to the others.
-func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid) Finding {
+// gets fewer, and does not affect the requests to the others. maxDelay limits the wait for further searches.
+func (m *Members) Search(ctx context.Context, all []peer.ID, wanted []cid.Cid, maxDelay time.Duration) Finding {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	s := &search{done: ctx.Done(), wanted: wanted, answers: make(chan Finding, len(all)),
-		delay: min(time.Duration(len(all))*delayPerMember, maxBatchDelay)}
+		delay: min(time.Duration(len(all))*delayPerMember, maxBatchDelay, maxDelay)}
 	for _, id := range all {
 		m.enqueue(ctx, id, s)
 	}

@@ -36,7 +36,7 @@ func searchEach(ctx context.Context, m *Members, all []peer.ID, cids []cid.Cid) 
 	found := make([]Finding, len(cids))
 	var searches sync.WaitGroup
 	for i := range cids {
-		searches.Go(func() { found[i] = m.Search(ctx, all, cids[i:i+1]) })
+		searches.Go(func() { found[i] = m.Search(ctx, all, cids[i:i+1], maxBatchDelay) })
 	}
 	searches.Wait()
 	return found
@@ -93,12 +93,12 @@ func TestSearchAmongOthers(t *testing.T) {
 				defer cancel()
 				var searches sync.WaitGroup
 				defer searches.Wait()
-				searches.Go(func() { m.Search(t.Context(), []peer.ID{"frozen"}, cids[:1]) })
+				searches.Go(func() { m.Search(t.Context(), []peer.ID{"frozen"}, cids[:1], maxBatchDelay) })
 				synctest.Wait()
-				searches.Go(func() { m.Search(ctx, others, cids[1:2]) })
+				searches.Go(func() { m.Search(ctx, others, cids[1:2], maxBatchDelay) })
 				synctest.Wait()
 				began := time.Now()
-				if found := m.Search(t.Context(), []peer.ID{"a", "b"}, cids[2:]); found.From != "b" || time.Since(began) > time.Second {
+				if found := m.Search(t.Context(), []peer.ID{"a", "b"}, cids[2:], maxBatchDelay); found.From != "b" || time.Since(began) > time.Second {
 					t.Errorf("beside a search of %q for %s: found %+v after %s", others, patience, found, time.Since(began))
 				}
 			})
@@ -136,7 +136,7 @@ func TestSearchRequestsAreBounded(t *testing.T) {
 					} else if c.other == "holder" && i < 250 {
 						want = Finding{Block: stored[i], From: "holder"}
 					}
-					if found := m.Search(ctx, all, cids[i:i+1]); found != want {
+					if found := m.Search(ctx, all, cids[i:i+1], maxBatchDelay); found != want {
 						t.Errorf("%s: search %d found %+v, want %+v", name, i, found, want)
 					}
 				})
@@ -168,7 +168,7 @@ func TestSearchReadsFewBlocks(t *testing.T) {
 		var searches sync.WaitGroup
 		for wanted := range slices.Chunk(cids, 100) {
 			searches.Go(func() {
-				if found := m.Search(t.Context(), []peer.ID{"a"}, wanted); found.Block == nil || found.Block.Cid() != wanted[0] {
+				if found := m.Search(t.Context(), []peer.ID{"a"}, wanted, maxBatchDelay); found.Block == nil || found.Block.Cid() != wanted[0] {
 					t.Errorf("the search for %s found %+v", wanted[0], found)
 				}
 			})
