@@ -99,7 +99,7 @@ type PinChange struct {
 // than its root.
 type BelowQuery struct {
 	Sought []Cid     // blocks to look for; each is reported with one pin that contains it. Empty lists all blocks
-	Among  []peer.ID // when listing all, each pin is listed only by the first of its holders that is in Among
+	Among  []peer.ID // when listing all, a pin that is not new is listed only by the first of its holders that is in Among
 	Whole  bool      `json:",omitempty"` // skip depth-limited pins
 	// Namespace, if set, uses only the pins of that namespace.
 	Namespace string `json:",omitempty" codec:",omitempty"`

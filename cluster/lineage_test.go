@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -124,5 +126,39 @@ func TestLineage(t *testing.T) {
 	own.roots = nil
 	if _, err := w.cluster.Above(t.Context(), []api.Cid{testCid(30)}); err != nil || len(own.roots) != 1 {
 		t.Errorf("looked below %v, %v", own.roots, err)
+	}
+}
+
+// An add is acknowledged before every holder has the pin, so any of them may be the one that can list it.
+func TestLineageOfNewPin(t *testing.T) {
+	for _, complete := range []int{1, 2} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 3, nil)
+			others := map[peer.ID]*dagNode{testPeer(1): {}, testPeer(2): {}}
+			others[testPeer(complete)].links = map[cid.Cid][]cid.Cid{inner(1).Cid: {testCid(10).Cid}}
+			w.restart(func(d *Deps) { d.Node, d.Remote = &dagNode{}, dagRemote{remote{world: w}, others} })
+			options := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{testPeer(1), testPeer(2)}}
+			if _, err := w.cluster.Pin(t.Context(), pinRequest(inner(1), options)); err != nil {
+				t.Fatal(err)
+			}
+			list := func() (below []api.Cid, walks int) {
+				a, b := others[testPeer(1)], others[testPeer(2)]
+				a.roots, b.roots = nil, nil
+				for c, err := range w.cluster.Below(t.Context()) {
+					if err != nil {
+						t.Fatal(err)
+					}
+					below = append(below, c)
+				}
+				return below, len(a.roots) + len(b.roots)
+			}
+			if below, _ := list(); !slices.Equal(below, []api.Cid{testCid(10)}) {
+				t.Errorf("with the copy on peer %d, the indirect pins are %v", complete, below)
+			}
+			time.Sleep(time.Hour)
+			if _, walks := list(); walks != 1 {
+				t.Errorf("%d holders walked an old pin", walks)
+			}
+		})
 	}
 }

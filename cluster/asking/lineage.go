@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -169,7 +170,10 @@ func (c *Lineage) LocalBelow(ctx context.Context, q api.BelowQuery) iter.Seq2[ap
 	}
 }
 
-// list visits the descendants of the pins for which this peer is the first holder in q.Among.
+// newPinAge is how long every holder lists a pin. A write is acknowledged before all of them have it.
+const newPinAge = 10 * time.Minute
+
+// list visits the descendants of new pins, and of those for which this peer is the first holder in q.Among.
 func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, below cid.Cid) bool) error {
 	select {
 	case c.listSlot <- struct{}{}:
@@ -177,7 +181,8 @@ func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, b
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.node.Below(ctx, c.roots(ctx, q.Namespace, func(pin api.Pin) bool { return c.isFirstHolder(pin, q.Among) }), visit)
+	wanted := func(pin api.Pin) bool { return time.Since(pin.Timestamp) < newPinAge || c.isFirstHolder(pin, q.Among) }
+	return c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), visit)
 }
 
 // search finds the local pins that contain the sought blocks. A block that is not stored here
@@ -247,8 +252,7 @@ func (c *Lineage) rememberRoot(root cid.Cid) {
 	c.recentRoots = c.recentRoots[max(0, len(c.recentRoots)-maxRecentRoots):]
 }
 
-// isFirstHolder reports whether this peer is the first holder of pin in among. Only that peer lists the
-// pin.
+// isFirstHolder reports whether this peer is the first holder of pin in among.
 func (c *Lineage) isFirstHolder(pin api.Pin, among []peer.ID) bool {
 	i := slices.IndexFunc(among, pin.AllocatedTo)
 	return i >= 0 && among[i] == c.cfg.Self
