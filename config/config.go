@@ -70,6 +70,10 @@ type Config struct {
 	GatewayDenylists  []string // denylist files, and directories of them
 	GatewayPerClient  int      // maximum concurrent gateway requests per client; 0: no limit
 
+	GatewayRouting   bool     // the gateway serves /routing/v1
+	GatewayURLs      []string // where clients reach the cluster's gateways
+	GatewayTrustless bool     // the gateway serves only blocks, CARs and IPNS records
+
 	GatewayDefault GatewayDefault // access policy if ipfs.gateway_auth is unset; not itself a setting (see SetGatewayDefault)
 
 	// Some of these are ignored for a private peer or an external node; Network returns those in effect.

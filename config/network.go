@@ -31,6 +31,10 @@ func (c Config) validateNetwork() (p problems) {
 	for _, text := range c.IPFSPeering {
 		check("ipfs.peering", text, checkNodeAddress(text, false)) // a peer ID without an address is allowed: the DHT finds its addresses
 	}
+	for _, text := range c.GatewayURLs {
+		_, err := c.gatewayAddress(text)
+		check("ipfs.gateway_urls", text, err)
+	}
 	for _, text := range c.IPFSDelegatedRouters {
 		check("ipfs.delegated_routers", text, checkRouter(text))
 	}

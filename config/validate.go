@@ -243,7 +243,7 @@ func (c Config) Warnings() []string {
 				"set ipfs.gateway_auth to require credentials", text))
 		}
 	}
-	return slices.Concat(out, c.swarmWarnings(), c.gatewayWarnings(), c.networkWarnings(), c.tracingWarnings(), c.webhookWarnings())
+	return slices.Concat(out, c.swarmWarnings(), c.gatewayWarnings(), c.routingWarnings(), c.networkWarnings(), c.tracingWarnings(), c.webhookWarnings())
 }
 
 // onLoopback reports whether only this machine can reach an address. It returns true for an invalid

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -114,6 +115,10 @@ type Config struct {
 	GatewayFetch bool
 	// GatewayDomains lists the domains under which the gateway serves each CID and name on its own subdomain.
 	GatewayDomains []string
+	// GatewayTrustless restricts the gateway to blocks, CARs and IPNS records.
+	GatewayTrustless bool
+	// GatewayRouting, if set, serves /routing/v1 on the gateway, except on the hosts of sites.
+	GatewayRouting http.Handler
 	// Denied, if set, lists content that the gateway and the RPC handler refuse to serve. Bitswap
 	// serves it only to the nodes passed to Node.Peer.
 	Denied *denylist.Lists

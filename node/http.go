@@ -49,7 +49,7 @@ func (o *openNode) makeHandlers(c Config) error {
 		return fmt.Errorf("create RPC handler: %w", err)
 	}
 	o.gateway, err = gateway.New(gateway.Config{Blocks: o.core.Blocks, Network: c.GatewayFetch, Names: o.core.Namesys,
-		Records: o.core.Routing, Domains: c.GatewayDomains, Denied: c.Denied})
+		Records: o.core.Routing, Domains: c.GatewayDomains, Trustless: c.GatewayTrustless, Routing: c.GatewayRouting, Denied: c.Denied})
 	if err != nil {
 		return fmt.Errorf("create gateway handler: %w", err)
 	}

@@ -34,6 +34,9 @@ type Config struct {
 	// becomes www-some--site-example.
 	Domains []string
 	Denied  *denylist.Lists // may be nil
+
+	Trustless bool         // serve only blocks, CARs and IPNS records
+	Routing   http.Handler // serves /routing/v1; may be nil
 }
 
 // New returns a handler for path, subdomain and DNSLink requests. It must be called through Serve.
@@ -61,9 +64,11 @@ func New(c Config) (http.Handler, error) {
 		config.PublicGateways[domain] = &boxo.PublicGateway{Paths: []string{"/ipfs", "/ipns"},
 			UseSubdomains: true, InlineDNSLink: true, DeserializedResponses: true}
 	}
+	c.applyTrustless(&config)
 	paths, handler := http.NewServeMux(), backend.checkRequestPath(boxo.NewHandler(config, backend))
 	paths.Handle("/ipfs/", handler)
 	paths.Handle("/ipns/", handler)
+	c.mountRouting(config, paths)
 	hosts := relativeListings(boxo.NewHostnameHandler(config, backend, paths))
 	return acceptConnect(boxo.NewHeaders(nil).WithDeprecatedXIpfsPath().ApplyCors().Wrap(hosts)), nil
 }
