@@ -35,6 +35,7 @@ type Namespace struct {
 	Quota      Quota          `json:"quota"`
 	UnpinGuard bool           `json:"unpin_guard"` // whether mass unpins need confirmation
 	Usage      NamespaceUsage `json:"usage"`
+	Suspension Suspension     `json:"suspension,omitzero" codec:",omitempty"` // absent unless the namespace is suspended
 }
 
 // Quota limits a namespace. A limit of 0 means no limit.

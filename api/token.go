@@ -21,11 +21,13 @@ const (
 	ScopeNode    Scope = "node"    // use the peer's IPFS node: MFS, keys, IPNS, the swarm
 	ScopeAdmin   Scope = "admin"   // everything, in every namespace
 	ScopeWebhook Scope = "webhook" // manage the webhooks for the events that the other scopes show
+	ScopeName    Scope = "name"    // manage the namespace's IPNS names
+	ScopeToken   Scope = "token"   // manage the namespace's tokens that have no more rights than this one
 )
 
 // AllScopes returns every scope. The order defines the bits of Scopes and is stored; only append to it.
 func AllScopes() []Scope {
-	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin, ScopeWebhook}
+	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin, ScopeWebhook, ScopeName, ScopeToken}
 }
 
 // Scopes is a set of scopes. Its text form is a comma-separated list, such as "read,pin".
@@ -92,6 +94,11 @@ type Token struct {
 	Creator   string    `json:"creator,omitempty"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // absent if the token never expires
 
+	// Parent is the ID of the token that created this one with the scope token. Revoking it revokes this one too.
+	Parent string `json:"parent,omitempty" codec:",omitempty"`
+	// LastUsed is the start of the last hour in which a peer accepted the token; absent if no use is recorded.
+	LastUsed time.Time `json:"last_used,omitzero" codec:",omitempty"`
+
 	// Secret is the credential. It is returned once, when the token is created, and is never stored.
 	Secret string `json:"secret,omitempty"`
 }
@@ -100,6 +107,15 @@ const (
 	maxTokenID   = 64
 	maxTokenName = 255
 )
+
+// MaxDelegatedTokens is the number of tokens with a Parent that a namespace may have.
+const MaxDelegatedTokens = 100
+
+// Covers reports whether t has every right of other: the same namespace, all its scopes, and no earlier expiry.
+func (t Token) Covers(other Token) bool {
+	return t.Namespace == other.Namespace && other.Scopes&^t.Scopes == 0 &&
+		(t.ExpiresAt.IsZero() || !other.ExpiresAt.IsZero() && !other.ExpiresAt.After(t.ExpiresAt))
+}
 
 // ValidateTokenID checks the form of a token's ID. Errors have code invalid. They do not quote id,
 // which may be a secret given by mistake.

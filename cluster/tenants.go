@@ -99,6 +99,11 @@ func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error 
 			return err
 		}
 	}
+	if token.Scopes&api.NewScopes(api.ScopeName, api.ScopeToken) != 0 {
+		if err := c.agreement.AllowsVersion(ctx, api.AdministrationSince); err != nil {
+			return err
+		}
+	}
 	return tell(ctx, c, ops.PutToken, token)
 }
 
