@@ -64,6 +64,8 @@ type Follow struct {
 	Versions []FollowVersion `json:"versions"`         // the pinned versions, newest first
 	Entries  *FollowEntries  `json:"entries,omitempty"`
 	Waiting  *FollowWait     `json:"waiting,omitempty"` // absent unless a new version has too few copies, and for a published pinset
+	// Served is the version that gateways serve for the name. It is absent if they resolve the name themselves.
+	Served Cid `json:"served,omitzero"`
 	FollowHealth
 }
 
