@@ -78,10 +78,14 @@ type UsageReport struct {
 	Days      []DailyUsage   `json:"days"` // oldest first; the last day may be incomplete
 	// ReservedBytes is the part of the quota that unfinished resumable uploads set aside; absent if there are none.
 	ReservedBytes uint64 `json:"reserved_bytes,omitempty"`
+	// GBMonths is the total of the days in GB-months.
+	GBMonths float64 `json:"gb_months"`
 }
 
 // DailyUsage is the storage that a namespace used on one day.
 type DailyUsage struct {
 	Day       string `json:"day"`        // date in UTC, such as 2030-01-31
 	ByteHours uint64 `json:"byte_hours"` // logical bytes multiplied by the hours for which they were stored
+	// GBMonths is the same amount in GB-months; absent if it is 0, and in exports.
+	GBMonths float64 `json:"gb_months,omitempty" codec:"-"`
 }

@@ -12,8 +12,19 @@ import (
 // report. It stops at the first error. It accepts only valid names and dates, so no cell needs quotes
 // and a spreadsheet cannot take one for a formula.
 func WriteUsageCSV(w io.Writer, reports iter.Seq2[UsageReport, error]) error {
+	return writeUsageCSV(w, reports, "byte_hours", func(day DailyUsage) string { return fmt.Sprint(day.ByteHours) })
+}
+
+// WriteGBMonthsCSV is like WriteUsageCSV, and adds the column gb_months.
+func WriteGBMonthsCSV(w io.Writer, reports iter.Seq2[UsageReport, error]) error {
+	return writeUsageCSV(w, reports, "byte_hours,gb_months", func(day DailyUsage) string {
+		return fmt.Sprintf("%d,%s", day.ByteHours, FormatGBMonths(day.GBMonths))
+	})
+}
+
+func writeUsageCSV(w io.Writer, reports iter.Seq2[UsageReport, error], columns string, cells func(DailyUsage) string) error {
 	out := bufio.NewWriter(w)
-	fmt.Fprintln(out, "namespace,day,byte_hours")
+	fmt.Fprintln(out, "namespace,day,"+columns)
 	for report, err := range reports {
 		if err != nil {
 			return err
@@ -21,11 +32,11 @@ func WriteUsageCSV(w io.Writer, reports iter.Seq2[UsageReport, error]) error {
 		if ValidateNamespace(report.Namespace) != nil {
 			return Errorf(CodeInternal, "a usage report has the invalid namespace %s", quoteShort(report.Namespace))
 		}
-		for _, day := range report.Days {
+		for _, day := range report.WithGBMonths().Days {
 			if _, err := time.Parse(time.DateOnly, day.Day); err != nil {
 				return Errorf(CodeInternal, "the usage report of %s has the invalid date %s", report.Namespace, quoteShort(day.Day))
 			}
-			fmt.Fprintf(out, "%s,%s,%d\n", report.Namespace, day.Day, day.ByteHours)
+			fmt.Fprintf(out, "%s,%s,%s\n", report.Namespace, day.Day, cells(day))
 		}
 	}
 	return out.Flush() // also reports the errors of earlier writes

@@ -15,6 +15,9 @@ type Source struct {
 	Query url.Values
 	Path  func(name string) string // returns an unescaped path variable
 	Now   time.Time                // relative times count from here
+
+	// BaseURL returns the URL of the API as the client sees it. It may be nil.
+	BaseURL func() string
 }
 
 // Target receives the unescaped parameters of a request that a client is building.
