@@ -17,7 +17,7 @@ type Endpoint struct {
 	Freshness       Freshness
 	Strict, NoStore bool
 	// Serve executes a request that the router has admitted. It yields the values to encode as JSON: none if the
-	// route has no response type, any number if it is a stream, and otherwise one.
+	// route has no response type, any number if it is a stream, and otherwise one, which may be a File.
 	Serve func(context.Context, Request) iter.Seq2[any, error]
 }
 
@@ -31,7 +31,9 @@ type Request struct {
 func (o Op[In, Out]) Endpoint() Endpoint {
 	r := route.Route{Method: o.Method, Path: o.Path, Scope: o.Scope, Reach: o.Reach, Audited: o.Audited, Summary: o.Summary,
 		Errors: o.Errors, Example: o.Example, Params: o.Params.Docs(), Sets: o.Params.Sets()}
-	if o.responds() {
+	if _, ok := any(o.Sample).(File); ok {
+		r.Responses, r.Media = []any{""}, "application/octet-stream"
+	} else if o.responds() {
 		r.Responses = []any{o.Sample}
 	}
 	return Endpoint{Route: r, Freshness: o.Freshness, Strict: o.Strict, NoStore: o.NoStore}
