@@ -111,6 +111,8 @@ const (
 	AlertLink          = "link"            // the peer cannot reach another peer that is up
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 
+	AlertSettingsDiffer = "settings_differ" // peers have different values of the setting in the subject
+
 	AlertConnections  = "connections" // an HTTP API has reached its connection limit
 	AlertCertificate  = "certificate" // the TLS certificate expires soon, or its new files are unusable
 	AlertSettings     = "settings"    // the settings could not be reloaded

@@ -63,6 +63,9 @@ type PeerReport struct {
 	Restrictions Restrictions `json:",omitzero" codec:",omitempty"`
 	// Introduced lists the addresses of outside IPFS nodes to which users have connected the peer's node.
 	Introduced []string `json:",omitempty" codec:",omitempty"`
+	// Settings holds the values that should be the same on all peers, by key, without secrets. It is nil if
+	// the leader has them already, from older versions, and in a PeerView.
+	Settings map[string]string `json:",omitempty" codec:",omitempty"`
 	// Has is the version of the leader's view that the peer has, so that the reply can omit what has not
 	// changed. It is nil from older versions, and in a PeerView.
 	Has *ViewVersion `json:",omitempty"`

@@ -28,6 +28,9 @@ type Verdict struct {
 	// TenantProblems lists the failures that only the owners of other namespaces than the default one can fix,
 	// such as pins over quota. Their status is healthy.
 	TenantProblems []HealthProblem `json:"tenant_problems,omitempty"`
+	// Notices lists what may be a mistake or may be intended, such as settings that differ between peers.
+	// Their status is healthy.
+	Notices []HealthProblem `json:"notices,omitempty"`
 }
 
 // Healthy reports whether the cluster is known to have no problem.

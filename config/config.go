@@ -19,6 +19,7 @@ type Config struct {
 	ClusterListen   []string // multiaddrs of the cluster swarm
 	PeerAddresses   []string // other peers' cluster addresses, tried while members are unreachable
 	ClusterAnnounce []string // advertised instead of ClusterListen, such as /dns4/peer0/tcp/9096
+	MayDiffer       []string // keys of the settings that Shared omits
 	Voters          int
 	HoldVersion     bool // do not raise the cluster's Raft log format version, so that peers can be rolled back
 	TrustClock      bool // use this clock at start unless the other peers agree on another time

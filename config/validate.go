@@ -34,7 +34,8 @@ func (p *problems) check(key string, err error) { p.addIf(err != nil, "%s: %w", 
 // Validate returns all problems of the settings. Each error names its setting.
 func (c Config) Validate() []error {
 	return slices.Concat(c.validateAddresses(), c.validatePlacement(), c.validateExternalNode(), c.validateNetwork(),
-		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing(), c.validateWebhooks(), c.validateProxies(), c.validateFollow())
+		c.validateRanges(), c.validateAccess(), c.validateAuth(), c.validateTracing(), c.validateWebhooks(), c.validateProxies(), c.validateFollow(),
+		c.validateMayDiffer())
 }
 
 func (c Config) validateAddresses() (p problems) {

@@ -14,6 +14,7 @@ type Kind struct {
 	Guide   string // link to further steps, relative to docs/operations; optional
 
 	Critical    bool // the cluster's health is critical rather than degraded
+	Notice      bool // its cause may be intended, so the cluster stays healthy
 	StopsWrites bool // the peer is not ready
 	Leader      bool // it concerns the cluster, so the leader raises it and the next leader continues it
 	Scanned     bool // a new leader raises it only after a scan of the pinset or a failed attempt

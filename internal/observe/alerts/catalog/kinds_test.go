@@ -26,6 +26,8 @@ func TestPage(t *testing.T) {
 		severity := "degraded"
 		if kind.Critical {
 			severity = "**critical**"
+		} else if kind.Notice {
+			severity = "notice"
 		}
 		if kind.StopsWrites {
 			severity += ", not ready"
