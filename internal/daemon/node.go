@@ -93,6 +93,8 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Mount:              c.IPFSMount,
 		MountAllowOther:    c.MountAllowOther,
 		GatewayFetch:       c.GatewayFetch,
+		GatewayTrustless:   c.GatewayTrustless,
+		GatewayRouting:     d.routingAPI(),
 		GatewayDomains:     c.GatewayDomains,
 		Wall:               d.now,
 		Denied:             denied,

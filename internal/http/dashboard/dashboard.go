@@ -35,6 +35,7 @@ type Config struct {
 	Sessions Sessions
 	PeerName string // name and version of this peer, shown after login
 	Version  string
+	Gateway  *Gateway // nil if the peer has none
 	Logger   *slog.Logger
 	// Wall returns the time from which expiry is counted. If it is nil, the system clock is used.
 	Wall func() time.Time

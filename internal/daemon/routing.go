@@ -1,0 +1,27 @@
+package daemon
+
+import (
+	"net/http"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/routing"
+	"github.com/holdfast-ipfs/holdfast/node"
+)
+
+// routingAPI returns the gateway's /routing/v1, or nil if it is turned off. The node is created before
+// the components that it reads, so it is built at the first request.
+func (d *Daemon) routingAPI() http.Handler {
+	c := d.opts.Config
+	if !c.GatewayRouting {
+		return nil
+	}
+	handler := sync.OnceValue(func() http.Handler {
+		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied,
+			Gateways: c.GatewayAddresses(), Restrictions: c.Restrictions()}
+		if embedded, ok := d.node.(*node.Node); ok {
+			deps.Records = append(deps.Records, embedded.StoredNameRecord)
+		}
+		return routing.New(deps)
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
+}
