@@ -43,6 +43,9 @@ func (h *noDNSLinkCache) add(host string) {
 // GetDNSLinkRecord returns the path in a host's DNSLink record.
 func (b filteredBackend) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
 	host = strings.ToLower(host)
+	if to, found := siteOfHost(ctx, host); found {
+		return to, nil
+	}
 	if b.noDNSLink.has(host) {
 		return nil, errNoLink
 	}

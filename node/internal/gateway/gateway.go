@@ -47,7 +47,7 @@ func New(c Config) (http.Handler, error) {
 		source = peerread.MembersOnly(c.Blocks.Blockstore(), noteMissing)
 	}
 	content := blockservice.New(filteredStore{source.Blockstore(), filter}, source.Exchange())
-	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(c.Names), boxo.WithValueStore(c.Records))
+	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(siteNames{c.Names, filter}), boxo.WithValueStore(c.Records))
 	if err != nil {
 		return nil, err
 	}
@@ -85,11 +85,13 @@ func acceptConnect(next http.Handler) http.Handler {
 
 // request is the per-request state, carried in the context.
 type request struct {
-	browser bool // it accepts HTML
-	cancel  context.CancelCauseFunc
-	denial  atomic.Pointer[denylist.Denial]
-	archive atomic.Pointer[denylist.Archive] // set if the response contains a whole tree
-	path    string                           // the content path in the URL, which may begin with a name
+	browser  bool // it accepts HTML
+	cancel   context.CancelCauseFunc
+	denial   atomic.Pointer[denylist.Denial]
+	archive  atomic.Pointer[denylist.Archive] // set if the response contains a whole tree
+	path     string                           // the content path in the URL, which may begin with a name
+	via      []string                         // other paths that lead to the same content; see site.Version
+	pathHost string                           // see pathGatewayHost
 
 	mu         sync.Mutex
 	missingErr error            // why a block was unavailable, or nil
@@ -109,6 +111,7 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 		ctx = peerread.WithoutStoring(ctx, read)
 	}
 	response, req := &recorder.Writer{ResponseWriter: w}, &request{cancel: fail, seen: map[cid.Cid]bool{}}
+	req.pathHost = pathGatewayHost(r)
 	req.browser = strings.Contains(r.Header.Get("Accept"), "text/html")
 	ctx, _ = dag.MeterReads(ctx, dag.KeepsPath)
 	dag.SetGrowth(ctx, dag.Growth{Entries: dag.KeptEntries, EntryPrefix: len(r.URL.Path)}) // a listing links to each entry
