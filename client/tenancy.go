@@ -62,13 +62,17 @@ func (c *Client) RevokeToken(ctx context.Context, id string) error {
 // UsageReport returns the usage of a namespace, with the byte-hours of each day starting with the
 // day of since (zero for all days). An empty namespace means Config.Namespace.
 func (c *Client) UsageReport(ctx context.Context, namespace string, since time.Time) (api.UsageReport, error) {
-	return invoke(ctx, c.sender, ops.UsageReport, ops.ReportRequest{Namespace: cmp.Or(namespace, c.config.Namespace), Since: since})
+	report, err := invoke(ctx, c.sender, ops.UsageReport, ops.ReportRequest{Namespace: cmp.Or(namespace, c.config.Namespace), Since: since})
+	return report.WithGBMonths(), err // an older peer sends only byte-hours
 }
 
 // UsageReports is like UsageReport for every namespace but the default one. A token without the admin
 // scope gets only its own. api.WriteUsageCSV turns the result into a table.
 func (c *Client) UsageReports(ctx context.Context, since time.Time) iter.Seq2[api.UsageReport, error] {
-	return list(ctx, c.sender, ops.UsageReports, ops.ReportRequest{Since: since})
+	reports := list(ctx, c.sender, ops.UsageReports, ops.ReportRequest{Since: since})
+	return func(yield func(api.UsageReport, error) bool) {
+		reports(func(report api.UsageReport, err error) bool { return yield(report.WithGBMonths(), err) })
+	}
 }
 
 // Audit yields the audit records that query selects, oldest first. Its namespace defaults to

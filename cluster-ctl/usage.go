@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"iter"
 	"slices"
 
@@ -31,6 +33,7 @@ func usageCommand(p *program) *cli.Command {
 			allNamespacesFlag("report on every namespace but the default one; with --by-peer, count the pins of all"),
 			&cli.BoolFlag{Name: "by-peer", Usage: "show the totals per peer instead of the daily report"},
 			&cli.StringFlag{Name: "since", Usage: "start the report with the day of `TIME`: a date, or a duration before now such as 30d"},
+			&cli.BoolFlag{Name: "gb-months", Usage: "add the column gb_months to CSV, or the total to piped text; a terminal and JSON always have it"},
 			&cli.BoolFlag{Name: "csv", Usage: "print the report as CSV with the columns namespace, day and byte_hours"}),
 		Action: p.usage,
 	})
@@ -44,7 +47,7 @@ func (p *program) usage(c *cli.Context) error {
 	if _, err := p.applyAllNamespaces(c); err != nil {
 		return err
 	}
-	needsReport := c.Bool("csv") || c.IsSet("since")
+	needsReport := c.Bool("csv") || c.IsSet("since") || c.Bool("gb-months")
 	if filter.SelectsAll() && !c.Bool("by-peer") {
 		namespace, err := p.reportedNamespace(c)
 		if err != nil {
@@ -54,10 +57,10 @@ func (p *program) usage(c *cli.Context) error {
 			return p.printUsageReports(c, namespace)
 		}
 		if needsReport {
-			return usagef("the default namespace has no daily report; use --csv and --since with --namespace NAME or --all-namespaces")
+			return usagef("the default namespace has no daily report; use --gb-months, --csv and --since with --namespace NAME or --all-namespaces")
 		}
 	} else if needsReport {
-		return usagef("--csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
+		return usagef("--gb-months, --csv and --since apply to the daily report, which covers an entire namespace; remove --by-peer and the filter flags")
 	}
 	usage, err := p.cluster.Usage(c.Context, filter)
 	return printWith(&p.Screen, usage, err, show.UsageTable)
@@ -106,8 +109,16 @@ func (p *program) printUsageReports(c *cli.Context, namespace string) error {
 	if namespace == api.AllNamespaces {
 		reports = p.cluster.UsageReports(c.Context, since)
 	}
-	if c.Bool("csv") || p.CSV {
+	switch csv := c.Bool("csv") || p.CSV; {
+	case csv && c.Bool("gb-months"):
+		return api.WriteGBMonthsCSV(p.Out, reports)
+	case csv:
 		return api.WriteUsageCSV(p.Out, reports)
+	case c.Bool("gb-months") || p.Width() > 0:
+		return show.All(&p.Screen, reports, func(w io.Writer, r api.UsageReport) {
+			show.UsageReport(w, r)
+			fmt.Fprintf(w, "    total: %s GB-months\n", api.FormatGBMonths(r.GBMonths))
+		})
 	}
 	return show.All(&p.Screen, reports, show.UsageReport)
 }

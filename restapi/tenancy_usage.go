@@ -16,7 +16,7 @@ import (
 func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
 	report, err := s.config.Tenancy.UsageReport(r.Context(), req.Namespace, req.Since)
 	if req.Format == "csv" {
-		s.respondCSV(w, r, func(yield func(api.UsageReport, error) bool) { yield(report, err) })
+		s.respondCSV(w, r, req, func(yield func(api.UsageReport, error) bool) { yield(report, err) })
 		return
 	}
 	var reserved map[string]uint64
@@ -24,13 +24,13 @@ func (s *server) usageReport(w http.ResponseWriter, r *http.Request, req ops.Rep
 		reserved, err = s.reservedBytes(r.Context())
 	}
 	report.Days, report.ReservedBytes = nonNil(report.Days), reserved[report.Namespace]
-	s.respond(w, r, report, err)
+	s.respond(w, r, report.WithGBMonths(), err)
 }
 
 func (s *server) usageReports(w http.ResponseWriter, r *http.Request, req ops.ReportRequest) {
 	reports := s.allReports(r.Context(), req.Since)
 	if req.Format == "csv" {
-		s.respondCSV(w, r, reports)
+		s.respondCSV(w, r, req, reports)
 		return
 	}
 	stream(s.responder, w, r, reports, encodeValue)
@@ -57,7 +57,7 @@ func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.
 				continue
 			}
 			report.Days, report.ReservedBytes = nonNil(report.Days), reserved[namespace.Name]
-			if !yield(report, err) || err != nil {
+			if !yield(report.WithGBMonths(), err) || err != nil {
 				return
 			}
 		}
@@ -66,10 +66,14 @@ func (s *server) allReports(ctx context.Context, since time.Time) iter.Seq2[api.
 
 // respondCSV buffers the table and sends it with a Content-Length. CSV has no end mark, and a
 // truncated table must not pass for a complete one.
-func (s *server) respondCSV(w http.ResponseWriter, r *http.Request, reports iter.Seq2[api.UsageReport, error]) {
+func (s *server) respondCSV(w http.ResponseWriter, r *http.Request, req ops.ReportRequest, reports iter.Seq2[api.UsageReport, error]) {
 	table := s.spools.New(r.Context())
 	defer table.Close()
-	if err := api.WriteUsageCSV(table, reports); err != nil {
+	write := api.WriteUsageCSV
+	if req.GBMonths {
+		write = api.WriteGBMonthsCSV
+	}
+	if err := write(table, reports); err != nil {
 		s.fail(w, r, err)
 		return
 	}

@@ -23,6 +23,7 @@ func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"bytes":    humanize.IBytes,
 		"number":   number,
+		"gbMonths": api.FormatGBMonths,
 		"count":    count,
 		"duration": duration,
 		"relative": func(t time.Time) string { return relative(t, time.Now()) },

@@ -66,7 +66,7 @@ func (v *request) usage() (err error) {
 		})
 	}
 	if name != api.DefaultNamespace {
-		data.CSV = withParams("/ui/usage.csv", "namespace", name, "period", p.Key)
+		data.CSV = withParams("/ui/usage.csv", "namespace", name, "period", p.Key, "gb-months", "true")
 		err = v.addReports(ctx, &data)
 	}
 	if parts.Wait(); err != nil {
@@ -110,5 +110,5 @@ func (v *request) usageCSV() error {
 		link = "/namespaces/" + name + "/usage"
 	}
 	since := v.period().since.Format(time.DateOnly)
-	return v.sendFile(withParams(link, "format", "csv", "since", since), "usage.csv")
+	return v.sendFile(withParams(link, "format", "csv", "gb-months", v.query.Get("gb-months"), "since", since), "usage.csv")
 }

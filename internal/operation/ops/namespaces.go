@@ -108,6 +108,7 @@ type ReportRequest struct {
 	Namespace string
 	Since     time.Time
 	Format    string
+	GBMonths  bool
 }
 
 var reportParams = param.Shared("usage report parameters",
@@ -115,6 +116,8 @@ var reportParams = param.Shared("usage report parameters",
 		"start with the day (UTC) of this time; default: the first recorded day"),
 	param.Query("format", param.OneOf("json", "csv"), func(r *ReportRequest) *string { return &r.Format },
 		"`json`, or `csv` with the columns `namespace`, `day` and `byte_hours`; default: `json`"),
+	param.Query("gb-months", param.Bool, func(r *ReportRequest) *bool { return &r.GBMonths },
+		"add the column `gb_months` to CSV; JSON always has it"),
 )
 
 // UsageReport returns the usage of one namespace.
