@@ -23,12 +23,20 @@ func (c *Client) CreateUploadURL(ctx context.Context, params api.AddParams, expi
 	maps.Copy(q, ops.UploadExpiry.Values(expiry))
 	// A retry is harmless: it leaves a URL that is known to no one and expires.
 	link, err := fetch[api.UploadURL](ctx, c.sender, call{method: http.MethodPost, path: "/upload-urls", query: q, recent: true})
-	// The peer may not know that a proxy adds TLS or a path prefix.
-	base := c.targets[c.last.Load()].base
-	if err == nil && (strings.Count(base, "/") > 2 || strings.HasPrefix(base, "https:") && !strings.HasPrefix(link.URL, "https:")) {
-		link.URL = base + link.Path
+	if err == nil {
+		link.URL = c.outsideURL(link.URL, link.Path)
 	}
 	return link, err
+}
+
+// outsideURL corrects the URL that a peer reports for a path. The peer may not know that a proxy adds
+// TLS or a path prefix.
+func (c *Client) outsideURL(reported, path string) string {
+	base := c.targets[c.last.Load()].base
+	if strings.Count(base, "/") > 2 || strings.HasPrefix(base, "https:") && !strings.HasPrefix(reported, "https:") {
+		return base + path
+	}
+	return reported
 }
 
 // UploadTo adds one file through an upload URL and returns its root. link is api.UploadURL.URL, or

@@ -34,6 +34,8 @@ func (c *Cluster) registerOperations() {
 		ops.RemoveNamespace.Bind(operation.NoResponse(l.removeNamespace)).WithFallback(manageRemoveNamespace.via(remote)),
 		ops.PutToken.Bind(operation.NoResponse(l.putToken)).WithFallback(managePutToken.via(remote)),
 		ops.RemoveToken.Bind(operation.NoResponse(l.removeToken)).WithFallback(manageRemoveToken.via(remote)),
+		ops.PutDownloadLink.Bind(operation.NoResponse(l.putLink)),
+		ops.RemoveDownloadLink.Bind(operation.NoResponse(l.removeLink)),
 		ops.RecordAudit.Bind(operation.NoResponse(l.recordAudit)).WithFallback(manageAudit.via(remote)),
 		ops.PutWebhook.Bind(operation.NoResponse(l.putWebhook)).WithFallback(managePutWebhook.via(remote)),
 		ops.RetryWebhook.Bind(l.retryWebhook).WithFallback(manageRetryWebhook.via(remote)),

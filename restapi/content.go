@@ -37,6 +37,7 @@ func (s *server) contentOperations() []entry {
 			Params: ops.DownloadParams.Docs()})
 	}
 	return []entry{
+		s.linkOperation(),
 		get("stat", s.statContent, route.Route{
 			Summary: "Describes the content at a path. The `/content` routes work through any peer. A token without the scope `admin` " +
 				"can use only paths that begin with a CID that its namespace pins. See [downloads](../guides/download.md).",
@@ -55,11 +56,16 @@ func (s *server) contentOperations() []entry {
 // contentHandler serves a request for the content at a path.
 type contentHandler func(http.ResponseWriter, *http.Request, *query, api.Path)
 
+// setContentHeaders keeps a browser from running stored content, and a cache from serving it unchecked.
+func setContentHeaders(h http.Header) {
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
+	h.Set("Cache-Control", "private, no-cache, no-transform")
+}
+
 func (s *server) withContentPath(serve contentHandler) handler {
 	return func(w http.ResponseWriter, r *http.Request, q *query) {
-		w.Header().Set("X-Content-Type-Options", "nosniff")
-		w.Header().Set("Content-Security-Policy", "default-src 'none'; sandbox")
-		w.Header().Set("Cache-Control", "private, no-cache, no-transform")
+		setContentHeaders(w.Header())
 		path, err := api.ParseContentPath("/" + pathVar(r, "space") + "/" + pathVar(r, "path"))
 		if q.err != nil {
 			err = q.err

@@ -3,6 +3,7 @@ package restapi
 import (
 	"net/http"
 
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
@@ -83,5 +84,6 @@ func (s *server) entryOf(e operation.Endpoint, serve handler) entry {
 }
 
 func (s *server) source(r *http.Request, q *query) param.Source {
-	return param.Source{Query: q.values, Path: func(name string) string { return pathVar(r, name) }, Now: s.now()}
+	return param.Source{Query: q.values, Path: func(name string) string { return pathVar(r, name) }, Now: s.now(),
+		BaseURL: func() string { return forwarded.BaseURL(r) }}
 }

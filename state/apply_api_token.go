@@ -32,11 +32,23 @@ func (t *tx) putAPIToken(op *statepb.PutAPITokenOp) (Result, error) {
 	case old != nil:
 		return reject(api.CodeConflict, "another token has the ID %.64q; revoke it first", id), nil
 	}
-	t.audit.add(op.By, namespace, op.At, nil, op.Id)
+	root, detail := auditOfToken(id, value)
+	t.audit.add(op.By, namespace, op.At, root, detail)
 	if err := t.records.replace(key, nil, value); err != nil {
 		return Result{}, err
 	}
 	return Result{}, t.batch.Set(layout.TokenByScopeKey(namespace, id), nil, nil)
+}
+
+// auditOfToken returns the CID and detail of the audit record of a token. That of a download link
+// says what it opens.
+func auditOfToken(id string, value []byte) (root, detail []byte) {
+	token, err := layout.DecodeAPIToken(id, value)
+	if err != nil || !token.IsDownloadLink() {
+		return nil, []byte(id)
+	}
+	link := token.DownloadLink()
+	return link.Root().Bytes(), []byte(id + " " + string(link.Content))
 }
 
 func (t *tx) removeAPIToken(op *statepb.RemoveAPITokenOp) (Result, error) {
@@ -48,7 +60,9 @@ func (t *tx) removeAPIToken(op *statepb.RemoveAPITokenOp) (Result, error) {
 		return reject(api.CodeNotFound, "no token has the ID %.64q; list the tokens with 'cluster-ctl token ls'", op.Id), nil
 	}
 	if len(op.By.Action) == 0 {
-		if op.By.Action = []byte("token_revoke"); token.Upload != nil {
+		if op.By.Action = []byte("token_revoke"); token.IsDownloadLink() {
+			op.By.Action = []byte("download_link_revoke")
+		} else if token.Upload != nil {
 			op.By.Action = []byte("upload_url_remove")
 		}
 	}

@@ -258,7 +258,9 @@ func (c RemoveNamespaceCommand) Encode() []byte {
 // Encode returns the command as stored in the log.
 func (c PutAPITokenCommand) Encode() []byte {
 	action := "token_create"
-	if c.Token.Upload != nil {
+	if c.Token.IsDownloadLink() {
+		action = "download_link_create"
+	} else if c.Token.Upload != nil {
 		action = "upload_url_create"
 	}
 	op := &statepb.PutAPITokenOp{Id: []byte(c.Token.ID), Token: layout.APITokenToProto(c.Token), At: c.At.Unix(), By: actor(action, c.By),

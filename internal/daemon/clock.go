@@ -37,7 +37,7 @@ func (d *Daemon) afterClockCheck(server *httpserver.Server, next http.Handler) h
 func (d *Daemon) awaitClockFor(r *http.Request) error {
 	query := r.URL.Query()
 	absolute := query.Get("expire-at") != ""
-	if !absolute && query.Get("expire-in") == "" && !strings.HasSuffix(r.URL.Path, "/upload-urls") {
+	if !absolute && query.Get("expire-in") == "" && !strings.HasSuffix(r.URL.Path, "/upload-urls") && r.URL.Path != "/download-links" {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), clockWait)

@@ -81,7 +81,9 @@ func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
 			continue
 		}
 		cmd := state.RemoveAPITokenCommand{ID: token.ID, Action: "token_expire", By: api.Caller{Namespace: token.Namespace}, At: now}
-		if token.Upload != nil {
+		if token.IsDownloadLink() {
+			cmd.Action = "download_link_expire"
+		} else if token.Upload != nil {
 			cmd.Action = "upload_url_expire"
 		}
 		group.Go(func() error {

@@ -43,6 +43,10 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return
 	}
+	if a.Links && isDownloadLink(r) {
+		g.serveLink(w, r)
+		return
+	}
 	if g.pages != nil && a.Pages.selects(r) {
 		g.servePages(w, r)
 		return

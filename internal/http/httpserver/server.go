@@ -43,6 +43,8 @@ type API struct {
 	// Signed selects the requests whose URL is their credential, which the handler checks. They may come
 	// from any Host and Origin, and their caller has no scopes. It may be nil.
 	Signed func(*http.Request) bool
+	// Links enables download links. The handler must serve nothing else below api.DownloadLinkPrefix.
+	Links bool
 	// Scope, if set, is required for every request. It is for an API without a route table.
 	Scope api.Scope
 	// Public, if set, serves the requests that Open selects when the caller is not authenticated or
