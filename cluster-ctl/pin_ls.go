@@ -23,6 +23,7 @@ func pinLsCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "size", Usage: "show the size of each pin and the total; slower, because the peers are queried"},
 			&cli.StringFlag{Name: "sort", DefaultText: "by CID", Usage: "order the pins by `KEY`: size (largest first; implies --size), name, or " +
 				"created (newest first); reads all matching pins, and without --limit keeps them in memory"},
+			&cli.BoolFlag{Name: "reverse", Usage: "reverse the order of --sort; pins of unknown size stay last"},
 			&cli.StringFlag{Name: "filter", Value: "all",
 				Usage: "comma-separated pin `TYPES` to list: pin, meta-pin, clusterdag-pin, shard-pin or all"},
 			allNamespacesFlag("list the pins of all namespaces; needs the scope admin"),

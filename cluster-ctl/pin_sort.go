@@ -13,8 +13,25 @@ import (
 // pinOrder compares pins for --sort.
 type pinOrder func(a, b api.SizedPin) int
 
-// parseSort parses --sort. It returns nil if the flag is not set.
+// parseSort parses --sort and --reverse. It returns nil if neither is set.
 func parseSort(c *cli.Context) (pinOrder, error) {
+	order, err := parseSortKey(c)
+	switch {
+	case err != nil || !c.Bool("reverse"):
+		return order, err
+	case order == nil:
+		return nil, usagef("--reverse needs --sort size, name or created")
+	}
+	bySize := c.String("sort") == "size"
+	return func(a, b api.SizedPin) int {
+		if bySize && (a.Bytes == nil || b.Bytes == nil) {
+			return order(a, b)
+		}
+		return order(b, a)
+	}, nil
+}
+
+func parseSortKey(c *cli.Context) (pinOrder, error) {
 	if !c.IsSet("sort") {
 		return nil, nil
 	}

@@ -39,7 +39,7 @@ func (r *reader) Select(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 }
 
 // list returns an iterator over the items that read finds for filter, ending after filter.Limit items.
-func list[T api.Pin | api.Claim](ctx context.Context, r *reader, filter api.PinFilter,
+func list[T api.Pin | api.SizedPin | api.Claim](ctx context.Context, r *reader, filter api.PinFilter,
 	read func(*listing.Selection, func(T) (bool, error)) error) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		left, more := filter.Limit, true

@@ -21,7 +21,13 @@ type pinRow struct {
 	Namespace   string
 	SharedWith  int // number of other namespaces that pin the CID
 	Created     time.Time
+	cursor      string // continues the list after this pin
 	pinSummary
+}
+
+func newPinRow(info api.GlobalPinInfo, cursor string) pinRow {
+	return pinRow{Cid: info.Cid, Name: info.Name, Namespace: cmp.Or(info.Namespace, api.DefaultNamespace),
+		Created: info.Created, cursor: cursor, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}}
 }
 
 // pinSummary condenses the statuses of a pin's holders.
@@ -60,6 +66,7 @@ type search struct {
 	filter api.PinFilter
 	cid    api.Cid           // if defined, the only pin to look up
 	status api.TrackerStatus // if set, the peers are asked, which is slower than an index
+	order  api.PinOrder      // empty for CID order
 }
 
 // parseSearch reads the search form. Every kind of search text is answered by an index of the pinset.
@@ -85,7 +92,8 @@ func (v *request) parseSearch() (s search, err error) {
 			return s, api.Errorf(api.CodeInvalid, "invalid peer ID: %w", err)
 		}
 	}
-	if text := v.query.Get("after"); text != "" {
+	s.order = api.PinOrder(v.query.Get("order"))
+	if text := v.query.Get("after"); text != "" && s.order == "" {
 		if s.filter.After, err = api.ParseCid(text); err != nil {
 			return s, err
 		}
@@ -103,6 +111,8 @@ type pinsData struct {
 	Total      string  // number of matches; empty if they were not counted
 	CountURL   string  // counts the matches
 	StatusErr  *api.Error
+
+	BySize, ByTime sortHeader
 }
 
 func (v *request) pins() error {
@@ -125,9 +135,10 @@ func (v *request) pins() error {
 	}
 	next := ""
 	if len(rows) > pageSize {
-		rows, next = rows[:pageSize], rows[pageSize-1].Cid.String()
+		rows, next = rows[:pageSize], rows[pageSize-1].cursor
 	}
 	data.Rows, data.Pager, data.Cid = rows, v.cursorPager(next), s.cid
+	data.BySize, data.ByTime = v.sortHeader(s.order, api.OrderLargest, api.OrderSmallest), v.sortHeader(s.order, api.OrderNewest, api.OrderOldest)
 	data.Filtered = !s.filter.SelectsAll() || s.cid.Defined() || s.status != 0
 	if s.filter.Namespace == api.AllNamespaces {
 		v.addNames(ctx, rows)
@@ -146,7 +157,7 @@ func (v *request) pins() error {
 	default:
 		data.CountURL = v.here("count", "1")
 	}
-	how.Live = s.status == 0 && !v.query.Has("count")
+	how.Live = s.status == 0 && !s.order.BySize() && !v.query.Has("count")
 	return render(v, how, data)
 }
 
@@ -168,6 +179,8 @@ func (v *request) findPins(ctx context.Context, s search) (rows []pinRow, err er
 		} else if !errors.Is(err, api.ErrNotFound) {
 			return nil, err
 		}
+	case s.order != "":
+		return v.findSorted(ctx, s)
 	case s.status != 0:
 		query := api.StatusQuery{Pins: s.filter, Filter: s.status, After: s.filter.After, Limit: s.filter.Limit}
 		infos, _, err = collect(v.client.StatusAll(ctx, query), 0, s.filter.Limit)
@@ -179,8 +192,7 @@ func (v *request) findPins(ctx context.Context, s search) (rows []pinRow, err er
 		}
 	}
 	for _, info := range infos {
-		rows = append(rows, pinRow{Cid: info.Cid, Name: info.Name, Namespace: cmp.Or(info.Namespace, api.DefaultNamespace),
-			Created: info.Created, pinSummary: pinSummary{Status: badge{toneNeutral, "unknown"}}})
+		rows = append(rows, newPinRow(info, info.Cid.String()))
 	}
 	return rows, err
 }

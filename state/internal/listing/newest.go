@@ -1,9 +1,9 @@
 package listing
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 )
@@ -25,62 +25,75 @@ func newestFirst(a, b position) int {
 }
 
 // newest calls fn with the matching rows in the order of newestFirst until it returns false.
-func (s *table) newest(fn func(row) (bool, error)) error {
+func (s *table) newest(fn func(row) (bool, error)) error { return s.byTime(false, fn) }
+
+// byTime is newest or, with oldestFirst, its reverse.
+func (s *table) byTime(oldestFirst bool, fn func(row) (bool, error)) error {
 	if len(s.lists) > 0 || s.filter.NamePrefix != "" {
 		found, err := s.candidates()
 		if err != nil {
 			return err
 		}
 		if found != nil {
-			_, err := s.sorted(fn, func(collect func(row) (bool, error)) error { return s.visit(new(*found), collect) })
+			_, err := s.sorted(oldestFirst, fn, func(collect func(row) (bool, error)) error { return s.visit(new(*found), collect) })
 			return err
 		}
 	}
 	if s.claimsOf != "" {
-		return s.eachInRange(s.timeRange(), true, fn)
+		return s.eachInRange(s.timeRange(), !oldestFirst, fn)
 	}
-	return s.newestBySecond(fn)
+	return s.bySecond(oldestFirst, fn)
 }
 
-// newestBySecond is newest for pins. Their time index has only whole seconds, so it sorts the pins
-// of each second in memory, starting with the latest second.
-func (s *table) newestBySecond(fn func(row) (bool, error)) error {
+// bySecond is byTime for pins. Their time index has only whole seconds, so it sorts the pins
+// of each second in memory.
+func (s *table) bySecond(oldestFirst bool, fn func(row) (bool, error)) error {
 	keys := s.timeRange()
 	for {
-		// Find the last second with a match.
-		var last *time.Time
-		err := s.eachInRange(keys, true, func(r row) (bool, error) {
-			last = new(layout.CreatedAt(r.pin))
+		// Find the next second with a match.
+		var next *int64
+		err := s.eachInRange(keys, !oldestFirst, func(r row) (bool, error) {
+			next = new(r.pin.GetTimestamp())
 			return false, nil
 		})
-		if err != nil || last == nil {
+		if err != nil || next == nil {
 			return err
 		}
-		second := keyRange{secondKey(last.Unix()), layout.PrefixEnd(secondKey(last.Unix()))}
-		more, err := s.sorted(fn, func(collect func(row) (bool, error)) error { return s.eachInRange(second, false, collect) })
+		second := keyRange{secondKey(*next), layout.PrefixEnd(secondKey(*next))}
+		more, err := s.sorted(oldestFirst, fn, func(collect func(row) (bool, error)) error { return s.eachInRange(second, false, collect) })
 		if err != nil || !more {
 			return err
 		}
-		keys.to = second.from
+		if oldestFirst {
+			keys.from = second.to
+		} else {
+			keys.to = second.from
+		}
+		if bytes.Compare(keys.from, keys.to) >= 0 {
+			return nil
+		}
 	}
 }
 
-// sorted calls fn with the rows of read in the order of newestFirst, and reports whether fn wants more.
+// sorted calls fn with the rows of read in the order of byTime, and reports whether fn wants more.
 // To bound its memory, it calls read once for every SortLimit rows.
-func (s *table) sorted(fn func(row) (bool, error), read func(collect func(row) (bool, error)) error) (more bool, err error) {
-	limit := max(1, s.SortLimit)
+func (s *table) sorted(oldestFirst bool, fn func(row) (bool, error), read func(collect func(row) (bool, error)) error) (more bool, err error) {
+	limit, compare := max(1, s.SortLimit), newestFirst
+	if oldestFirst {
+		compare = func(a, b position) int { return newestFirst(b, a) }
+	}
 	var done *position // last position passed to fn in the previous round
 	for {
 		var batch []position
 		truncated := false
-		keepNewest := func() {
-			slices.SortFunc(batch, newestFirst)
+		keepFirst := func() {
+			slices.SortFunc(batch, compare)
 			batch, truncated = batch[:min(len(batch), limit)], truncated || len(batch) > limit
 		}
 		err := read(func(r row) (bool, error) {
-			if p := r.position(); done == nil || newestFirst(*done, p) < 0 {
+			if p := r.position(); done == nil || compare(*done, p) < 0 {
 				if batch = append(batch, p); len(batch) == 2*limit {
-					keepNewest()
+					keepFirst()
 				}
 			}
 			return true, nil
@@ -88,7 +101,7 @@ func (s *table) sorted(fn func(row) (bool, error), read func(collect func(row) (
 		if err != nil {
 			return false, err
 		}
-		keepNewest()
+		keepFirst()
 		ids := make(sliceIterator, len(batch))
 		for i, p := range batch {
 			ids[i] = p.id

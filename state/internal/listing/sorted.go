@@ -1,0 +1,36 @@
+package listing
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
+)
+
+// ByTime is like Pins but orders by the exact time of creation, and then by CID.
+func (s *Selection) ByTime(oldestFirst bool, fn func(api.Pin) (bool, error)) error {
+	read := func(t *table, fn func(row) (bool, error)) error { return t.byTime(oldestFirst, fn) }
+	return s.views(read, func(a, b api.Pin) int {
+		if !oldestFirst {
+			a, b = b, a
+		}
+		return cmp.Or(a.Timestamp.Compare(b.Timestamp), strings.Compare(a.Cid.KeyString(), b.Cid.KeyString()))
+	}, fn)
+}
+
+// Charges calls fn, in CID order, with the CID and charged size of each matching pin that has claim records.
+func (s *Selection) Charges(fn func(api.SizedPin) (bool, error)) error {
+	if s.claims == nil {
+		return nil
+	}
+	return s.eachView((*table).each, func(r row, _ *statepb.Pin, own []*statepb.Claim) (bool, error) {
+		out := api.SizedPin{Pin: api.Pin{Cid: api.NewCid(r.cid)}}
+		for _, claim := range own {
+			if !claim.Pending && (out.Bytes == nil || claim.Bytes > *out.Bytes) {
+				out.Bytes = new(claim.Bytes)
+			}
+		}
+		return fn(out)
+	})
+}
