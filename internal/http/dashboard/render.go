@@ -153,6 +153,7 @@ func noticeText(key string) string {
 		"rebalance-cancel":  "The rebalance was cancelled.",
 		"pin":               "The pin was stored.",
 		"retry":             "The holders were asked to retry.",
+		"link-revoke":       "The download link was revoked.",
 		"unpin":             "The pin was removed.",
 		"namespace-create":  "The namespace was created. It needs a token before a client can use it.",
 		"namespace-update":  "The settings were saved.",
