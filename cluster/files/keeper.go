@@ -8,6 +8,7 @@ import (
 	"iter"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -18,12 +19,8 @@ import (
 )
 
 const (
-	// A changed MFS is pinned after quietPeriod without changes, or after maxDebounce if changes
-	// continue. Each pin costs a log write and a DAG traversal on its holders.
-	quietPeriod = 2 * time.Second
-	maxDebounce = 15 * time.Second
 	// Work that failed or was postponed is repeated with a delay that backs off from minRecheck to maxRecheck.
-	minRecheck = 5 * time.Second
+	minRecheck = time.Second
 	maxRecheck = time.Minute
 	// idleRecheck is how often an unchanged root is checked, in case a user unpinned it.
 	idleRecheck = 10 * time.Minute
@@ -67,6 +64,7 @@ type Keeper struct {
 	busy    chan struct{}    // one-slot lock, held during reconcile
 	warned  map[cid.Cid]bool // roots of other repositories already logged; guarded by busy
 	current cid.Cid          // the root that is known not to be marked as replaced; guarded by busy
+	last    atomic.Pointer[reading]
 }
 
 // New returns a Keeper. Call Run to start it.
@@ -87,7 +85,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		select {
 		case <-k.node.FilesChanged():
-			k.debounce(ctx)
+			k.pace(ctx)
 			wait = minRecheck
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -112,23 +110,6 @@ func (k *Keeper) Register(ctx context.Context) error {
 // unpinError is a failure to unpin old roots.
 type unpinError struct{ error }
 
-// debounce waits for a pause in MFS changes.
-func (k *Keeper) debounce(ctx context.Context) {
-	busy := time.NewTimer(maxDebounce)
-	defer busy.Stop()
-	for {
-		select {
-		case <-k.node.FilesChanged():
-		case <-time.After(quietPeriod):
-			return
-		case <-busy.C:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // reconcile pins the current root. If more than spare roots are pinned, it retires the older
 // ones. waiting reports that it must be called again.
 func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err error) {
@@ -144,7 +125,7 @@ func (k *Keeper) reconcile(ctx context.Context, spare int) (waiting bool, err er
 	}
 	var root cid.Cid
 	if !k.cfg.Off {
-		if root, err = k.node.Files(ctx); err != nil {
+		if root, err = k.readRoot(ctx); err != nil {
 			return false, err
 		}
 	}

@@ -188,7 +188,7 @@ func TestKeeper(t *testing.T) {
 		expect("nothing was written", 90)
 
 		w.write(1)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		expect("the first tree", 1, 90)
 		if r := w.requests[0]; r.Options.Name != "files of peer0" || r.Options.PinUpdate.Defined() || !slices.Equal(r.Options.UserAllocations, []peer.ID{"self"}) {
 			t.Errorf("pinned with %+v", r.Options)
@@ -196,15 +196,15 @@ func TestKeeper(t *testing.T) {
 		w.do(func() { w.complete[tree(1)] = true })
 
 		w.write(2)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		expect("the second, which nobody has yet", 1, 2, 90)
 		if r := w.requests[1]; !r.Options.PinUpdate.Equals(tree(1)) {
 			t.Errorf("pinned with %+v", r.Options)
 		}
 		w.write(3)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		w.write(4)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		expect("while the holders are behind", 1, 3, 4, 90)
 		w.do(func() { w.complete[tree(4)] = true })
 		time.Sleep(idleRecheck)
@@ -214,7 +214,7 @@ func TestKeeper(t *testing.T) {
 			w.write(n)
 			time.Sleep(time.Second)
 		}
-		if n := len(w.requests); n != 4+2 {
+		if n := len(w.requests); n != 4+3 { // the holders complete none, so one in each maxInterval
 			t.Errorf("%d trees were pinned", n)
 		}
 		stop() // while a change is pending
@@ -232,11 +232,11 @@ func TestKeeper(t *testing.T) {
 		expect("a user unpinned it", 50, 90)
 		w.do(func() { w.root = cid.Undef })
 		w.changed <- struct{}{}
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		expect("emptied", 90)
 
 		w.write(60)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		expect("written again", 60, 90)
 		stop()
 		stop = w.run(t, Config{Self: "self", Off: true})
@@ -252,7 +252,7 @@ func TestUserPinsOldRootConcurrently(t *testing.T) {
 		w := newWorld()
 		defer w.run(t, Config{Self: "self", Name: "peer0"})()
 		w.write(1)
-		time.Sleep(2 * quietPeriod)
+		time.Sleep(maxInterval + minInterval)
 		w.do(func() {
 			w.complete[tree(2)] = true
 			w.race = func() {
