@@ -39,6 +39,9 @@ func writeVerdict(w io.Writer, verdict api.Verdict) {
 	for _, problem := range verdict.TenantProblems {
 		writeProblem(w, "tenants", problem)
 	}
+	for _, notice := range verdict.Notices {
+		writeProblem(w, "notice", notice)
+	}
 	if len(verdict.Activities) > 0 {
 		fmt.Fprintln(w, "\nIn progress:")
 	}

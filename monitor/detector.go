@@ -154,6 +154,7 @@ func (m *Monitor) isStale(s *peerStatus, report api.PeerReport, now time.Time) b
 
 // applyReport updates a peer's state from its report. The caller holds m.mu.
 func (m *Monitor) applyReport(s *peerStatus, report api.PeerReport, now time.Time) {
+	s.takeSettings(&report)
 	s.view.Report, s.lastReport, s.unreported, s.reported = report, now, false, true
 	if report.NodeError != "" {
 		s.goodReports = 0

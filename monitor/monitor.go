@@ -81,6 +81,7 @@ type Monitor struct {
 	digestAt      time.Time               // when digest was current; zero if there is none
 	shutdowns     map[peer.ID]shutdown    // recent shutdown reports, which followers receive too
 	leaderless    map[peer.ID]leaderless
+	delivered     deliveredSettings
 	polled        time.Time
 	pendingEvents []transition
 	emitting      bool
@@ -107,6 +108,7 @@ type peerStatus struct {
 	nodeErrorSince time.Time // since when it has reported a node error; zero if the last report had none
 	goodReports    int       // consecutive reports with a working node
 	duplicates     duplicateDetector
+	settings       receivedSettings
 
 	published api.PeerView // the view at revision
 	revision  uint64       // the revision of its last change; 0 before the first digest

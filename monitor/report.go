@@ -158,12 +158,14 @@ func (m *Monitor) report(ctx context.Context, leader peer.ID) error {
 		_, err := m.Receive(ctx, m.cfg.Self, report)
 		return err
 	}
+	m.omitDelivered(&report)
 	sent := time.Now()
 	digest, err := m.deps.Sender.Report(ctx, leader, report)
 	if err != nil {
 		return err
 	}
 	m.storeDigest(digest, sent)
+	m.markDelivered(report.Settings, digest.Version.Epoch)
 	return nil
 }
 

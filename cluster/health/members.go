@@ -11,6 +11,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 )
 
 // ID returns this peer's identity and health.
@@ -100,7 +101,7 @@ func (c *Health) LocalID(ctx context.Context) (api.ID, error) {
 // describe adds the peer's alerts, role, and the leader's view of it to id.
 func (c *Health) describe(id *api.ID, alerts []api.Alert) {
 	for _, alert := range alerts {
-		if alert.Peer == id.ID && !alert.Tenant {
+		if alert.Peer == id.ID && !alert.Tenant && !catalog.Of(alert.Name).Notice {
 			id.Alerts = append(id.Alerts, alert.Name)
 		}
 	}

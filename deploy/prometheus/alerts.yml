@@ -10,6 +10,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has the alert {{ $labels.name }}; 'cluster-ctl health alerts' shows the cause and the fix"
+      - alert: HoldfastNotice
+        expr: holdfast_notice == 1
+        for: 30m # longer than a rolling restart
+        labels: {severity: info}
+        annotations:
+          summary: "the cluster has the notice {{ $labels.name }}; 'cluster-ctl health check' shows the cause and the fix"
       - alert: HoldfastNoLeader
         expr: holdfast_raft_leader_known == 0
         for: 1m

@@ -148,6 +148,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="HoldfastWebhooksFail",alertstate="firing"})
         eval_time: 365m
         exp_samples: [{labels: '{instance="tenants"}', value: 1}]
+  - name: settings that keep differing, and ones that differ during a rolling restart
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_notice{name="settings_differ",instance="bad"}', values: 1x40}
+      - {series: 'holdfast_notice{name="settings_differ",instance="good"}', values: _x25 1x15}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HoldfastNotice",alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
   - name: a worker that keeps failing, and one that failed once and has had no work since
     interval: 1m
     input_series:

@@ -69,6 +69,7 @@ func (d *Daemon) report(ctx context.Context) api.PeerReport {
 	d.tenantFaults.Step()
 	report := d.cluster.LocalReport(ctx)
 	report.Replica = d.checker.Report()
+	report.Settings = d.sharedSettings()
 	report.Restrictions = d.opts.Config.Restrictions()
 	if n, ok := d.node.(interface{ Introduced() []string }); ok {
 		report.Introduced = n.Introduced()

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/telemetry"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/rpc"
@@ -67,6 +68,8 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 	for _, alert := range d.cluster.Alerts() {
 		if alert.Peer == d.ID() && alert.Tenant {
 			out.TenantAlerts = append(out.TenantAlerts, alert.Name)
+		} else if alert.Peer == d.ID() && catalog.Of(alert.Name).Notice {
+			out.Notices = append(out.Notices, alert.Name)
 		} else if alert.Peer == d.ID() {
 			out.Alerts = append(out.Alerts, alert.Name)
 		}

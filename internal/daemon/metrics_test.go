@@ -98,7 +98,7 @@ func (v *testPeer) post(t testing.TB, path string) {
 }
 
 // absent lists the metrics that a new, healthy peer does not export.
-var absent = map[string]bool{"holdfast_alert": true, "holdfast_tenant_alert": true, "holdfast_raft_snapshot_timestamp_seconds": true}
+var absent = map[string]bool{"holdfast_alert": true, "holdfast_tenant_alert": true, "holdfast_notice": true, "holdfast_raft_snapshot_timestamp_seconds": true}
 
 // The metrics of a running peer follow its activity.
 func TestMetricsMove(t *testing.T) {

@@ -57,7 +57,7 @@ func (s *snapshot) unconfirmedAlerts(known []api.HealthProblem) (out []api.Healt
 	for _, gone := range new(alerts.Tracker).Update(s.Alerts, open, nil).Unconfirmed {
 		kind := catalog.Of(gone.Name)
 		same := func(p api.HealthProblem) bool { return p.Name == gone.Name }
-		if !kind.Leader || gone.Subject == api.SubjectTenants || slices.ContainsFunc(known, same) || slices.ContainsFunc(out, same) {
+		if !kind.Leader || kind.Notice || gone.Subject == api.SubjectTenants || slices.ContainsFunc(known, same) || slices.ContainsFunc(out, same) {
 			continue
 		}
 		out = append(out, api.HealthProblem{Name: gone.Name, Status: api.HealthUnknown, Since: starts[gone.Key].Time,

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts/catalog"
 )
 
 // probes holds the results of a health check's calls. It is zero for an overview, which makes none.
@@ -30,7 +31,7 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 		problems = append(problems, s.peerProblems(member, found)...)
 	}
 	for _, alert := range s.Alerts {
-		if !alert.Tenant && !s.superseded(alert) {
+		if !alert.Tenant && !catalog.Of(alert.Name).Notice && !s.superseded(alert) {
 			problems = append(problems, s.alertProblem(alert))
 		}
 	}
@@ -45,10 +46,11 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	})
 	if len(problems) == 0 {
 		return api.Verdict{Status: api.HealthHealthy, Problems: []api.HealthProblem{}, Activities: s.activities(), TenantProblems: s.tenantProblems(found),
+			Notices: s.notices(),
 			Summary: fmt.Sprintf("The cluster is healthy: %s up, with %s.", count(uint64(len(s.Peers)), "peer is", "peers are"), count(s.Pins, "pin", "pins"))}
 	}
 	return api.Verdict{Status: problems[0].Status, Summary: summarize(problems), Problems: problems, Activities: s.activities(),
-		TenantProblems: s.tenantProblems(found)}
+		TenantProblems: s.tenantProblems(found), Notices: s.notices()}
 }
 
 // summarize returns a sentence that names the worst problem and counts the others.

@@ -139,6 +139,11 @@ var otherDefs = []metricDef{
 			emit(1, name)
 		}
 	}},
+	{"holdfast_notice", gauge, "Like holdfast_alert, for the alerts whose cause may be intended, which that omits.", []string{"name"}, func(p Snapshot, emit emit) {
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(p.Notices))) {
+			emit(1, name)
+		}
+	}},
 	{"holdfast_tenant_alert", gauge, "1 for each alert in holdfast_alert that only tenants cause.", []string{"name"}, func(p Snapshot, emit emit) {
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(p.TenantAlerts))) {
 			if !slices.Contains(p.Alerts, name) {

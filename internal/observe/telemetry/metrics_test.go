@@ -26,7 +26,7 @@ func full() Snapshot {
 	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{}, Namespaces: &Namespaces{}, Events: &Events{}, Webhooks: &Webhooks{},
 		Workers: []api.Worker{{Name: "backups", State: api.WorkerFailing, LastSuccess: time.Unix(5, 0)}},
 		Tracker: &Tracker{TenantPins: map[api.TrackerStatus]uint64{api.StatusPinError: 0}, Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},
-		Node:    &Node{RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, TenantAlerts: []string{"stuck"}}
+		Node:    &Node{RepoBytes: &size, FreeBytes: &size, Announcing: &Announcing{Waiting: 4, Late: time.Minute}}, Repair: &Repair{}, Drain: &Drain{}, Moves: &Moves{Reasons: []Reason{{Name: "lost"}}}, Alerts: []string{"gc", "damage", "gc"}, Notices: []string{"settings_differ", "settings_differ"}, TenantAlerts: []string{"stuck"}}
 }
 
 // used returns Metrics in which every event has occurred.
@@ -90,7 +90,7 @@ func TestValues(t *testing.T) {
 		`holdfast_tracker_attempts_total{result="failed"} 3`,
 		`holdfast_node_announce_waiting_cids 4`, `holdfast_node_announce_late_seconds 60`, `holdfast_node_announce_online 0`,
 		`holdfast_scrub_progress_ratio 0.5`, `holdfast_scrub_completed_timestamp_seconds 7`,
-		`holdfast_alert{name="damage"} 1`, `holdfast_alert{name="gc"} 1`, `holdfast_alert{name="stuck"} 1`, `holdfast_tenant_alert{name="stuck"} 1`,
+		`holdfast_notice{name="settings_differ"} 1`, `holdfast_alert{name="damage"} 1`, `holdfast_alert{name="gc"} 1`, `holdfast_alert{name="stuck"} 1`, `holdfast_tenant_alert{name="stuck"} 1`,
 		`holdfast_apply_commands_total 2`, `holdfast_apply_duration_seconds_count 1`,
 		`holdfast_http_requests_total{code="200",listener="restapi",method="GET",route="/pins/{cid}"} 1`,
 		`holdfast_http_requests_in_flight{listener="restapi"} 0`,

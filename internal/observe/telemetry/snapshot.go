@@ -25,6 +25,8 @@ type Snapshot struct {
 
 	// TenantAlerts is like Alerts, for those that only tenants cause.
 	TenantAlerts []string
+	// Notices is like Alerts, for those whose cause may be intended.
+	Notices []string
 }
 
 // Raft is this peer's Raft state.
