@@ -28,7 +28,12 @@ func (s *server) endpoints(endpoints []operation.Endpoint) []entry {
 				return
 			}
 			for value, err := range values {
-				s.respond(w, r, value, err)
+				if file, ok := value.(operation.File); ok && err == nil {
+					out := newAttachment(w, file.Name, "")
+					s.endAttachment(out, r, file.Write(out))
+				} else {
+					s.respond(w, r, value, err)
+				}
 				return
 			}
 			w.WriteHeader(http.StatusNoContent)

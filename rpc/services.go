@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -123,6 +124,8 @@ type Services struct {
 	Operations *operation.Registry
 	// Workers lists this peer's background workers. It may be nil.
 	Workers func() api.PeerWorkers
+	// Debug returns this peer's files for a debug bundle. It may be nil.
+	Debug func(ctx context.Context, profile time.Duration) iter.Seq2[api.BundleFile, error]
 }
 
 // Reply carries a result or a coded error.

@@ -97,7 +97,7 @@ func (d *Daemon) listeners() []listener {
 	public := restapi.NewPublicHealth(d)
 	health := func(r *http.Request) bool { return r.URL.Path == "/health" }
 	bulk := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == "/pins" }
-	diagnostics := []string{"/health/alerts", "/metrics", "/workers"}
+	diagnostics := []string{"/health/alerts", "/metrics", "/workers", "/debug/bundle"}
 	restricted := c.GatewayDefault == config.GatewayRestricted
 	return []listener{{&d.rest, httpserver.API{
 		Name:           "restapi",

@@ -287,7 +287,7 @@ func (d *Daemon) openMonitor() {
 		d.alertSources = append(d.alertSources, d.addresses.Conditions)
 	}
 	corruption := diskmonitor.Corruption{FS: d.seams.FS, Pinset: d.corruptPinset, Snapshots: d.log.Damaged}
-	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions, d.access().Conditions)
+	d.alertSources = append(d.alertSources, d.membership.Conditions, corruption.Conditions, d.access().Conditions, d.settingsDrift)
 	if d.opts.Config.IPFSNode == "" { // an isolated external node still gets blocks through the peers
 		isolation := &peering.Isolation{Self: d.ID(), WithView: d.monitor.WithView, Reaches: d.node.Reaches, Opened: d.node.Ready()}
 		d.alertSources = append(d.alertSources, isolation.Conditions)
@@ -362,6 +362,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 		Reads:   reads,
 		Relay:   relayHandler{d},
 		Workers: d.localWorkers,
+		Debug:   d.debugFiles,
 
 		Operations: d.cluster.Operations(),
 	}, d.roleOf)

@@ -89,6 +89,7 @@ func routes() map[string]handler {
 		"POST /ui/peers/{peer}/drain":       form(v.drain, v.drainPreview),
 		"POST /ui/peers/{peer}/maintenance": form(v.maintain, v.peer),
 		"POST /ui/maintenance":              form(v.maintain, v.peers),
+		"POST /ui/debug-bundle":             form(v.debugBundle, v.peers),
 		"GET /ui/rebalance":                 v.rebalancePreview,
 		"POST /ui/rebalance":                form(v.rebalance, v.rebalancePreview),
 

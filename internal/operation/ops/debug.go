@@ -14,6 +14,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
+// BundleName returns the default file name of a debug bundle that is made at the given time.
+func BundleName(at time.Time) string {
+	return "holdfast-debug-" + at.UTC().Format("20060102-150405") + ".zip"
+}
+
 // DebugBundle is a POST because it makes every peer work, and so that the router audits it.
 var DebugBundle = operation.Op[api.BundleRequest, operation.File]{
 	Method: "POST", Path: "/debug/bundle", Scope: api.ScopeAdmin, Strict: true, NoStore: true,
