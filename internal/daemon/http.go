@@ -109,6 +109,7 @@ func (d *Daemon) listeners() []listener {
 		Deny:           httpserver.DenyREST,
 		Open:           func(r *http.Request) bool { return restapi.IsHealth(r.URL.Path) },
 		Signed:         restapi.IsUploadURL,
+		Links:          true,
 		Pages:          d.dashboard(),
 		Health:         restapi.NewHealth(d),
 		Public:         public,

@@ -106,6 +106,10 @@ func routes() map[string]handler {
 		"GET /ui/upload":              v.uploadPage,
 		"POST /ui/upload":             v.upload,
 
+		"GET /ui/pins/{cid}/links":              v.pinLinks,
+		"POST /ui/pins/{cid}/links":             form(v.createLink, v.pinLinks),
+		"POST /ui/pins/{cid}/links/{id}/revoke": form(v.revokeLink, v.pinLinks),
+
 		"GET /ui/namespaces":                v.namespaces,
 		"POST /ui/namespaces":               form(v.createNamespace, v.namespaces),
 		"GET /ui/namespaces/{name}":         v.namespacePage,
