@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
@@ -68,7 +69,14 @@ func (p *peerManager) loadUnannounced(ctx context.Context, o *openNode) (save fu
 	return func() { warn(p.unannounced.Save(ctx, store)) }
 }
 
-func init() { announce.RegisterReprovider(depthLimitedRoots) }
+func init() { announce.RegisterReprovider(unknownToKubo) }
+
+// unknownToKubo lists the CIDs to announce for which Kubo has no pin.
+func unknownToKubo(ctx context.Context, store ds.Datastore) ([]cid.Cid, error) {
+	roots, rootsErr := depthLimitedRoots(ctx, store)
+	inner, innerErr := announce.StoredInner(ctx, store)
+	return append(roots, inner...), errors.Join(rootsErr, innerErr)
+}
 
 // depthLimitedRoots returns the roots of depth-limited pins, for which Kubo has no pin.
 func depthLimitedRoots(ctx context.Context, store ds.Datastore) (roots []cid.Cid, err error) {

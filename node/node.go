@@ -188,6 +188,11 @@ func (n *Node) Run(ctx context.Context) error {
 		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
+	loops.Go(func() {
+		if err := n.indexInner(closing, o); err != nil && closing.Err() == nil {
+			n.logger.Warn("cannot find the CIDs to announce within earlier pins; the next start tries again", "err", err)
+		}
+	})
 	filter := worker.Loop("node-pin-filter", func(ctx context.Context) { refreshPinFilter(ctx, o.store, n.logger) })
 	loops.Go(func() { worker.Run(closing, filter) })
 	n.peers.setSelfID(o.core.Identity)

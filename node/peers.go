@@ -34,16 +34,17 @@ const (
 // peerManager connects the node to the cluster's other IPFS nodes and decides which peers may
 // connect. See docs/internals/decisions/connections.md.
 type peerManager struct {
-	config      Config
-	logger      *slog.Logger
-	changed     chan struct{} // capacity 1
-	demand      demand
-	idleTimeout time.Duration       // how long a connection on demand outlasts its last use
-	originDials *semaphore.Weighted // see maxOriginDials
-	dialing     sync.Map            // the origins being dialled
-	introduced  introductions
-	unannounced announce.Backlog
-	reach       announce.Reach // only run uses it
+	config       Config
+	logger       *slog.Logger
+	changed      chan struct{} // capacity 1
+	demand       demand
+	idleTimeout  time.Duration       // how long a connection on demand outlasts its last use
+	originDials  *semaphore.Weighted // see maxOriginDials
+	dialing      sync.Map            // the origins being dialled
+	introduced   introductions
+	unannounced  announce.Backlog
+	innerLimiter announce.InnerLimiter
+	reach        announce.Reach // only run uses it
 
 	mu         sync.Mutex
 	self       peer.ID                   // "" until the repository exists

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -88,6 +89,7 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		cids[i] = p.Cid.Cid
 		count[p.Cid]++
 	}
+	inner := n.findInner(ctx, pins)
 	err := n.updatePins(ctx, "pin", func(ctx context.Context, b *pinBatch) error {
 		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
@@ -96,6 +98,9 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		for _, p := range pins {
 			if err := b.pin(ctx, p, present, count[p.Cid] == 1); err != nil {
 				return fmt.Errorf("%s: %w", p.Cid, err)
+			}
+			if err := announce.PutInner(ctx, b.records, p.Cid.Cid, inner[p.Cid.Cid]); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -107,6 +112,9 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	if o := n.ops.current(); o != nil {
 		if err := o.announce(pins, n.config.Provide); err != nil {
 			n.logger.Warn("cannot announce new pins", "count", len(pins), "err", err)
+		}
+		for _, hashes := range inner {
+			n.peers.announceInner(o, hashes)
 		}
 	}
 	for _, p := range pins {
@@ -203,7 +211,7 @@ func (b *pinBatch) pinDepthLimited(ctx context.Context, c cid.Cid, record []byte
 }
 
 func (b *pinBatch) deleteRecords(ctx context.Context, c cid.Cid) error {
-	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Delete(ctx, recordKey(c)))
+	return errors.Join(b.records.Delete(ctx, unbackedKey(c)), b.records.Delete(ctx, recordKey(c)), announce.DeleteInner(ctx, b.records, c))
 }
 
 // putBacked records a cluster pin that is backed by a Kubo pin of its own.
