@@ -135,6 +135,7 @@ func (p *program) commands() []*cli.Command {
 		distCommand(p),
 		namespaceCommand(p),
 		tokenCommand(p),
+		denyCommand(p),
 		orbitDBCommand(p),
 		webhookCommand(p),
 		auditCommand(p),

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -37,6 +38,9 @@ func (i *importer) selectRecords(all []state.Record) {
 // release reports version 0.
 func (i *importer) planRecords(version uint32) error {
 	for _, record := range i.records {
+		if record.Stored.Kind == denyrules.Kind.Name && version < api.AdministrationSince { // older peers would ignore it
+			return api.Errorf(api.CodeUnsupported, "deny rules need command version %d; upgrade all peers and turn off cluster.hold_version", api.AdministrationSince)
+		}
 		if key := record.Stored.RecordKey; version == 0 || version < state.RecordsSince && !records.HasClaimForm(key) {
 			return api.Errorf(api.CodeUnsupported, "%s needs command version %d; upgrade all peers and turn off cluster.hold_version", key, state.RecordsSince)
 		}

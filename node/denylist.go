@@ -144,12 +144,6 @@ func (n checkedNames) Resolve(ctx context.Context, p ipfspath.Path, options ...n
 	return n.NameSystem.Resolve(ctx, p, options...)
 }
 
-var readsContent = map[string]bool{
-	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
-	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
-	"object/patch/add-link": true, "object/patch/rm-link": true, // they copy a block's data to another CID
-}
-
 // serveChecked runs an RPC command with denylists applied.
 func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command string, lists *denylist.Lists) {
 	ctx, cancel := context.WithCancelCause(r.Context())

@@ -143,7 +143,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		defer shown.finish()
 		w = shown
 	}
-	if n.config.Denied != nil && readsContent[call.Name] {
+	if n.config.Denied != nil && kuborpc.ReadsContent(call.Name) {
 		o.serveChecked(w, r.WithContext(ctx), call.Name, n.config.Denied)
 		return
 	}

@@ -287,7 +287,7 @@ func trim(db *pebble.DB, batch *pebble.Batch, prefix byte, floor uint64, fn func
 
 // commit writes the batch, which includes the applied index. The Raft log is the durable copy, so
 // the batch is synced only if members changed: a peer that lost them in a crash could not dial any
-// peer to learn the commit index.
+// peer to learn the commit index. It is also synced for restrictions that must hold until a leader is found.
 func (t *tx) commit() error {
 	g := t.g
 	// Publish new peer numbers first: readers can see them as soon as the batch is committed.
@@ -296,7 +296,7 @@ func (t *tx) commit() error {
 		maps.Copy(g.numbers, t.peers.assigned)
 	}
 	sync := pebble.NoSync
-	if t.members.cloned {
+	if t.members.cloned || t.records.durable {
 		sync = pebble.Sync
 	}
 	g.filter.add(t.pins.changes)

@@ -17,6 +17,7 @@ type recordTable struct {
 	batch   *pebble.Batch
 	meta    *statepb.Meta
 	written map[string][]byte // records written by this log entry, by key; nil marks a deleted one
+	durable bool              // the entry must be in effect after a crash, even without a leader
 }
 
 // get returns a value as earlier commands of the entry left it, or nil.

@@ -43,6 +43,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	if err != nil {
 		return state.ClaimCommand{}, err
 	}
+	if err := c.checkDenied(&req); err != nil {
+		return state.ClaimCommand{}, err
+	}
 	if err := checkClaimCount(set, namespace.Name, req.Claim); err != nil {
 		return state.ClaimCommand{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -74,6 +75,7 @@ type Decider struct {
 	deps     Deps
 	declines declines
 	sizes    *sizeCache
+	denied   *denyrules.Checker
 	locks    cidLocks
 	creation creationClock
 	snapshot atomic.Pointer[peerSnapshot]
@@ -83,7 +85,7 @@ type Decider struct {
 
 // NewDecider returns the handler of pin writes that this peer uses while it is the leader.
 func NewDecider(cfg Config, deps Deps) *Decider {
-	return &Decider{cfg: cfg, deps: deps, sizes: newSizeCache(),
+	return &Decider{cfg: cfg, deps: deps, sizes: newSizeCache(), denied: denyrules.NewChecker(deps.State),
 		Unpins: newUnpins(cfg.Unpins, deps), overReplicated: &overReplicated{}, bulkThrottle: newBulkThrottle()}
 }
 

@@ -132,6 +132,9 @@ func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 
 // planPlain returns the command that stores a pin of the default namespace without claim records.
 func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (state.PinCommand, error) {
+	if err := c.checkDenied(&req); err != nil {
+		return state.PinCommand{}, err
+	}
 	if req.Revision != 0 && current.Revision != req.Revision {
 		return state.PinCommand{}, changedError(req.Cid)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/adopt"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/remote"
@@ -38,6 +39,8 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 	c.Elsewhere = func() contract.Reading { return d.blockSources().NewSession() }
 	c.Current = d.gc.CheckExternal
 	d.openDownloadDenylists()
+	rules := denyrules.NewChecker(d.state)
+	d.denied, c.Denied = d.denied.With(rules), c.Denied.With(rules)
 	return remote.New(c, d.opts.Logger.With("part", "node"))
 }
 
@@ -59,6 +62,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	if err != nil {
 		return nil, err
 	}
+	denied = denied.With(denyrules.NewChecker(d.state))
 	d.denied = denied
 	network := c.Network()
 	return node.New(node.Config{

@@ -9,6 +9,7 @@ import (
 func (d *Daemon) openOperations() {
 	d.endpoints = d.cluster.Operations().Register(slices.Concat(
 		d.followOperations(),
+		d.cluster.DenyOperations(),
 		d.workerOperations(),
 	)...)
 }

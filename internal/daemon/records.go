@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/mirror"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
@@ -12,7 +13,9 @@ import (
 const recordMigrationInterval = 5 * time.Second
 
 // RecordKinds returns the kinds of record that an import merges with existing ones.
-func RecordKinds() records.Restorers { return records.Restorers{follow.Kind, mirror.Kind} }
+func RecordKinds() records.Restorers {
+	return records.Restorers{denyrules.Kind, follow.Kind, mirror.Kind}
+}
 
 // RecordKinds implements admin.Peer.
 func (*Daemon) RecordKinds() records.Restorers { return RecordKinds() }

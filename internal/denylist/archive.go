@@ -33,7 +33,7 @@ type place struct{ dir, name string }
 
 // NewArchive returns the check of one response. Call Path, then Root, then Read.
 func (l *Lists) NewArchive() *Archive {
-	if l == nil {
+	if l == nil || len(l.paths) == 0 { // the cluster's rules name blocks, not paths
 		return nil
 	}
 	return &Archive{lists: l, unread: map[string]place{}}

@@ -30,12 +30,13 @@ const (
 	maxReportedLines = 3           // faulty lines that are logged per file, and named in the alert
 )
 
-// Lists is a set of denylist files. If changed files cannot be read, the previous rules stay in
-// use. A nil Lists denies nothing.
+// Lists is a set of denylist files, and the cluster's rules. If changed files cannot be read, the
+// previous rules stay in use. A nil Lists denies nothing.
 type Lists struct {
-	paths  []string
-	logger *slog.Logger
-	rules  atomic.Pointer[rules]
+	paths   []string
+	logger  *slog.Logger
+	rules   atomic.Pointer[rules]
+	cluster ClusterRules // may be nil
 
 	mu        sync.Mutex // held during a reload
 	seen      []string   // name, time and size of the files at the last load
@@ -47,9 +48,13 @@ type Lists struct {
 type Denial struct {
 	Status int    // HTTP status from the list; 410 by default
 	What   string // path or CID
+	why    string // empty for a rule in a file
 }
 
 func (d *Denial) Error() string {
+	if d.why != "" {
+		return d.What + " is not served here: " + d.why
+	}
 	if d.Status == http.StatusUnavailableForLegalReasons {
 		return fmt.Sprintf("%s is not served here, for legal reasons: it is on a denylist of this peer", d.What)
 	}
@@ -76,7 +81,7 @@ func (l *Lists) Path(p string) error { return l.check(p, false) }
 func (l *Lists) Tree(p string) error { return l.check(p, true) }
 
 func (l *Lists) check(p string, tree bool) error {
-	if l == nil {
+	if !l.Active() {
 		return nil
 	}
 	parts := strings.SplitN(path.Clean(p), "/", 4)
@@ -88,7 +93,7 @@ func (l *Lists) check(p string, tree bool) error {
 		return nil // an invalid CID names no content
 	}
 	rest := strings.Join(parts[3:], "/")
-	if err := l.deny(s, rest, p); err != nil || !tree {
+	if err := l.deny(s, rest, func() string { return p }); err != nil || !tree {
 		return err
 	}
 	if below, v := l.rules.Load().findBelow(s, rest); v.line != 0 {
@@ -99,21 +104,24 @@ func (l *Lists) check(p string, tree bool) error {
 
 // Block returns a Denial if the block is denied.
 func (l *Lists) Block(c cid.Cid) error {
-	if l == nil {
+	if !l.Active() {
 		return nil
 	}
-	return l.deny(subject{space: "ipfs", hash: c.Hash(), codec: c.Prefix().Codec}, "", "/ipfs/"+c.String())
+	return l.deny(subject{space: "ipfs", hash: c.Hash(), codec: c.Prefix().Codec}, "", func() string { return "/ipfs/" + c.String() })
 }
 
-func (l *Lists) deny(s subject, path, what string) error {
+func (l *Lists) deny(s subject, path string, what func() string) error {
+	if err := l.clusterDenial(s, what); err != nil || len(l.paths) == 0 {
+		return err
+	}
 	l.maybeReload()
 	rules := l.rules.Load()
 	v := rules.find(s, path)
 	if v.line == 0 || v.allow {
 		return nil
 	}
-	l.logger.Debug("denied", "what", what, "by", rules.where(v))
-	return &Denial{Status: int(v.status), What: what}
+	l.logger.Debug("denied", "what", what(), "by", rules.where(v))
+	return &Denial{Status: int(v.status), What: what()}
 }
 
 // maybeReload reloads the files if reloadInterval has passed and they have changed. Concurrent

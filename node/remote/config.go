@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -45,6 +46,8 @@ type Config struct {
 	// SurveyEvery is the interval of checks that the node still has the cluster's pins. It grows with
 	// the number of pins. The default is 3 minutes.
 	SurveyEvery time.Duration
+	// Denied is the content that the RPC and WebUI handlers refuse to read. It may be nil.
+	Denied *denylist.Lists
 }
 
 func (c Config) withDefaults() Config {

@@ -38,6 +38,10 @@ func (p proxy) RPC() http.Handler {
 			if r = call.Request(r); call.Name == "name/publish" {
 				p.continueSequence(r)
 			}
+			if err := p.checkDenied(r, call); err != nil {
+				writeError(w, http.StatusInternalServerError, err.Error()) // as for any failed command
+				return
+			}
 			p.forward(w, r)
 			if call.Locks && strings.HasPrefix(call.Name, "files/") {
 				notify(p.mfsChanged)
@@ -61,6 +65,10 @@ func (p proxy) WebUI() http.Handler {
 		}
 		if !isWebUIPath(r.URL.Path) || !isWebUIPath(path.Clean(r.URL.Path)) {
 			http.NotFound(w, r)
+			return
+		}
+		if err := p.config.Denied.Path(r.URL.Path); err != nil {
+			http.Error(w, err.Error(), http.StatusGone)
 			return
 		}
 		p.forward(w, r)

@@ -15,6 +15,7 @@ var All = []operation.Declaration{
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken,
 	Audit, RecordAudit,
 	ChangeRecord,
+	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,
 	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],

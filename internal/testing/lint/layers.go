@@ -62,12 +62,12 @@ var layers = []layer{
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead")},
 
-	{pkg: "cluster", may: []string{"state", "allocator", "cluster"}, why: whyFeature},
+	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
 	{pkg: "cluster/asking", may: useCase, why: whyUseCase},
 	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
-	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "internal/observe/tracing/span"), why: whyUseCase},
+	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "internal/pinset/denyrules", "internal/observe/tracing/span"), why: whyUseCase},
 	{pkg: "cluster/files", may: with(useCase, "internal/replica/replace"), why: whyUseCase},
 	{pkg: "cluster/handover", may: useCase, why: whyUseCase},
 	{pkg: "cluster/health", may: useCase, why: whyUseCase},
@@ -100,6 +100,7 @@ var layers = []layer{
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
+	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
@@ -165,7 +166,7 @@ var layers = []layer{
 	{pkg: "test", may: []string{"client", "config", "internal/version"}, why: "it uses the programs as users do"},
 
 	{pkg: "cluster-service", main: true, why: "a program only parses its arguments and starts things", may: []string{
-		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "state", "internal/pinset/records", "internal/daemon", "internal/daemon/dev",
+		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "internal/pinset/denyrules", "state", "internal/pinset/records", "internal/daemon", "internal/daemon/dev",
 		"internal/daemon/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
 		"allocator", "client", "cluster-ctl", "internal/parse", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},

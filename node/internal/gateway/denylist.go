@@ -144,6 +144,15 @@ func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.
 	return to, ttl, changed, err
 }
 
+// ResolvePath also checks the block at the end of the path, which is not read when a cache revalidates its copy.
+func (b filteredBackend) ResolvePath(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, error) {
+	resolved, err := b.BlocksBackend.ResolvePath(ctx, p)
+	if err == nil {
+		err = requestFrom(ctx).deny(b.denied.Block(resolved.LastSegment.RootCid()))
+	}
+	return resolved, err
+}
+
 func (b filteredBackend) Get(ctx context.Context, p path.ImmutablePath,
 	ranges ...boxo.ByteRange) (boxo.ContentPathMetadata, *boxo.GetResponse, error) {
 	if err := b.checkRead(ctx, p.String()); err != nil {

@@ -1,0 +1,65 @@
+package deciding
+
+import (
+	"context"
+	"errors"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// checkDenied refuses to pin a denied CID. A request with a revision only maintains an existing pin.
+// Imports are not checked, so that they restore what was exported.
+func (c *Decider) checkDenied(req *api.PinRequest) error {
+	if req.Revision != 0 || !req.Cid.Defined() || !c.denied.HasRules() {
+		return nil
+	}
+	denied, err := c.denied.Denies(req.Cid.Hash())
+	if denied {
+		return api.Errorf(api.CodeForbidden, "%s is on the cluster's denylist and cannot be pinned; ask an administrator if that is a mistake", req.Cid)
+	}
+	return err
+}
+
+// takedownBatch is the number of claims that one command of TakeDown removes.
+const takedownBatch = 500
+
+// TakeDown removes the claims of all namespaces on a CID, also protected ones, and returns them. The claims
+// that they were about to replace stay. It checks no rights; by is for the audit log.
+func (c *Decider) TakeDown(ctx context.Context, id api.Cid, by api.Caller) (removed []api.Claim, _ error) {
+	for {
+		set, err := claims.Read(c.deps.State, id)
+		if err != nil || len(set.Claims) == 0 {
+			return removed, err
+		}
+		batch := set.Claims[:min(len(set.Claims), takedownBatch)]
+		for _, claim := range batch {
+			if err := c.releasePredecessors(ctx, claim); err != nil {
+				return removed, err
+			}
+		}
+		_, err = c.Decide(ctx, id, func(context.Context) (agreement.Command, error) { return c.planTakedown(set, batch, by) })
+		if err == nil {
+			removed = append(removed, batch...)
+		} else if !errors.Is(err, agreement.ErrNothingToDo) && !errors.Is(err, api.ErrNotFound) {
+			return removed, err
+		}
+	}
+}
+
+// planTakedown returns the command that removes some claims of set, or ErrNothingToDo if set is out of date.
+func (c *Decider) planTakedown(set claims.Set, batch []api.Claim, by api.Caller) (agreement.Command, error) {
+	switch current, _, err := c.deps.State.Get(set.Cid.Cid); {
+	case err != nil:
+		return nil, err
+	case current.Revision != set.Pin.Revision:
+		return nil, agreement.ErrNothingToDo
+	case !current.Claimed:
+		return state.UnpinCommand{Cid: set.Cid.Cid, Expect: current.Revision, At: c.deps.Wall(), Action: api.ActionTakedown, By: by}, nil
+	}
+	cmd := set.Change(nil, batch, c.members, c.deps.Wall())
+	cmd.Action, cmd.By = api.ActionTakedown, by
+	return cmd, nil
+}

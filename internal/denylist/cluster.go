@@ -1,0 +1,46 @@
+package denylist
+
+import (
+	"net/http"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+)
+
+// ClusterRules are the replicated rules. No line of a file can allow what they deny.
+type ClusterRules interface {
+	HasRules() bool
+	Denies(multihash.Multihash) (bool, error)
+}
+
+// With adds the cluster's rules to l, which may be nil and must not be in use yet.
+func (l *Lists) With(cluster ClusterRules) *Lists {
+	if l == nil {
+		l = &Lists{}
+		l.rules.Store(newRules())
+	}
+	l.cluster = cluster
+	return l
+}
+
+// Active reports whether l may deny anything now.
+func (l *Lists) Active() bool {
+	return l != nil && (len(l.paths) > 0 || l.cluster != nil && l.cluster.HasRules())
+}
+
+// IsEmpty reports whether c is one of the empty blocks that are never denied.
+func IsEmpty(c cid.Cid) bool { return newRules().empty[string(c.Hash())] }
+
+// clusterDenial applies the cluster's rules. If they cannot be read, nothing is served.
+func (l *Lists) clusterDenial(s subject, what func() string) error {
+	if l.cluster == nil || s.space != "ipfs" {
+		return nil
+	}
+	switch denied, err := l.cluster.Denies(s.hash); {
+	case err != nil:
+		return &Denial{Status: http.StatusServiceUnavailable, What: what(), why: "the cluster's deny rules cannot be read; try another peer"}
+	case denied:
+		return &Denial{Status: http.StatusGone, What: what(), why: "it is on the cluster's denylist"}
+	}
+	return nil
+}

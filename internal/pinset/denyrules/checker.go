@@ -1,0 +1,55 @@
+package denyrules
+
+import (
+	"sync/atomic"
+
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Checker looks rules up in this peer's pinset. It keeps no copy of them, so a rule is in effect as soon
+// as it is applied, and before any worker has started. It is safe for concurrent use.
+type Checker struct {
+	pinset *state.Pinset
+	cached atomic.Pointer[presence]
+}
+
+// presence says whether there are rules, until stale is closed.
+type presence struct {
+	stale    <-chan struct{}
+	hasRules bool
+}
+
+// NewChecker returns a Checker for a pinset.
+func NewChecker(pinset *state.Pinset) *Checker { return &Checker{pinset: pinset} }
+
+// HasRules reports whether anything may be denied. It reads the database once for each log entry.
+func (c *Checker) HasRules() bool {
+	if last := c.cached.Load(); last != nil {
+		select {
+		case <-last.stale:
+		default:
+			return last.hasRules
+		}
+	}
+	next := &presence{stale: c.pinset.Changed()}
+	if revision, err := c.pinset.RecordRevision(Kind.Name); revision != 0 || err != nil { // cheaper than an iterator
+		for range c.pinset.Records(Kind.Name, records.ClusterWide) { // a read error counts too
+			next.hasRules = true
+			break
+		}
+	}
+	c.cached.Store(next)
+	return next.hasRules
+}
+
+// Denies reports whether a rule names a multihash.
+func (c *Checker) Denies(hash multihash.Multihash) (bool, error) {
+	if !c.HasRules() {
+		return false, nil
+	}
+	record, err := c.pinset.Record(state.RecordKey{Kind: Kind.Name, Name: idOf(hash)})
+	return record.Revision != 0, err
+}

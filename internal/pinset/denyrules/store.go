@@ -1,0 +1,92 @@
+package denyrules
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Kind declares the records of the rules.
+var Kind = records.Kind[api.DenyRule]{Name: "deny", Limit: state.MaxRecords, Check: check}
+
+// idOf returns the name of a rule's record. It hides the CID, because every reader of the default
+// namespace sees it in the audit log.
+func idOf(hash multihash.Multihash) string {
+	sum := sha256.Sum256(hash)
+	return hex.EncodeToString(sum[:])
+}
+
+func check(entry records.Entry[api.DenyRule]) error {
+	rule := entry.Value
+	if err := ops.Deny.Validate(ops.DenyRequest{Cid: rule.Cid, Reason: rule.Reason}); err != nil {
+		return err
+	}
+	if id := idOf(rule.Cid.Hash()); entry.Namespace != records.ClusterWide || entry.Name != id || rule.ID != id {
+		return api.Errorf(api.CodeInvalid, "the rule for %s must have the name and ID %s, and no namespace", rule.Cid, id)
+	}
+	if denylist.IsEmpty(rule.Cid.Cid) {
+		return api.Errorf(api.CodeInvalid, "%s is an empty file, directory or object, which unrelated content shares; check the CID", rule.Cid)
+	}
+	return nil
+}
+
+// Store reads and changes the rules. Its reads check no rights.
+type Store struct{ records records.Store[api.DenyRule] }
+
+// NewStore returns the rules in a table.
+func NewStore(table records.Table) Store { return Store{Kind.In(table)} }
+
+// Add denies a CID for the caller in ctx. Of an existing rule, it changes only the reason.
+func (s Store) Add(ctx context.Context, c api.Cid, reason string, now time.Time) (api.DenyRule, error) {
+	rule := api.DenyRule{ID: idOf(c.Hash()), Cid: c, Created: now.UTC().Truncate(time.Second), Creator: caller.Of(ctx).Principal()}
+	if existing, err := s.records.Get(records.ClusterWide, rule.ID); err == nil {
+		rule = existing.Value
+	}
+	rule.Reason = reason
+	if err := check(records.Entry[api.DenyRule]{Name: rule.ID, Value: rule}); err != nil {
+		return api.DenyRule{}, err
+	}
+	return rule, s.records.Set(ctx, records.ClusterWide, rule.ID, rule)
+}
+
+// Get returns the rule that denies a CID, or nil.
+func (s Store) Get(c api.Cid) (*api.DenyRule, error) {
+	entry, err := s.records.Get(records.ClusterWide, idOf(c.Hash()))
+	if errors.Is(err, api.ErrNotFound) {
+		return nil, nil
+	}
+	return &entry.Value, err
+}
+
+// List returns the rules, newest first.
+func (s Store) List(ctx context.Context) ([]api.DenyRule, error) {
+	entries, err := s.records.List(ctx, records.ClusterWide)
+	rules := make([]api.DenyRule, len(entries))
+	for i, entry := range entries {
+		rules[i] = entry.Value
+	}
+	slices.SortFunc(rules, func(a, b api.DenyRule) int { return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID)) })
+	return rules, err
+}
+
+// Remove removes the rule that denies a CID. Errors: not_found.
+func (s Store) Remove(ctx context.Context, c api.Cid) error {
+	err := s.records.Remove(ctx, records.ClusterWide, idOf(c.Hash()))
+	if errors.Is(err, api.ErrNotFound) {
+		return api.Errorf(api.CodeNotFound, "no rule of the cluster denies %s; see 'cluster-ctl deny ls', and the files in ipfs.gateway_denylists", c)
+	}
+	return err
+}
