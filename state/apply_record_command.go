@@ -52,9 +52,7 @@ func (t *tx) record(key RecordKey, op *statepb.RecordOp, s *txPin) (Result, erro
 	if err := t.kindChanged(key.Kind); err != nil {
 		return Result{}, err
 	}
-	if key.Namespace == "" { // such as a deny rule
-		t.records.durable = true
-	}
+	t.records.durable = true // records decide what the gateway serves
 	var next []byte
 	if !op.Remove {
 		next, count = marshal(&statepb.Record{Value: op.Value, Secret: op.Secret, Revision: t.meta.RecordRevision}), count+1
