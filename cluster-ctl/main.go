@@ -113,6 +113,7 @@ func (p *program) commands() []*cli.Command {
 		rebalanceCommand(p),
 		scrubCommand(p),
 		workersCommand(p),
+		debugCommand(p),
 		usageCommand(p),
 		proofCommand(p),
 		policyCommand(p),

@@ -11,5 +11,6 @@ func (d *Daemon) openOperations() {
 		d.followOperations(),
 		d.cluster.DenyOperations(),
 		d.workerOperations(),
+		d.debugOperations(),
 	)...)
 }

@@ -55,7 +55,7 @@ var (
 		"admin": "GET /peers, POST /peers, DELETE /peers/{peer}, POST /peers/{peer}/promote, POST /peers/{peer}/demote, " +
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
-			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /publications, DELETE /publications, " +
+			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /debug/bundle, POST /publications, DELETE /publications, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +

@@ -10,7 +10,7 @@ var All = []operation.Declaration{
 	Drain, Repair, Maintain, Rebalance, Policy,
 	Scrub, Prove, Usage, RepoGC, NodePins, RemoveNodePin, HandOver,
 	ID, Version, Peers, RemovePeer, Promote, Demote, AutoRole, TransferLeadership,
-	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview, Workers,
+	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview, Workers, DebugBundle,
 	Namespaces, Namespace, CreateNamespace, UpdateNamespace, ImportNamespace, RemoveNamespace, UsageReport, UsageReports,
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken,
 	Audit, RecordAudit,

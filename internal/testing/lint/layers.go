@@ -121,6 +121,8 @@ var layers = []layer{
 	{pkg: "internal/observe/tracing", may: []string{"rpc", "internal/http/auth", "internal/http/httpx", "internal/observe/tracing/span"}, why: whyFeature},
 	{pkg: "internal/observe/tracing/span", why: "the core packages import it"},
 	{pkg: "internal/content/upload", may: with(storage, "internal/http/auth", "internal/http/httpx"), why: whyFeature},
+	{pkg: "internal/observe/bundle", may: []string{"config"}, why: whyFeature},
+	{pkg: "internal/observe/drift", may: []string{"config"}, why: whyFeature},
 	{pkg: "internal/observe/workers", why: whyFeature},
 	{pkg: "internal/observe/webhook", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/replica/watch", why: whyFeature},
