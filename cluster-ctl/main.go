@@ -120,6 +120,7 @@ func (p *program) commands() []*cli.Command {
 		addCommand(p),
 		group("upload", "List and cancel unfinished resumable uploads", uploadLsCommand(p), uploadCancelCommand(p)),
 		uploadURLCommand(p),
+		downloadLinkCommand(p),
 		getCommand(p),
 		catCommand(p),
 		lsCommand(p),

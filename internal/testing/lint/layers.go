@@ -120,6 +120,8 @@ var layers = []layer{
 	{pkg: "internal/http/tenancy", may: []string{"cluster", "state", "internal/http/auth", "internal/observe/eventfeed", "internal/observe/webhook"}, why: "it only narrows the cluster to one namespace"},
 	{pkg: "internal/observe/tracing", may: []string{"rpc", "internal/http/auth", "internal/http/httpx", "internal/observe/tracing/span"}, why: whyFeature},
 	{pkg: "internal/observe/tracing/span", why: "the core packages import it"},
+	{pkg: "internal/content/link", may: []string{"internal/http/auth"}, why: whyFeature},
+	{pkg: "internal/pinset/sorted", why: whyFeature},
 	{pkg: "internal/content/upload", may: with(storage, "internal/http/auth", "internal/http/httpx"), why: whyFeature},
 	{pkg: "internal/observe/bundle", may: []string{"config"}, why: whyFeature},
 	{pkg: "internal/observe/drift", may: []string{"config"}, why: whyFeature},
