@@ -47,15 +47,15 @@ func findChromium(t *testing.T) string {
 	return ""
 }
 
-// startBrowser starts a browser that can reach only 127.0.0.1. The test fails if a page logs an
+// startBrowser starts a browser that by default reaches only 127.0.0.1. The test fails if a page logs an
 // error, throws an exception or violates its Content-Security-Policy.
-func startBrowser(t *testing.T, program, base string) *browserTab {
+func startBrowser(t *testing.T, program, base string, more ...chromedp.ExecAllocatorOption) *browserTab {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.DisableGPU,
 		chromedp.NoSandbox, // the sandbox needs privileges that containers lack
 		chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE *.localhost"),
 		chromedp.Flag("hide-scrollbars", true), chromedp.WSURLReadTimeout(browserTimeout))
-	allocator, stopBrowser := chromedp.NewExecAllocator(context.Background(), options...)
+	allocator, stopBrowser := chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	ctx, closeTab := chromedp.NewContext(allocator)
 	b := &browserTab{t: t, base: base, downloads: t.TempDir(),
 		step: func() (context.Context, context.CancelFunc) { return context.WithTimeout(ctx, browserTimeout) }}

@@ -52,26 +52,31 @@ func measureLookups(b *testing.B, port string, pinned api.Cid) {
 	target := fmt.Sprintf("http://127.0.0.1:%s/api/v0/pin/ls?arg=%s", port, pinned)
 	for _, clients := range []int{1, 16} {
 		b.Run(fmt.Sprint("clients=", clients), func(b *testing.B) {
-			var answered atomic.Int64
-			var running sync.WaitGroup
-			began := time.Now()
-			for range clients {
-				running.Go(func() {
-					client := &http.Client{Transport: &http.Transport{}, Timeout: 30 * time.Second}
-					defer client.CloseIdleConnections()
-					for ; time.Since(began) < lookupTime; answered.Add(1) {
-						if err := lookUp(client, target); err != nil {
-							b.Error(err)
-							return
-						}
-					}
-				})
-			}
-			running.Wait()
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(answered.Load())/time.Since(began).Seconds(), "lookups/s")
+			b.ReportMetric(lookupRate(b, clients, func(client *http.Client) error { return lookUp(client, target) }), "lookups/s")
 		})
 	}
+}
+
+// lookupRate repeats a lookup for lookupTime and returns how many were answered per second.
+func lookupRate(b *testing.B, clients int, lookup func(*http.Client) error) float64 {
+	var answered atomic.Int64
+	var running sync.WaitGroup
+	began := time.Now()
+	for range clients {
+		running.Go(func() {
+			client := &http.Client{Transport: &http.Transport{}, Timeout: 30 * time.Second}
+			defer client.CloseIdleConnections()
+			for ; time.Since(began) < lookupTime; answered.Add(1) {
+				if err := lookup(client); err != nil {
+					b.Error(err)
+					return
+				}
+			}
+		})
+	}
+	running.Wait()
+	return float64(answered.Load()) / time.Since(began).Seconds()
 }
 
 func lookUp(client *http.Client, target string) error {
