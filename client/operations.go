@@ -16,7 +16,7 @@ type declaration[In any] interface {
 func callOf[In any](op declaration[In], in In) (call, error) {
 	e, err := op.Encode(in)
 	_, old := secondRelease.Route(e.Method, e.Path)
-	return call{method: e.Method, path: e.Path, query: e.Query, optional: e.Ignorable,
+	return call{method: e.Method, path: e.Path, query: e.Query, optional: e.Ignorable, body: e.Body,
 		recent: !old, removes: e.Retry == operation.Removal, once: e.Retry == operation.Never}, err
 }
 

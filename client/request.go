@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -40,7 +41,8 @@ type call struct {
 	// recent marks a route that older peers lack. Support is checked first, so that their 404 is not
 	// taken for a missing resource.
 	recent      bool
-	upload      *upload // nil if there is no body
+	body        []byte  // a small body, which can be sent again
+	upload      *upload // nil if there is no streamed body
 	contentType string
 	byteRange   string // value of the Range header, if any
 }
@@ -213,6 +215,8 @@ func (s *sender) send(ctx context.Context, t target, k call, key string) (resp *
 	var body io.Reader
 	if k.upload != nil {
 		body = k.upload
+	} else if k.body != nil {
+		body = bytes.NewReader(k.body)
 	}
 	target := t.base + k.path
 	if len(k.query) > 0 {
@@ -250,6 +254,9 @@ func (s *sender) setHeaders(req *http.Request, k call, key string) {
 	if k.upload != nil {
 		req.Header.Set("Content-Type", k.contentType)
 		req.Header.Set("Expect", "100-continue")
+	}
+	if k.body != nil {
+		req.Header.Set("Content-Type", "application/octet-stream")
 	}
 	if k.byteRange != "" {
 		req.Header.Set("Range", k.byteRange)

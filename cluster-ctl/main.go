@@ -133,6 +133,7 @@ func (p *program) commands() []*cli.Command {
 		recoverCommand(p),
 		importPinsCommand(p),
 		pinsetCommand(p),
+		nameCommand(p),
 		followCommand(p),
 		distCommand(p),
 		namespaceCommand(p),

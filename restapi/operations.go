@@ -68,7 +68,7 @@ func (s *server) entryOf(e operation.Endpoint, serve handler) entry {
 	readsQuery := e.Strict || len(e.All()) > 0
 	o := entry{e.Route, func(w http.ResponseWriter, r *http.Request, q *query) {
 		if e.Strict {
-			q.rejectUnread(r)
+			q.rejectUnread(r, e.Body != nil)
 		}
 		if readsQuery && q.err != nil {
 			s.fail(w, r, q.err)
@@ -89,6 +89,6 @@ func (s *server) entryOf(e operation.Endpoint, serve handler) entry {
 }
 
 func (s *server) source(r *http.Request, q *query) param.Source {
-	return param.Source{Query: q.values, Path: func(name string) string { return pathVar(r, name) }, Now: s.now(),
+	return param.Source{Query: q.values, Path: func(name string) string { return pathVar(r, name) }, Now: s.now(), Body: r.Body,
 		BaseURL: func() string { return forwarded.BaseURL(r) }}
 }

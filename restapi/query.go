@@ -114,11 +114,11 @@ func read[In any](q *query, params param.List[In], in In) In {
 	return in
 }
 
-// rejectUnread fails a request that has a body, or a parameter that is undeclared, empty or
+// rejectUnread fails a request that has an unexpected body, or a parameter that is undeclared, empty or
 // repeated. Other routes ignore these, but here ignoring them could create a namespace without its
 // quota or a token without its expiry.
-func (q *query) rejectUnread(r *http.Request) {
-	if q.err == nil && r.ContentLength != 0 {
+func (q *query) rejectUnread(r *http.Request, takesBody bool) {
+	if q.err == nil && !takesBody && r.ContentLength != 0 {
 		var first [1]byte
 		if n, _ := r.Body.Read(first[:]); n > 0 {
 			q.err = api.Errorf(api.CodeInvalid, "this request takes no body; give its parameters in the query string")

@@ -110,6 +110,7 @@ type Daemon struct {
 	followLeader  *follow.Leader
 	endpoints     []operation.Endpoint // see openOperations
 	follows       *follow.Service
+	naming        namingParts
 	trust         *swarm.Trust
 	traffic       swarm.Traffic
 	httpTraffic   overview.Traffic

@@ -29,13 +29,14 @@ type Op[In, Out any] struct {
 
 	Method, Path string // the REST route, with path variables in braces
 	Params       param.List[In]
+	Body         *Body[In] // nil if the request has none
 	Variants     []Variant[In]
 	Errors       []api.Code // besides those common to all routes
 	Example      string     // query string of the example in the reference
 	Sample       Out        // response in that example, if the wiring binds the operation
 	Freshness    Freshness
 	Retry        Retry
-	Strict       bool // refuse a body, and parameters that are unknown, empty or repeated
+	Strict       bool // refuse an undeclared body, and parameters that are unknown, empty or repeated
 	NoStore      bool // caches must not keep the response
 	Audited      bool // the handler's writes add their own audit records, so the router need not
 }

@@ -36,6 +36,9 @@ func (o Op[In, Out]) Endpoint() Endpoint {
 	} else if o.responds() {
 		r.Responses = []any{o.Sample}
 	}
+	if o.Body != nil {
+		r.Body = &route.Body{Media: BodyMedia, Description: o.Body.Description, Example: o.Body.Example}
+	}
 	return Endpoint{Route: r, Freshness: o.Freshness, Strict: o.Strict, NoStore: o.NoStore}
 }
 
@@ -47,6 +50,9 @@ func (o Op[In, Out]) Parse(from param.Source) (in In, err error) {
 	if err := o.Params.Read(&in, from); err != nil {
 		return in, err
 	}
+	if err := o.Body.read(&in, from.Body); err != nil {
+		return in, err
+	}
 	return in, o.validate(in)
 }
 
@@ -56,6 +62,7 @@ type Encoded struct {
 	Query        url.Values
 	Ignorable    []string // the parameters that an older peer may ignore
 	Retry        Retry
+	Body         []byte
 }
 
 // Encode validates and encodes a request.
@@ -71,7 +78,7 @@ func (o Op[In, Out]) Encode(in In) (Encoded, error) {
 	for name, text := range to.Path {
 		o.Path = strings.Replace(o.Path, "{"+name+"}", url.PathEscape(text), 1)
 	}
-	return Encoded{Method: o.Method, Path: o.Path, Query: to.Query, Ignorable: o.Params.Ignorable(), Retry: o.Retry}, nil
+	return Encoded{Method: o.Method, Path: o.Path, Query: to.Query, Ignorable: o.Params.Ignorable(), Retry: o.Retry, Body: o.Body.of(in)}, nil
 }
 
 // Encode validates and encodes a request.

@@ -2,6 +2,7 @@ package param
 
 import (
 	"fmt"
+	"io"
 	"net/url"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ type Source struct {
 	Query url.Values
 	Path  func(name string) string // returns an unescaped path variable
 	Now   time.Time                // relative times count from here
+	Body  io.Reader
 
 	// BaseURL returns the URL of the API as the client sees it. It may be nil.
 	BaseURL func() string

@@ -123,6 +123,16 @@ func (s Store[T]) Remove(ctx context.Context, namespace, name string) error {
 	return s.table.Remove(ctx, s.kind.key(namespace, name), s.removeAction)
 }
 
+// RemoveEntry removes a record that still has entry.Revision, and otherwise fails with conflict.
+func (s Store[T]) RemoveEntry(ctx context.Context, entry Entry[T]) error {
+	return s.table.retry(ctx, s.kind.key(entry.Namespace, entry.Name), func(current stored) error {
+		if current.revision() != entry.Revision {
+			return errChanged(current.RecordKey)
+		}
+		return s.table.write(ctx, current, state.RecordChange{Remove: true, Action: s.removeAction}, s.kind.placement(entry.Value))
+	})
+}
+
 func (s Store[T]) write(ctx context.Context, current stored, value T, secret state.Secret) error {
 	text, err := s.kind.encode(value)
 	if err == nil {

@@ -109,6 +109,7 @@ var layers = []layer{
 	{pkg: "internal/apps/follow", may: []string{"internal/replica/replace", "internal/replica/watch", "internal/pinset/records", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/replica/gc", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/apps/mirror", may: []string{"internal/pinset/records", "internal/apps/follow", "internal/apps/pinindex", "internal/replica/replace", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
+	{pkg: "internal/apps/naming", may: []string{"state", "internal/pinset/records", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/content/names", why: whyFeature},
 	{pkg: "internal/apps/orbitdb", may: []string{"internal/content/dag", "internal/replica/replace", "internal/replica/watch"}, why: whyFeature},
 	{pkg: "internal/replica/tenantfault", why: whyFeature},
@@ -190,7 +191,7 @@ type confinement struct {
 
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow"}, why: "the IPFS node is behind interfaces"},
+	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow", "internal/apps/naming"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",

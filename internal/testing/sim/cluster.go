@@ -8,6 +8,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 )
 
@@ -21,6 +23,8 @@ type Options struct {
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
 	// TuneTracker adjusts each peer's tracker settings. It may be nil.
 	TuneTracker func(*pintracker.Config)
+	// ExtendNode adds optional methods to each peer's IPFS node. It may be nil.
+	ExtendNode func(*fake.Node) contract.Node
 }
 
 // Cluster is a simulated cluster with its clients and invariant checker. It belongs to one synctest

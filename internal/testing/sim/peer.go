@@ -162,7 +162,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 			return rpcLink{p.world.rpc.Serve(p.ID, services, roleOf), p.world.net, proc}, nil
 		},
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
-			return fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
+			node, err := fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
 				Fault: func(op fake.Op) error {
 					if proc.crashed() {
 						return errCrashed
@@ -172,6 +172,10 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 					}
 					return nil
 				}})
+			if extend := p.world.options.ExtendNode; err == nil && extend != nil {
+				return extend(node), nil
+			}
+			return node, err
 		},
 		Wall:    func() time.Time { return time.Now().Add(time.Duration(p.skew.Load())) },
 		Refuses: func(other peer.ID) time.Duration { return p.world.net.refusedFor(p.ID, other) },

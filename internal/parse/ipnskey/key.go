@@ -1,0 +1,102 @@
+package ipnskey
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/asn1"
+	"encoding/pem"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Parse reads an Ed25519, RSA, secp256k1 or ECDSA key, as a libp2p protobuf or as PKCS #8 in PEM. Errors have
+// code invalid, and quote nothing of data.
+func Parse(data []byte) (crypto.PrivKey, error) {
+	key, err := crypto.UnmarshalPrivateKey(data)
+	if block, rest := pem.Decode(bytes.TrimPrefix(data, []byte("\uFEFF"))); err != nil && block != nil {
+		if block.Type != "PRIVATE KEY" || bytes.Contains(rest, []byte("-----BEGIN")) {
+			return nil, api.Errorf(api.CodeInvalid, "the PEM file must have one unencrypted PRIVATE KEY; convert it with 'openssl pkey'")
+		}
+		key, err = parsePKCS8(block.Bytes)
+	}
+	if err != nil || !signs(key) {
+		return nil, api.Errorf(api.CodeInvalid, "this is not a valid Ed25519, secp256k1, ECDSA or RSA (2048 to 8192 bits) private key; "+
+			"use a file from 'ipfs key export' or 'cluster-ctl name export'")
+	}
+	return key, nil
+}
+
+// Name returns the IPNS name of a key, as /ipns/KEY.
+func Name(key crypto.PrivKey) (string, error) {
+	id, err := peer.IDFromPrivateKey(key)
+	if err != nil {
+		return "", err
+	}
+	return api.ParseIPNSName(id.String())
+}
+
+// signs reports whether a key matches its public part. An Ed25519 file states both, so it could otherwise
+// claim any name.
+func signs(key crypto.PrivKey) bool {
+	message := []byte("holdfast key check")
+	signature, err := key.Sign(message)
+	if err != nil {
+		return false
+	}
+	encoded, err := crypto.MarshalPublicKey(key.GetPublic())
+	if err != nil {
+		return false
+	}
+	public, err := crypto.UnmarshalPublicKey(encoded) // as resolvers do
+	if err != nil {
+		return false
+	}
+	valid, err := public.Verify(message, signature)
+	return valid && err == nil
+}
+
+func parsePKCS8(der []byte) (crypto.PrivKey, error) {
+	if scalar := secp256k1Scalar(der); scalar != nil {
+		return crypto.UnmarshalSecp256k1PrivateKey(scalar)
+	}
+	parsed, err := x509.ParsePKCS8PrivateKey(der)
+	if err != nil {
+		return nil, err
+	}
+	if value, ok := parsed.(ed25519.PrivateKey); ok {
+		parsed = &value
+	}
+	key, _, err := crypto.KeyPairFromStdKey(parsed)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err := crypto.MarshalPrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	return crypto.UnmarshalPrivateKey(encoded) // checks the size of an RSA key
+}
+
+// secp256k1Scalar returns the private value of a key on the curve that crypto/x509 lacks, or nil. See RFC 5915.
+func secp256k1Scalar(der []byte) []byte {
+	var outer struct {
+		Version   int
+		Algorithm struct{ Type, Curve asn1.ObjectIdentifier }
+		Key       []byte
+	}
+	var inner struct {
+		Version int
+		Scalar  []byte
+	}
+	if _, err := asn1.Unmarshal(der, &outer); err != nil || outer.Algorithm.Curve.String() != "1.3.132.0.10" {
+		return nil
+	}
+	if _, err := asn1.Unmarshal(outer.Key, &inner); err != nil {
+		return nil
+	}
+	return inner.Scalar
+}
