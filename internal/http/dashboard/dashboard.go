@@ -122,6 +122,13 @@ func routes() map[string]handler {
 		"GET /ui/usage.csv":                 v.usageCSV,
 		"GET /ui/audit":                     v.audit,
 
+		"GET /ui/denylist":               v.denylist,
+		"POST /ui/denylist":              form(v.findTakedown, v.denylist),
+		"GET /ui/denylist/{cid}":         v.takedown,
+		"POST /ui/denylist/{cid}":        form(v.deny, v.takedown),
+		"POST /ui/denylist/{cid}/remove": form(v.removeDenyRule, v.takedown),
+		"POST /ui/denylist/{cid}/unpin":  form(v.removeClaims, v.takedown),
+
 		"GET /ui/webhooks":              v.webhooks,
 		"POST /ui/webhooks":             form(v.createWebhook, v.webhooks),
 		"GET /ui/webhooks/{id}":         v.webhook,

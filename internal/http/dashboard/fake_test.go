@@ -135,6 +135,8 @@ func fullPage[T any](item func(n int) T) (items []T) {
 
 // fakeRoutes returns responses in which every optional field is set, every list is full and all text is name.
 func fakeRoutes(name string) map[string]http.HandlerFunc {
+	rule := api.DenyRule{ID: "abc", Cid: testCid(0), Reason: name, Creator: name}
+	claimants := api.Claimants{Cid: rule.Cid, Rule: &rule, Claims: []api.Claimant{{Namespace: "acme", Cid: rule.Cid, Name: name, Creator: name, Protected: true}}}
 	now, n, seconds := time.Now(), uint64(1234), 75.0
 	tags := map[string]string{"zone": name, name: name}
 	pin := func(n int) api.Pin {
@@ -189,6 +191,11 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /namespaces/{name}/usage": respond(report),
 		"GET /usage/namespaces":        respondAll(fullPage(func(int) api.UsageReport { return report })...),
 		"GET /usage":                   respond(api.Usage{Peers: []api.PeerUsage{{Peer: testPeer(0), PeerName: name, Error: name}}}),
+		"GET /denylist":                respondAll(rule),
+		"POST /denylist/{cid}":         respond(rule),
+		"DELETE /denylist/{cid}":       respond(struct{}{}),
+		"GET /claims/{cid}":            respond(claimants),
+		"DELETE /claims/{cid}":         respond(claimants),
 		"GET /tokens":                  respondAll(fullPage(func(int) api.Token { return token })...),
 		"POST /tokens":                 respond(token),
 		"GET /audit": respondAll(fullPage(func(n int) api.AuditRecord {

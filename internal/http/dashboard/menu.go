@@ -28,6 +28,7 @@ func (v *request) menu() (groups []menuGroup) {
 			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},
 			{"tokens", "Tokens", "/ui/tokens", api.ScopeAdmin},
 			{"webhooks", "Webhooks", "/ui/webhooks", api.ScopeWebhook},
+			{"denylist", "Denylist", "/ui/denylist", api.ScopeAdmin},
 			{"audit", "Audit log", "/ui/audit", api.ScopeRead}}},
 	} {
 		group := menuGroup{Title: all.Title}

@@ -49,7 +49,8 @@ type pinStatusData struct {
 	pinSummary
 	Summary         string
 	Holding, Others []api.PeerReason
-	SharedWith      []string // other namespaces that pin the CID
+	Denied          *api.DenyRule // only for administrators
+	SharedWith      []string      // other namespaces that pin the CID
 }
 
 func (v *request) pinStatus() error {
@@ -72,6 +73,7 @@ func (v *request) pinStatus() error {
 		}
 	}
 	data.pinSummary = summarize(info, time.Now())
+	data.Denied = v.denyRule(ctx, header.Pin.Cid)
 	how := header.view("pin")
 	how.Live = true
 	return render(v, how, data)

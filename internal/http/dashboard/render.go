@@ -162,6 +162,9 @@ func noticeText(key string) string {
 		"webhook-retry":     "The failed messages will be sent again now.",
 		"webhook-remove":    "The webhook was removed.",
 		"webhook-delivered": "The endpoint accepted the test event.",
+		"deny":              "The CID is denied.",
+		"deny-remove":       "The rule was removed.",
+		"deny-unpin":        "All claims were removed.",
 		"logout":            "You have logged out.",
 	}[key]
 }
