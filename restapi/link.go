@@ -13,8 +13,8 @@ func (s *server) linkOperation() entry {
 		Scope: route.Public,
 		Summary: "Uses a [download link](../guides/download.md#download-links), from any origin. " +
 			"The response is that of `/content/file`, `tar` or `car`.",
-		Params:    []route.Param{{Name: api.DownloadLinkKey, Kind: route.Text, Description: "the secret of the link"}},
-		Responses: []any{""}, Media: mediaBytes, Errors: []api.Code{api.CodeNotFound, api.CodeGone}})
+		Params:  []route.Param{{Name: api.DownloadLinkKey, Kind: route.Text, Description: "the secret of the link"}},
+		Example: "key=SECRET", Responses: []any{""}, Media: mediaBytes, Errors: []api.Code{api.CodeNotFound, api.CodeGone}})
 }
 
 // downloadByLink takes the path, format and file name from the link, and nothing from the query.

@@ -1,10 +1,12 @@
 package restapi_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"mime"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -182,7 +184,7 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 	if service.OnID != nil {
 		_, failure = service.OnID()
 	}
-	server := httptest.NewServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
+	server := httptest.NewUnstartedServer(restapi.New(service, service, restapi.Config{Metrics: metrics, Observer: service, Tenancy: service, Uploads: fakeUploads{service},
 		OrbitDB:  fakeOrbitDB{service},
 		Events:   exampleEvents(service),
 		Overview: fakeOverview{service, api.HealthHealthy}, Content: fakeContent{service},
@@ -192,6 +194,10 @@ func serve(t *testing.T, service *fake.Service) (url string) {
 		Follows:      fakeFollows{service},
 		Operations:   restapi.Wired(failure),
 		AlertHistory: func() []api.AlertRecord { return nil }}))
+	server.Config.BaseContext = func(net.Listener) context.Context { // as if the listener had verified a download link
+		return route.WithLink(t.Context(), api.DownloadLink{Content: "/ipfs/bafkqaaa", Format: "file", Filename: "freespace"})
+	}
+	server.Start()
 	t.Cleanup(server.Close)
 	return server.URL
 }

@@ -50,6 +50,8 @@ func BenchmarkDashboard(b *testing.B) {
 		{"search-none", "pins?q=missing", `id="no-results"`},
 		{"search-metadata", "pins?by=meta&q=shard%3D7", `id="results"`},
 		{"search-cid", "pins?q=" + last, `id="results"`},
+		{"sort-time", "pins?order=oldest", `id="results"`},
+		{"sort-size", "pins?order=largest", `id="results"`},
 		{"audit", "audit", `id="records"`},
 	} {
 		b.Run(page.name, func(b *testing.B) {

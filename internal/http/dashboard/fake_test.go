@@ -174,6 +174,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /rebalance":           respond(rebalance),
 		"GET /rebalance/plan":      respond(rebalance),
 		"GET /allocations":         respondAll(fullPage(pin)...),
+		"GET /download-links":      respondAll(api.DownloadLink{Content: api.Path("/ipfs/" + testCid(0).String()), Filename: name, Creator: name}),
 		"GET /allocations/{cid}":   respond(pin(0)),
 		"GET /pins": respondAll(fullPage(func(n int) api.GlobalPinInfo {
 			return api.GlobalPinInfo{Cid: testCid(n), Name: name, PeerMap: map[string]api.PinInfoShort{testPeer(0).String(): status}}
