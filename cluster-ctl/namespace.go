@@ -57,7 +57,8 @@ func (p *program) applyAllNamespaces(c *cli.Context) (bool, error) {
 
 func namespaceCommand(p *program) *cli.Command {
 	return group("namespace", "Manage namespaces: separate sets of pins with their own tokens, quota and usage",
-		namespaceCreateCommand(p), namespaceLsCommand(p), namespaceUpdateCommand(p), namespaceRmCommand(p))
+		namespaceCreateCommand(p), namespaceLsCommand(p), namespaceUpdateCommand(p),
+		namespaceSuspendCommand(p), namespaceResumeCommand(p), namespaceRmCommand(p))
 }
 
 func namespaceCreateCommand(p *program) *cli.Command {

@@ -25,8 +25,8 @@ func tokenCreateCommand(p *program) *cli.Command {
 		Description: "The token is shown once; the cluster stores only its hash. It works on every peer and every API, as a bearer token " +
 			"(--token) or as the password of any user name.\n\n" +
 			"--namespace and --scope are required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
-			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it); webhook (manage webhooks). " +
-			"Tokens of the namespace " +
+			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it); webhook (manage webhooks); " +
+			"name (manage IPNS names); token (manage tokens with no more rights). Tokens of the namespace " +
 			"'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin (everything).\n\n" +
 			"To let a peer join the cluster, use 'cluster-service token create' instead.\n\n" +
 			"Examples:\n  cluster-ctl token create --namespace acme --scope read,pin,unpin,add\n" +
@@ -82,9 +82,10 @@ func parseNewToken(c *cli.Context, now time.Time) (token api.Token, err error) {
 
 func tokenLsCommand(p *program) *cli.Command {
 	return p.withCSV(&cli.Command{
-		Name:        "ls",
-		Usage:       "List API tokens, without their secrets",
-		Description: "Lists the tokens of all namespaces, unless --namespace names one.\n\nExample:\n  cluster-ctl token ls --namespace acme",
+		Name:  "ls",
+		Usage: "List API tokens, without their secrets",
+		Description: "Lists the tokens of all namespaces that the caller may see, unless --namespace names one. " +
+			"The last use is rounded down to the hour.\n\nExample:\n  cluster-ctl token ls --namespace acme",
 		Action: func(c *cli.Context) error {
 			return show.List(&p.Screen, p.cluster.Tokens(c.Context, ""), show.TokenListing())
 		},
@@ -97,7 +98,7 @@ func tokenRevokeCommand(p *program) *cli.Command {
 		Usage:     "Revoke an API token on all peers",
 		ArgsUsage: "ID",
 		Description: "ID is shown by 'cluster-ctl token ls' and in the audit log. The token itself is also accepted. Its upload URLs stop " +
-			"working, and its pins stay.\n\nExample:\n  cluster-ctl token revoke 3f9a1c0b7d2e4856",
+			"working, as do the tokens that it created with the scope token. Its pins stay.\n\nExample:\n  cluster-ctl token revoke 3f9a1c0b7d2e4856",
 		Action: func(c *cli.Context) error {
 			id, err := oneArg(c, "token ID")
 			if err != nil {

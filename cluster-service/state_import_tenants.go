@@ -33,6 +33,10 @@ func (i *importer) planTenants(ctx context.Context) error {
 	if err := i.planRecords(current.CommandVersion); err != nil {
 		return err
 	}
+	if current.CommandVersion < api.AdministrationSince && needsAdministration(i.tenants) {
+		return api.Errorf(api.CodeUnsupported, "suspended namespaces and the scopes name and token need command version %d; "+
+			"upgrade all peers and turn off cluster.hold_version", api.AdministrationSince)
+	}
 	for _, token := range i.tenants.Tokens {
 		needed = append(needed, token.Namespace)
 	}
@@ -40,6 +44,12 @@ func (i *importer) planTenants(ctx context.Context) error {
 		return err
 	}
 	return i.planTokens(current)
+}
+
+func needsAdministration(tenants backup.Tenants) bool {
+	return slices.ContainsFunc(tenants.Namespaces, backup.Namespace.Suspended) || slices.ContainsFunc(tenants.Tokens, func(t api.StoredToken) bool {
+		return t.Parent != "" || t.Scopes&api.NewScopes(api.ScopeName, api.ScopeToken) != 0
+	})
 }
 
 // planNamespaces reduces i.tenants.Namespaces to those that are new or differ from current. It
@@ -64,7 +74,8 @@ func (i *importer) planNamespaces(current []backup.Namespace, needed []string) e
 		switch {
 		case !exists:
 			i.created = append(i.created, saved.Name)
-		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days):
+		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
+			saved.Suspended() && !now.Suspended():
 			i.updated = append(i.updated, saved.Name)
 		default:
 			return true
@@ -132,6 +143,11 @@ func (i *importer) storeTenants(ctx context.Context) error {
 	}
 	if len(i.updated) > 0 {
 		fmt.Fprintf(i.err, "restored the settings and usage of %d namespaces: %s\n", len(i.updated), listNames(i.updated))
+	}
+	for _, namespace := range i.tenants.Namespaces {
+		if namespace.Suspended() {
+			fmt.Fprintf(i.err, "namespace %s is suspended, as in the file; 'cluster-ctl namespace resume' ends that\n", namespace.Name)
+		}
 	}
 	if len(i.tenants.Tokens) > 0 {
 		fmt.Fprintf(i.err, "added %d tokens; revoke again any that were revoked after the export\n", len(i.tenants.Tokens))

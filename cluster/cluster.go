@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -231,6 +232,8 @@ type Cluster struct {
 	deps      *Deps
 
 	operations *operation.Registry
+	endpoints  *[]operation.Endpoint // a pointer keeps Cluster comparable
+	tokenUses  *tokenUses
 }
 
 // New returns the Cluster of one peer. It starts nothing.
@@ -318,7 +321,9 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
 			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
+	c.tokenUses = new(tokenUses)
 	c.registerOperations()
+	c.registerCustomerOperations()
 }
 
 // conditions returns the alerts from the leader's work, failed storage proofs and Deps.Conditions.
@@ -330,7 +335,8 @@ func (c *Cluster) conditions() []api.Condition {
 	return found
 }
 
-// announceInterval is how often a peer checks that its member record has its name and addresses.
+// announceInterval is how often a peer checks that its member record has its name and addresses,
+// and reports the tokens that it has accepted.
 const announceInterval = 10 * time.Second
 
 // Run runs, until ctx is cancelled, the background loops that every peer needs, leader or not.
@@ -340,7 +346,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 		worker.Loop("proofs", c.Prover.Run),
 		worker.Loop("watcher", c.Watcher().ReportRounds),
 		worker.Loop("unfetched-pins", c.WatchUnfetched),
-		worker.Periodic("announce", announceInterval, c.Announce),
+		worker.Periodic("announce", announceInterval, func(ctx context.Context) error {
+			return errors.Join(c.Announce(ctx), c.reportTokenUses(ctx))
+		}),
 	)
 	return nil
 }

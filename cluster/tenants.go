@@ -22,12 +22,17 @@ func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.N
 }
 
 // ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
-// because they are computed from its pins. Errors: invalid, forbidden.
+// because they are computed from its pins. It may suspend the namespace, but never resumes it. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
-	return tell(ctx, c, ops.ImportNamespace, ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
+	err := tell(ctx, c, ops.ImportNamespace, ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
 		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
 			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}})
+	if err != nil || !namespace.Suspended() {
+		return err
+	}
+	return tell(ctx, c, ops.SuspendNamespace,
+		ops.SuspendRequest{Name: namespace.Name, Reason: namespace.Suspension.Reason, Since: namespace.Suspension.Since})
 }
 
 // RemoveNamespace removes a namespace with its tokens and its usage history. With force it first revokes
@@ -91,7 +96,8 @@ func (c *Cluster) emptyNamespace(ctx context.Context, name string) error {
 }
 
 // PutAPIToken stores an API token. Callers that are not administrators may store only upload tokens
-// of their own namespace. Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
+// of their own namespace or, with the scope token, tokens with no more rights than their own.
+// Errors: invalid; forbidden; not_found, if its namespace does not exist; conflict.
 func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error {
 	token.Secret = ""
 	if token.Scopes&api.NewScopes(api.ScopeWebhook) != 0 { // an earlier release would drop the scope from its exports
@@ -99,17 +105,20 @@ func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error 
 			return err
 		}
 	}
-	if token.Scopes&api.NewScopes(api.ScopeName, api.ScopeToken) != 0 {
+	if token.Scopes&api.NewScopes(api.ScopeName, api.ScopeToken) != 0 || token.Parent != "" {
 		if err := c.agreement.AllowsVersion(ctx, api.AdministrationSince); err != nil {
 			return err
 		}
+	}
+	if by := api.CallerOf(ctx); token.Upload == nil && by.May(api.ScopeToken) && !by.May(api.ScopeAdmin) {
+		return tell(ctx, c, ops.DelegateToken, token)
 	}
 	return tell(ctx, c, ops.PutToken, token)
 }
 
 // RemoveAPIToken revokes a token, or uses up an upload token if the caller presented that one. Of
 // concurrent calls only one succeeds. Errors: not_found, also for another namespace's token unless the
-// caller is an administrator.
+// caller is an administrator; forbidden, for a token with more rights than the caller.
 func (c *Cluster) RemoveAPIToken(ctx context.Context, id string) error {
 	return tell(ctx, c, ops.RemoveToken, id)
 }

@@ -112,6 +112,10 @@ func (l Leader) removeToken(ctx context.Context, id string) error {
 		return api.Errorf(api.CodeNotFound, "no token has the ID %.64q; list the tokens with 'cluster-ctl token ls'", id)
 	case token.Upload != nil && by.Token == token.ID:
 		cmd.Action = "upload_url_use"
+	case exists:
+		if err := l.checkRevocation(by, token); err != nil {
+			return err
+		}
 	}
 	return l.commit(ctx, cmd)
 }

@@ -212,6 +212,10 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return once(t, op.PutApiToken, "put token "+string(op.PutApiToken.Id), t.putAPIToken)
 	case *statepb.Command_RemoveApiToken:
 		return once(t, op.RemoveApiToken, "remove token "+string(op.RemoveApiToken.Id), t.removeAPIToken)
+	case *statepb.Command_SuspendNamespace:
+		return once(t, op.SuspendNamespace, string(op.SuspendNamespace.By.Action)+" "+string(op.SuspendNamespace.Name), t.suspendNamespace)
+	case *statepb.Command_UseApiTokens:
+		return Result{}, t.useAPITokens(op.UseApiTokens)
 	case *statepb.Command_Audit:
 		return once(t, op.Audit, "audit", t.addAudit)
 	case *statepb.Command_TrimAudit:

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
@@ -10,6 +11,9 @@ import (
 
 // clusterWideScopes is the bit mask of the API token scopes metrics, node and admin.
 const clusterWideScopes = 16 | 32 | 64
+
+// tokenScope is the bit of the scope token.
+const tokenScope = 512
 
 func (t *tx) putAPIToken(op *statepb.PutAPITokenOp) (Result, error) {
 	id, namespace := string(op.Id), string(op.Token.Namespace)
@@ -22,8 +26,19 @@ func (t *tx) putAPIToken(op *statepb.PutAPITokenOp) (Result, error) {
 		return reject(api.CodeInvalid, "the scopes metrics, node and admin concern the entire cluster; "+
 			"only tokens of the default namespace can have them"), nil
 	}
+	// The creator may have been revoked since the leader checked it. An import may store it later.
+	if parent := op.Token.Parent; len(parent) > 0 && bytes.Equal(parent, op.By.Token) {
+		if stored, err := t.records.get(layout.APITokenKey(string(parent))); err != nil {
+			return Result{}, err
+		} else if stored == nil {
+			return reject(api.CodeForbidden, "token %.64q was revoked; use another", parent), nil
+		}
+	}
 	key, value := layout.APITokenKey(id), marshal(op.Token)
-	old, err := t.records.get(key)
+	existing, old, err := t.storedAPIToken(id)
+	if !existing.LastUsed.IsZero() { // a use does not make it another token
+		old = marshal(layout.APITokenToProto(existing))
+	}
 	switch {
 	case err != nil:
 		return Result{}, err
@@ -67,7 +82,31 @@ func (t *tx) removeAPIToken(op *statepb.RemoveAPITokenOp) (Result, error) {
 		}
 	}
 	t.audit.add(op.By, token.Namespace, op.At, nil, op.Id)
-	return Result{}, t.deleteAPIToken(token, value)
+	if err := t.deleteAPIToken(token, value); err != nil || token.Scopes&tokenScope == 0 {
+		return Result{}, err
+	}
+	return Result{}, t.eachAPIToken(token.Namespace, func(child api.StoredToken, value []byte) error {
+		if child.Parent != token.ID {
+			return nil
+		}
+		t.audit.add(op.By, child.Namespace, op.At, nil, []byte(child.ID))
+		return t.deleteAPIToken(child, value)
+	})
+}
+
+func (t *tx) useAPITokens(op *statepb.UseAPITokensOp) error {
+	for _, id := range op.Ids {
+		token, value, err := t.storedAPIToken(string(id))
+		if err == nil && value != nil {
+			used := layout.APITokenToProto(token)
+			used.LastUsed = new(clampTime(op.At))
+			err = t.records.replace(layout.APITokenKey(token.ID), value, marshal(used))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // storedAPIToken returns a token and its stored value, which is nil if there is no such token.
@@ -87,8 +126,8 @@ func (t *tx) deleteAPIToken(token api.StoredToken, value []byte) error {
 	return t.batch.Delete(layout.TokenByScopeKey(token.Namespace, token.ID), nil)
 }
 
-// removeAPITokensOf removes the tokens of a namespace, including those that this entry created.
-func (t *tx) removeAPITokensOf(namespace string) error {
+// eachAPIToken visits the tokens of a namespace by ID, including those that this entry created.
+func (t *tx) eachAPIToken(namespace string, visit func(token api.StoredToken, value []byte) error) error {
 	var ids []string
 	for key := range t.records.written {
 		if key[0] == layout.PrefixAPIToken {
@@ -103,10 +142,11 @@ func (t *tx) removeAPITokensOf(namespace string) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
 		token, value, err := t.storedAPIToken(id)
 		if err == nil && token.Namespace == namespace {
-			err = t.deleteAPIToken(token, value)
+			err = visit(token, value)
 		}
 		if err != nil {
 			return err

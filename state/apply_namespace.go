@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -143,6 +144,25 @@ func setIfPresent[T any](field, value *T) {
 	}
 }
 
+func (t *tx) suspendNamespace(op *statepb.SuspendNamespaceOp) (Result, error) {
+	name := string(op.Name)
+	if refused := checkNamespaceName(name); refused != nil {
+		return Result{Err: refused}, nil
+	}
+	namespace := t.namespaces.edit(name)
+	switch {
+	case namespace == nil:
+		return Result{Err: unknownNamespace(name)}, nil
+	case bytes.Equal(namespace.SuspendedFor, op.Reason):
+		return Result{}, nil
+	case len(namespace.SuspendedFor) == 0 || len(op.Reason) == 0:
+		namespace.SuspendedAt = clampTime(op.Since)
+	}
+	namespace.SuspendedFor = bytes.Clone(op.Reason) // op aliases the log entry
+	t.audit.add(op.By, name, op.At, nil, op.Reason)
+	return Result{}, nil
+}
+
 func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	name := string(op.Name)
 	if refused := checkNamespaceName(name); refused != nil {
@@ -162,7 +182,7 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 		return reject(api.CodeConflict, "namespace %s still has %s records; remove them first, or remove it with --force",
 			name, kinds[0]), nil
 	}
-	if err := t.removeAPITokensOf(name); err != nil {
+	if err := t.eachAPIToken(name, t.deleteAPIToken); err != nil {
 		return Result{}, err
 	}
 	if err := t.removeWebhooksOf(name); err != nil {

@@ -307,8 +307,12 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_Claim:
 		return claimRequiredVersion(op.Claim)
 	case *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
-		*statepb.Command_PutApiToken, *statepb.Command_RemoveApiToken, *statepb.Command_Audit:
+		*statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
+	case *statepb.Command_PutApiToken:
+		return tokenRequiredVersion(op.PutApiToken.GetToken())
+	case *statepb.Command_SuspendNamespace, *statepb.Command_UseApiTokens:
+		return api.AdministrationSince
 	case *statepb.Command_Record:
 		return RecordsSince
 	case *statepb.Command_TrimAudit:

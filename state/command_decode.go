@@ -116,6 +116,10 @@ func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Mes
 		}
 	case *statepb.Command_RemoveApiToken:
 		parts = append(parts, op.RemoveApiToken, op.RemoveApiToken.By)
+	case *statepb.Command_SuspendNamespace:
+		parts = append(parts, op.SuspendNamespace, op.SuspendNamespace.By)
+	case *statepb.Command_UseApiTokens:
+		parts = append(parts, op.UseApiTokens)
 	case *statepb.Command_Audit:
 		parts = append(parts, op.Audit, op.Audit.By)
 	case *statepb.Command_TrimAudit:

@@ -106,7 +106,7 @@ type PutAPITokenCommand struct {
 	RequestID string // if set, a retry after a success succeeds too
 }
 
-// RemoveAPITokenCommand removes an API token. It fails with not_found if there is none, so of
+// RemoveAPITokenCommand removes an API token and those that it is the Parent of. It fails with not_found if there is none, so of
 // several attempts to redeem a single-use token only one succeeds.
 type RemoveAPITokenCommand struct {
 	ID        string
@@ -161,7 +161,9 @@ func (c PutNamespaceCommand) Version() uint32 { return api.NamespacesSince }
 func (c RemoveNamespaceCommand) Version() uint32 { return api.NamespacesSince }
 
 // Version returns the command version that introduced this command.
-func (c PutAPITokenCommand) Version() uint32 { return api.NamespacesSince }
+func (c PutAPITokenCommand) Version() uint32 {
+	return tokenRequiredVersion(layout.APITokenToProto(c.Token))
+}
 
 // Version returns the command version that introduced this command.
 func (c RemoveAPITokenCommand) Version() uint32 { return api.NamespacesSince }

@@ -22,6 +22,9 @@ func Namespace(w io.Writer, n api.Namespace) {
 	if n.UnpinGuard {
 		line += " | Unpin guard: on"
 	}
+	if n.Suspended() {
+		line += " | Suspended since " + utc(n.Suspension.Since) + ": " + cell(n.Suspension.Reason)
+	}
 	fmt.Fprintln(w, line)
 }
 
@@ -65,6 +68,9 @@ func Token(w io.Writer, t api.Token) {
 	expires := "never"
 	if !t.ExpiresAt.IsZero() {
 		expires = utc(t.ExpiresAt)
+	}
+	if !t.LastUsed.IsZero() {
+		expires += ", last used " + utc(t.LastUsed)
 	}
 	created := utc(t.Created)
 	if t.Creator != "" {

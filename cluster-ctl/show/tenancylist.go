@@ -41,8 +41,9 @@ func namespaceNotes(n api.Namespace) []string {
 	if n.UnpinGuard {
 		guard = "unpin guard on"
 	}
+	suspension := labelled("suspended since "+utc(n.Suspension.Since)+": ", Name(n.Suspension.Reason))
 	return []string{joinSet(", ", labelled("max requests per second ", limit(uint64(n.Quota.MaxRate))),
-		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard)}
+		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, suspension)}
 }
 
 func namespaceFields() []Field[api.Namespace] {
@@ -64,6 +65,8 @@ func namespaceFields() []Field[api.Namespace] {
 		{"max_rate", func(n api.Namespace) string { return limit(uint64(n.Quota.MaxRate)) }},
 		{"max_replication", func(n api.Namespace) string { return limit(uint64(n.Quota.MaxReplication)) }},
 		{"unpin_guard", func(n api.Namespace) string { return strconv.FormatBool(n.UnpinGuard) }},
+		{"suspended_since", func(n api.Namespace) string { return Timestamp(n.Suspension.Since) }},
+		{"suspension_reason", func(n api.Namespace) string { return n.Suspension.Reason }},
 	}
 }
 
@@ -80,7 +83,8 @@ func TokenListing() Listing[api.Token] {
 			{Name: "SCOPES", Fit: Wrapped, Cell: scopes},
 		},
 		Notes: func(t api.Token) []string {
-			return []string{"created " + utc(t.Created) + labelled(" by ", Name(t.Creator)) + labelled(", expires ", Timestamp(t.ExpiresAt))}
+			return []string{"created " + utc(t.Created) + labelled(" by ", Name(t.Creator)) + labelled(", expires ", Timestamp(t.ExpiresAt)) +
+				labelled(", last used ", Timestamp(t.LastUsed))}
 		},
 		Fields: []Field[api.Token]{
 			{"id", id},
@@ -90,6 +94,8 @@ func TokenListing() Listing[api.Token] {
 			{"created", func(t api.Token) string { return Timestamp(t.Created) }},
 			{"creator", func(t api.Token) string { return t.Creator }},
 			{"expires_at", func(t api.Token) string { return Timestamp(t.ExpiresAt) }},
+			{"parent", func(t api.Token) string { return t.Parent }},
+			{"last_used", func(t api.Token) string { return Timestamp(t.LastUsed) }},
 		}}
 }
 

@@ -65,8 +65,11 @@ func qualified(by api.Caller, name string) string {
 }
 
 // accountName returns the key under which a caller's unpins are counted. Its alert has that subject.
-func accountName(by api.Caller) string {
+// A token shares the count of its parent, so that creating tokens does not multiply the limit.
+func (u *Unpins) accountName(by api.Caller) string {
 	if by.Token != "" {
+		token, _, _ := u.deps.State.APIToken(by.Token) // if it cannot be read, it is counted alone
+		by.Token = cmp.Or(token.Parent, by.Token)
 		return qualified(by, by.Principal())
 	}
 	return qualified(by, by.User)
@@ -99,7 +102,7 @@ func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 	if u.users == nil {
 		u.users = map[string]*api.UnpinAccount{}
 	}
-	a := u.users[accountName(by)]
+	a := u.users[u.accountName(by)]
 	if a == nil {
 		if len(u.users) >= maxAccounts {
 			lowest := slices.MinFunc(slices.Collect(maps.Keys(u.users)),
@@ -107,7 +110,7 @@ func (u *Unpins) account(by api.Caller, now time.Time) *api.UnpinAccount {
 			delete(u.users, lowest)
 		}
 		a = &api.UnpinAccount{By: by, At: now}
-		u.users[accountName(by)] = a
+		u.users[u.accountName(by)] = a
 	}
 	u.decay(a, now)
 	return a
@@ -324,7 +327,7 @@ func (u *Unpins) TakeOver() {
 		u.mu.Lock()
 		u.users = map[string]*api.UnpinAccount{}
 		for _, a := range view.Report.Unpins {
-			u.users[accountName(a.By)] = &a
+			u.users[u.accountName(a.By)] = &a
 		}
 		u.mu.Unlock()
 	}

@@ -13,4 +13,5 @@ func (d *Daemon) openOperations() {
 		d.workerOperations(),
 		d.debugOperations(),
 	)...)
+	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

@@ -23,6 +23,8 @@ type tokenDirectory struct {
 
 func (t tokenDirectory) CatchUp(ctx context.Context) error { return t.cluster.Barrier(ctx) }
 
+func (t tokenDirectory) NoteUse(token api.Token) { t.cluster.NoteTokenUse(token) }
+
 func (t tokenDirectory) Staleness() time.Duration {
 	if stats := t.log.Stats(); stats.State != "" && stats.LastContact >= 0 {
 		return stats.LastContact

@@ -400,6 +400,8 @@ type Command struct {
 	//	*Command_RemoveWebhook
 	//	*Command_WebhookProgress
 	//	*Command_Record
+	//	*Command_SuspendNamespace
+	//	*Command_UseApiTokens
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -710,6 +712,24 @@ func (x *Command) GetRecord() *RecordOp {
 	return nil
 }
 
+func (x *Command) GetSuspendNamespace() *SuspendNamespaceOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SuspendNamespace); ok {
+			return x.SuspendNamespace
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUseApiTokens() *UseAPITokensOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_UseApiTokens); ok {
+			return x.UseApiTokens
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -830,6 +850,14 @@ type Command_Record struct {
 	Record *RecordOp `protobuf:"bytes,40,opt,name=record,proto3,oneof"` // since version 11
 }
 
+type Command_SuspendNamespace struct {
+	SuspendNamespace *SuspendNamespaceOp `protobuf:"bytes,41,opt,name=suspend_namespace,json=suspendNamespace,proto3,oneof"` // since version 12
+}
+
+type Command_UseApiTokens struct {
+	UseApiTokens *UseAPITokensOp `protobuf:"bytes,42,opt,name=use_api_tokens,json=useApiTokens,proto3,oneof"` // since version 12
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -887,6 +915,10 @@ func (*Command_RemoveWebhook) isCommand_Op() {}
 func (*Command_WebhookProgress) isCommand_Op() {}
 
 func (*Command_Record) isCommand_Op() {}
+
+func (*Command_SuspendNamespace) isCommand_Op() {}
+
+func (*Command_UseApiTokens) isCommand_Op() {}
 
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3064,6 +3096,8 @@ type Namespace struct {
 	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`       // lower 64 bits
 	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"`    // the namespace's feed holds every change after this index
 	CreatedIndex   uint64                 `protobuf:"varint,16,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"` // since version 9; events up to this log index are those of an earlier namespace with this name
+	SuspendedFor   []byte                 `protobuf:"bytes,17,opt,name=suspended_for,json=suspendedFor,proto3" json:"suspended_for,omitempty"`  // since version 12; the reason, or empty if it is not suspended
+	SuspendedAt    int64                  `protobuf:"zigzag64,18,opt,name=suspended_at,json=suspendedAt,proto3" json:"suspended_at,omitempty"`  // since version 12; unix seconds
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3210,6 +3244,20 @@ func (x *Namespace) GetCreatedIndex() uint64 {
 	return 0
 }
 
+func (x *Namespace) GetSuspendedFor() []byte {
+	if x != nil {
+		return x.SuspendedFor
+	}
+	return nil
+}
+
+func (x *Namespace) GetSuspendedAt() int64 {
+	if x != nil {
+		return x.SuspendedAt
+	}
+	return 0
+}
+
 // UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
 type UsageDays struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3320,12 +3368,14 @@ type APIToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     []byte                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Hash          []byte                 `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`      // SHA-256 of the secret
-	Scopes        uint32                 `protobuf:"varint,3,opt,name=scopes,proto3" json:"scopes,omitempty"` // bits: 1 read, 2 pin, 4 unpin, 8 add, 16 metrics, 32 node, 64 admin
+	Scopes        uint32                 `protobuf:"varint,3,opt,name=scopes,proto3" json:"scopes,omitempty"` // bits: 1 read, 2 pin, 4 unpin, 8 add, 16 metrics, 32 node, 64 admin, 128 webhook, 256 name, 512 token
 	Name          []byte                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	Creator       []byte                 `protobuf:"bytes,5,opt,name=creator,proto3" json:"creator,omitempty"`
 	Created       *int64                 `protobuf:"zigzag64,6,opt,name=created,proto3,oneof" json:"created,omitempty"`                      // unix seconds
 	ExpiresAt     *int64                 `protobuf:"zigzag64,7,opt,name=expires_at,json=expiresAt,proto3,oneof" json:"expires_at,omitempty"` // unix seconds; absent if it never expires
 	Upload        *UploadGrant           `protobuf:"bytes,8,opt,name=upload,proto3" json:"upload,omitempty"`                                 // set in the token of an upload URL
+	Parent        []byte                 `protobuf:"bytes,9,opt,name=parent,proto3" json:"parent,omitempty"`                                 // since version 12; ID of the token whose removal also removes this one
+	LastUsed      *int64                 `protobuf:"zigzag64,10,opt,name=last_used,json=lastUsed,proto3,oneof" json:"last_used,omitempty"`   // since version 12; unix seconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3414,6 +3464,20 @@ func (x *APIToken) GetUpload() *UploadGrant {
 		return x.Upload
 	}
 	return nil
+}
+
+func (x *APIToken) GetParent() []byte {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
+}
+
+func (x *APIToken) GetLastUsed() int64 {
+	if x != nil && x.LastUsed != nil {
+		return *x.LastUsed
+	}
+	return 0
 }
 
 type UploadGrant struct {
@@ -6074,11 +6138,149 @@ func (x *Record) GetRevision() uint64 {
 	return 0
 }
 
+// SuspendNamespaceOp suspends or resumes a namespace.
+type SuspendNamespaceOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Reason        []byte                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`  // empty to resume
+	Since         int64                  `protobuf:"zigzag64,3,opt,name=since,proto3" json:"since,omitempty"` // unix seconds
+	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`
+	Request       []byte                 `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SuspendNamespaceOp) Reset() {
+	*x = SuspendNamespaceOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SuspendNamespaceOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SuspendNamespaceOp) ProtoMessage() {}
+
+func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SuspendNamespaceOp.ProtoReflect.Descriptor instead.
+func (*SuspendNamespaceOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *SuspendNamespaceOp) GetName() []byte {
+	if x != nil {
+		return x.Name
+	}
+	return nil
+}
+
+func (x *SuspendNamespaceOp) GetReason() []byte {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *SuspendNamespaceOp) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *SuspendNamespaceOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *SuspendNamespaceOp) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *SuspendNamespaceOp) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// UseAPITokensOp sets the last use of API tokens.
+type UseAPITokensOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ids           [][]byte               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"` // unix seconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UseAPITokensOp) Reset() {
+	*x = UseAPITokensOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UseAPITokensOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UseAPITokensOp) ProtoMessage() {}
+
+func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UseAPITokensOp.ProtoReflect.Descriptor instead.
+func (*UseAPITokensOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *UseAPITokensOp) GetIds() [][]byte {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
+}
+
+func (x *UseAPITokensOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
 var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xf3\x0e\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\x8e\x10\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -6115,7 +6317,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\rretry_webhook\x18\x1f \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\fretryWebhook\x12B\n" +
 	"\x0eremove_webhook\x18  \x01(\v2\x19.holdfast.state.WebhookOpH\x00R\rremoveWebhook\x12N\n" +
 	"\x10webhook_progress\x18! \x01(\v2!.holdfast.state.WebhookProgressOpH\x00R\x0fwebhookProgress\x122\n" +
-	"\x06record\x18( \x01(\v2\x18.holdfast.state.RecordOpH\x00R\x06recordB\x04\n" +
+	"\x06record\x18( \x01(\v2\x18.holdfast.state.RecordOpH\x00R\x06record\x12Q\n" +
+	"\x11suspend_namespace\x18) \x01(\v2\".holdfast.state.SuspendNamespaceOpH\x00R\x10suspendNamespace\x12F\n" +
+	"\x0euse_api_tokens\x18* \x01(\v2\x1e.holdfast.state.UseAPITokensOpH\x00R\fuseApiTokensB\x04\n" +
 	"\x02op\"\x97\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -6310,7 +6514,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"replacedBy\x12\x1a\n" +
 	"\bmeasured\x18\t \x01(\bR\bmeasured\x12\x1a\n" +
 	"\bfallback\x18\n" +
-	" \x01(\bR\bfallback\"\xea\x03\n" +
+	" \x01(\bR\bfallback\"\xb2\x04\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -6332,13 +6536,15 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\vaccrued_low\x18\x0e \x01(\x04R\n" +
 	"accruedLow\x12!\n" +
 	"\fchange_floor\x18\x0f \x01(\x04R\vchangeFloor\x12#\n" +
-	"\rcreated_index\x18\x10 \x01(\x04R\fcreatedIndex\"9\n" +
+	"\rcreated_index\x18\x10 \x01(\x04R\fcreatedIndex\x12#\n" +
+	"\rsuspended_for\x18\x11 \x01(\fR\fsuspendedFor\x12!\n" +
+	"\fsuspended_at\x18\x12 \x01(\x12R\vsuspendedAt\"9\n" +
 	"\tUsageDays\x12,\n" +
 	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
 	"\bUsageDay\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\x12R\x03day\x12\x12\n" +
 	"\x04high\x18\x02 \x01(\x04R\x04high\x12\x10\n" +
-	"\x03low\x18\x03 \x01(\x04R\x03low\"\x95\x02\n" +
+	"\x03low\x18\x03 \x01(\x04R\x03low\"\xdd\x02\n" +
 	"\bAPIToken\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x16\n" +
@@ -6348,10 +6554,15 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\acreated\x18\x06 \x01(\x12H\x00R\acreated\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"expires_at\x18\a \x01(\x12H\x01R\texpiresAt\x88\x01\x01\x123\n" +
-	"\x06upload\x18\b \x01(\v2\x1b.holdfast.state.UploadGrantR\x06uploadB\n" +
+	"\x06upload\x18\b \x01(\v2\x1b.holdfast.state.UploadGrantR\x06upload\x12\x16\n" +
+	"\x06parent\x18\t \x01(\fR\x06parent\x12 \n" +
+	"\tlast_used\x18\n" +
+	" \x01(\x12H\x02R\blastUsed\x88\x01\x01B\n" +
 	"\n" +
 	"\b_createdB\r\n" +
-	"\v_expires_at\"X\n" +
+	"\v_expires_atB\f\n" +
+	"\n" +
+	"_last_used\"X\n" +
 	"\vUploadGrant\x12\x1b\n" +
 	"\tmax_bytes\x18\x01 \x01(\x04R\bmaxBytes\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\fR\x05query\x12\x16\n" +
@@ -6603,7 +6814,17 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06Record\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision*6\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xa7\x01\n" +
+	"\x12SuspendNamespaceOp\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\fR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x14\n" +
+	"\x05since\x18\x03 \x01(\x12R\x05since\x12\x0e\n" +
+	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x18\n" +
+	"\arequest\x18\x06 \x01(\fR\arequest\"2\n" +
+	"\x0eUseAPITokensOp\x12\x10\n" +
+	"\x03ids\x18\x01 \x03(\fR\x03ids\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at*6\n" +
 	"\x04Type\x12\b\n" +
 	"\x04DATA\x10\x00\x12\b\n" +
 	"\x04META\x10\x01\x12\x0f\n" +
@@ -6657,80 +6878,82 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_state_statepb_state_proto_goTypes = []any{
-	(Type)(0),                 // 0: holdfast.state.Type
-	(Mode)(0),                 // 1: holdfast.state.Mode
-	(Priority)(0),             // 2: holdfast.state.Priority
-	(EventType)(0),            // 3: holdfast.state.EventType
-	(Role)(0),                 // 4: holdfast.state.Role
-	(WebhookStatus_State)(0),  // 5: holdfast.state.WebhookStatus.State
-	(*Command)(nil),           // 6: holdfast.state.Command
-	(*PinOp)(nil),             // 7: holdfast.state.PinOp
-	(*UnpinOp)(nil),           // 8: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),    // 9: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),     // 10: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),            // 11: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),     // 12: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),         // 13: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),     // 14: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil),  // 15: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),    // 16: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),       // 17: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),    // 18: holdfast.state.RaiseVersionOp
-	(*ClaimOp)(nil),           // 19: holdfast.state.ClaimOp
-	(*ClaimRef)(nil),          // 20: holdfast.state.ClaimRef
-	(*SetSizesOp)(nil),        // 21: holdfast.state.SetSizesOp
-	(*ClaimSize)(nil),         // 22: holdfast.state.ClaimSize
-	(*PutNamespaceOp)(nil),    // 23: holdfast.state.PutNamespaceOp
-	(*RemoveNamespaceOp)(nil), // 24: holdfast.state.RemoveNamespaceOp
-	(*PutAPITokenOp)(nil),     // 25: holdfast.state.PutAPITokenOp
-	(*RemoveAPITokenOp)(nil),  // 26: holdfast.state.RemoveAPITokenOp
-	(*AuditOp)(nil),           // 27: holdfast.state.AuditOp
-	(*TrimAuditOp)(nil),       // 28: holdfast.state.TrimAuditOp
-	(*SettlePinsOp)(nil),      // 29: holdfast.state.SettlePinsOp
-	(*PinOutcome)(nil),        // 30: holdfast.state.PinOutcome
-	(*RecordEventsOp)(nil),    // 31: holdfast.state.RecordEventsOp
-	(*Actor)(nil),             // 32: holdfast.state.Actor
-	(*KeyValue)(nil),          // 33: holdfast.state.KeyValue
-	(*Pin)(nil),               // 34: holdfast.state.Pin
-	(*Claim)(nil),             // 35: holdfast.state.Claim
-	(*Namespace)(nil),         // 36: holdfast.state.Namespace
-	(*UsageDays)(nil),         // 37: holdfast.state.UsageDays
-	(*UsageDay)(nil),          // 38: holdfast.state.UsageDay
-	(*APIToken)(nil),          // 39: holdfast.state.APIToken
-	(*UploadGrant)(nil),       // 40: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),        // 41: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),        // 42: holdfast.state.AuditGroup
-	(*AuditItem)(nil),         // 43: holdfast.state.AuditItem
-	(*Events)(nil),            // 44: holdfast.state.Events
-	(*Event)(nil),             // 45: holdfast.state.Event
-	(*RetainedEvents)(nil),    // 46: holdfast.state.RetainedEvents
-	(*EventDetails)(nil),      // 47: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),       // 48: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),        // 49: holdfast.state.AwaitedPin
-	(*Member)(nil),            // 50: holdfast.state.Member
-	(*Span)(nil),              // 51: holdfast.state.Span
-	(*Rebalance)(nil),         // 52: holdfast.state.Rebalance
-	(*Share)(nil),             // 53: holdfast.state.Share
-	(*Policy)(nil),            // 54: holdfast.state.Policy
-	(*Orders)(nil),            // 55: holdfast.state.Orders
-	(*Token)(nil),             // 56: holdfast.state.Token
-	(*Changes)(nil),           // 57: holdfast.state.Changes
-	(*Outcomes)(nil),          // 58: holdfast.state.Outcomes
-	(*Outcome)(nil),           // 59: holdfast.state.Outcome
-	(*Meta)(nil),              // 60: holdfast.state.Meta
-	(*RenewEventIDsOp)(nil),   // 61: holdfast.state.RenewEventIDsOp
-	(*PutWebhookOp)(nil),      // 62: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),         // 63: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil), // 64: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),   // 65: holdfast.state.WebhookProgress
-	(*Webhook)(nil),           // 66: holdfast.state.Webhook
-	(*WebhookTarget)(nil),     // 67: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),     // 68: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),    // 69: holdfast.state.WebhookFailure
-	(*RecordOp)(nil),          // 70: holdfast.state.RecordOp
-	(*Record)(nil),            // 71: holdfast.state.Record
+	(Type)(0),                  // 0: holdfast.state.Type
+	(Mode)(0),                  // 1: holdfast.state.Mode
+	(Priority)(0),              // 2: holdfast.state.Priority
+	(EventType)(0),             // 3: holdfast.state.EventType
+	(Role)(0),                  // 4: holdfast.state.Role
+	(WebhookStatus_State)(0),   // 5: holdfast.state.WebhookStatus.State
+	(*Command)(nil),            // 6: holdfast.state.Command
+	(*PinOp)(nil),              // 7: holdfast.state.PinOp
+	(*UnpinOp)(nil),            // 8: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),     // 9: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),      // 10: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),             // 11: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),      // 12: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),          // 13: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),      // 14: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),   // 15: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),     // 16: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),        // 17: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),     // 18: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),            // 19: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),           // 20: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),         // 21: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),          // 22: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),     // 23: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil),  // 24: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),      // 25: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),   // 26: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),            // 27: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),        // 28: holdfast.state.TrimAuditOp
+	(*SettlePinsOp)(nil),       // 29: holdfast.state.SettlePinsOp
+	(*PinOutcome)(nil),         // 30: holdfast.state.PinOutcome
+	(*RecordEventsOp)(nil),     // 31: holdfast.state.RecordEventsOp
+	(*Actor)(nil),              // 32: holdfast.state.Actor
+	(*KeyValue)(nil),           // 33: holdfast.state.KeyValue
+	(*Pin)(nil),                // 34: holdfast.state.Pin
+	(*Claim)(nil),              // 35: holdfast.state.Claim
+	(*Namespace)(nil),          // 36: holdfast.state.Namespace
+	(*UsageDays)(nil),          // 37: holdfast.state.UsageDays
+	(*UsageDay)(nil),           // 38: holdfast.state.UsageDay
+	(*APIToken)(nil),           // 39: holdfast.state.APIToken
+	(*UploadGrant)(nil),        // 40: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),         // 41: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),         // 42: holdfast.state.AuditGroup
+	(*AuditItem)(nil),          // 43: holdfast.state.AuditItem
+	(*Events)(nil),             // 44: holdfast.state.Events
+	(*Event)(nil),              // 45: holdfast.state.Event
+	(*RetainedEvents)(nil),     // 46: holdfast.state.RetainedEvents
+	(*EventDetails)(nil),       // 47: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),        // 48: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),         // 49: holdfast.state.AwaitedPin
+	(*Member)(nil),             // 50: holdfast.state.Member
+	(*Span)(nil),               // 51: holdfast.state.Span
+	(*Rebalance)(nil),          // 52: holdfast.state.Rebalance
+	(*Share)(nil),              // 53: holdfast.state.Share
+	(*Policy)(nil),             // 54: holdfast.state.Policy
+	(*Orders)(nil),             // 55: holdfast.state.Orders
+	(*Token)(nil),              // 56: holdfast.state.Token
+	(*Changes)(nil),            // 57: holdfast.state.Changes
+	(*Outcomes)(nil),           // 58: holdfast.state.Outcomes
+	(*Outcome)(nil),            // 59: holdfast.state.Outcome
+	(*Meta)(nil),               // 60: holdfast.state.Meta
+	(*RenewEventIDsOp)(nil),    // 61: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),       // 62: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),          // 63: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil),  // 64: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),    // 65: holdfast.state.WebhookProgress
+	(*Webhook)(nil),            // 66: holdfast.state.Webhook
+	(*WebhookTarget)(nil),      // 67: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),      // 68: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),     // 69: holdfast.state.WebhookFailure
+	(*RecordOp)(nil),           // 70: holdfast.state.RecordOp
+	(*Record)(nil),             // 71: holdfast.state.Record
+	(*SuspendNamespaceOp)(nil), // 72: holdfast.state.SuspendNamespaceOp
+	(*UseAPITokensOp)(nil),     // 73: holdfast.state.UseAPITokensOp
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
@@ -6762,68 +6985,71 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	63, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
 	64, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
 	70, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
-	34, // 29: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	32, // 30: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	32, // 31: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	50, // 32: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	50, // 33: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 34: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	51, // 35: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	52, // 36: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 37: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	34, // 38: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	35, // 39: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	20, // 40: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	32, // 41: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	22, // 42: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 43: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	38, // 44: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	32, // 45: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	32, // 46: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	39, // 47: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	32, // 48: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 49: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 50: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	30, // 51: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 52: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	45, // 53: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 54: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 55: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	33, // 56: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 57: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	34, // 58: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	38, // 59: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	40, // 60: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	42, // 61: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	43, // 62: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	32, // 63: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	45, // 64: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 65: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	47, // 66: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	49, // 67: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 68: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	51, // 69: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	53, // 70: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	51, // 71: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	52, // 72: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 73: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	59, // 74: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	67, // 75: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	32, // 76: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	32, // 77: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	65, // 78: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	68, // 79: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	69, // 80: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	67, // 81: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	68, // 82: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	5,  // 83: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	19, // 84: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
-	32, // 85: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
-	86, // [86:86] is the sub-list for method output_type
-	86, // [86:86] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	72, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
+	73, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
+	34, // 31: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	32, // 32: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	32, // 33: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	50, // 34: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	50, // 35: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 36: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	51, // 37: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	52, // 38: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 39: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	34, // 40: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	35, // 41: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	20, // 42: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	32, // 43: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	22, // 44: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 45: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	38, // 46: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	32, // 47: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	32, // 48: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	39, // 49: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	32, // 50: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 51: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	32, // 52: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	30, // 53: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 54: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	45, // 55: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 56: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 57: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	33, // 58: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 59: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	34, // 60: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	38, // 61: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	40, // 62: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	42, // 63: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	43, // 64: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	32, // 65: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	45, // 66: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 67: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	47, // 68: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	49, // 69: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 70: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	51, // 71: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	53, // 72: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	51, // 73: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	52, // 74: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	54, // 75: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	59, // 76: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	67, // 77: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	32, // 78: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	32, // 79: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	65, // 80: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	68, // 81: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	69, // 82: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	67, // 83: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	68, // 84: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	5,  // 85: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	19, // 86: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
+	32, // 87: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
+	32, // 88: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
+	89, // [89:89] is the sub-list for method output_type
+	89, // [89:89] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -6861,6 +7087,8 @@ func file_state_statepb_state_proto_init() {
 		(*Command_RemoveWebhook)(nil),
 		(*Command_WebhookProgress)(nil),
 		(*Command_Record)(nil),
+		(*Command_SuspendNamespace)(nil),
+		(*Command_UseApiTokens)(nil),
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
@@ -6876,7 +7104,7 @@ func file_state_statepb_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   66,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

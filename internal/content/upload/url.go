@@ -76,6 +76,9 @@ func (s *Service) AddByURL(r *http.Request, secret, filename string) (api.AddedO
 	if err != nil {
 		return api.AddedOutput{}, err
 	}
+	if namespace, _ := s.deps.Pinset.Namespace(token.Namespace); namespace.Suspended() {
+		return api.AddedOutput{}, auth.ErrOwnerSuspended
+	}
 	by := holderOf(token, caller.Of(r.Context()))
 	route.ReportCaller(r.Context(), by)
 	ctx := api.WithCaller(r.Context(), by)

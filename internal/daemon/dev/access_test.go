@@ -59,7 +59,9 @@ var (
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +
-			"POST /namespaces/{name}, PATCH /namespaces/{name}, DELETE /namespaces/{name}, POST /tokens, GET /tokens, DELETE /tokens/{id}",
+			"POST /namespaces/{name}, PATCH /namespaces/{name}, DELETE /namespaces/{name}, " +
+			"POST /namespaces/{name}/suspend, POST /namespaces/{name}/resume",
+		"token": "POST /tokens, GET /tokens, DELETE /tokens/{id}",
 
 		"read|metrics": "GET /events",
 	}

@@ -16,6 +16,8 @@ import (
 type Directory interface {
 	APIToken(id string) (api.StoredToken, bool, error)
 	Namespace(name string) (api.Namespace, bool)
+	// NoteUse is called whenever a token is accepted.
+	NoteUse(api.Token)
 	// CatchUp returns when the replica includes every write that was acknowledged before the call.
 	CatchUp(ctx context.Context) error
 	// Staleness returns for how long the replica may have missed writes: the time since this peer last
@@ -91,12 +93,33 @@ func (t *apiTokens) authenticate(r *http.Request, id string, hash [32]byte) (api
 		}
 		return api.Caller{}, &Refusal{Err: err}
 	}
+	if err := t.accept(token); err != nil {
+		return api.Caller{}, &Refusal{Err: err}
+	}
 	caller := api.Caller{From: origin(r), Namespace: token.Namespace, Token: id, Scopes: token.Scopes}
 	if caller.In() != api.DefaultNamespace {
 		caller.Scopes &= api.NewScopes(api.ScopeRead, api.ScopePin, api.ScopeUnpin, api.ScopeAdd, api.ScopeWebhook, api.ScopeName, api.ScopeToken)
 	}
 	return caller, nil
 }
+
+// accept notes the use of a valid token, or refuses it if its namespace is suspended.
+func (t *apiTokens) accept(token api.StoredToken) *api.Error {
+	d := *t.directory.Load()
+	if namespace, _ := d.Namespace(token.Namespace); namespace.Suspended() {
+		if token.Upload != nil { // whoever has a URL must not learn the reason
+			return ErrOwnerSuspended
+		}
+		return api.AsError(namespace.CheckActive())
+	}
+	if token.Upload == nil {
+		d.NoteUse(token.Token)
+	}
+	return nil
+}
+
+// ErrOwnerSuspended refuses an upload URL or download link of a suspended namespace.
+var ErrOwnerSuspended = &api.Error{Code: api.CodeForbidden, Message: "the namespace of this URL is suspended; ask whoever gave it to you"}
 
 func checkExpiry(token api.StoredToken, now time.Time) *api.Error {
 	if token.ExpiresAt.IsZero() || now.Before(token.ExpiresAt) {
@@ -168,7 +191,10 @@ func (a *Authenticator) Recheck(id string) *api.Error {
 	case !found:
 		return errUnknownToken
 	}
-	return checkExpiry(token, a.tokens.now())
+	if err := checkExpiry(token, a.tokens.now()); err != nil {
+		return err
+	}
+	return a.tokens.accept(token)
 }
 
 // CheckNamespace returns an error with code not_found if there is no such namespace.

@@ -76,11 +76,17 @@ func (p *Policy) Resume(r *http.Request, session string) (api.Caller, *Refusal) 
 // Logout makes this peer refuse a session until the peer restarts. It reports whether the session was valid.
 func (p *Policy) Logout(ctx context.Context, session string) bool {
 	caller, refusal := p.Resume(new(http.Request).WithContext(ctx), session)
-	if refusal == nil {
-		_, key, _ := p.openSession(session, p.shared.tokens.now())
-		p.shared.ended.add(key, caller.Principal(), p.shared.tokens.now())
+	if refusal != nil && refusal.Err.Code != api.CodeForbidden { // a session would outlast a suspension
+		return false
 	}
-	return refusal == nil
+	credential, key, _ := p.openSession(session, p.shared.tokens.now())
+	caller.Token, _, _ = ParseToken(credential)
+	principal := caller.Principal()
+	if token, _, _ := p.shared.tokens.lookUp(caller.Token); token.Parent != "" { // creating tokens must not multiply the limit
+		principal = "parent:" + token.Parent
+	}
+	p.shared.ended.add(key, principal, p.shared.tokens.now())
+	return true
 }
 
 // SessionCookie returns the name of the cookie that holds a session. It differs between clusters,

@@ -21,6 +21,7 @@ type tokensData struct {
 	Filter, Target namespaceChoice // of the list, and of a new token
 	Scopes         []option
 	Created        api.Token // the token that this request created, with its secret
+	Own            api.Token // the caller's, unless it is an administrator or on another page
 	Open           bool      // the peer needs no credentials
 }
 
@@ -37,12 +38,18 @@ func (v *request) showTokens(created api.Token) error {
 	_, data.Open = v.Sessions.Methods()
 	data.Target = data.Filter
 	data.Target.All, data.Target.Selected = false, cmp.Or(v.field("namespace"), v.namespace())
+	if i := slices.IndexFunc(rows, func(t api.Token) bool { return t.ID == v.caller.Token }); i >= 0 && !v.may(api.ScopeAdmin) {
+		data.Own = rows[i]
+	}
 	help := map[api.Scope]string{
 		api.ScopeRead: "List pins, read content", api.ScopePin: "Pin CIDs", api.ScopeUnpin: "Unpin CIDs", api.ScopeAdd: "Upload content",
 		api.ScopeWebhook: "Manage webhooks", api.ScopeMetrics: "Read metrics and alerts", api.ScopeNode: "Use the IPFS node",
 		api.ScopeName: "Manage IPNS names", api.ScopeToken: "Manage tokens with no more rights",
 		api.ScopeAdmin: "Everything, in every namespace"}
 	for _, scope := range api.AllScopes() {
+		if !v.may(scope) || scope == api.ScopeToken && !v.may(api.ScopeAdmin) {
+			continue
+		}
 		checked := scope == api.ScopeRead
 		if v.problem != nil {
 			checked = slices.Contains(v.r.PostForm["scope"], string(scope))
@@ -57,6 +64,9 @@ func (v *request) createToken() (err error) {
 	ctx, cancel := v.context()
 	defer cancel()
 	token := api.Token{Name: v.field("name"), Namespace: v.field("namespace")}
+	if !v.may(api.ScopeAdmin) {
+		token.Namespace = cmp.Or(token.Namespace, v.caller.In())
+	}
 	if token.Scopes, err = api.ParseScopes(strings.Join(v.r.PostForm["scope"], ",")); err != nil {
 		return err
 	}

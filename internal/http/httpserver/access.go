@@ -172,6 +172,7 @@ func (g *guard) delayRefusal(w http.ResponseWriter, r *http.Request, refusal *au
 		case <-time.After(refusal.Wait):
 		case <-r.Context().Done():
 		}
+	case api.CodeForbidden: // trying again does not help
 	default:
 		w.Header().Set("Retry-After", "1")
 	}

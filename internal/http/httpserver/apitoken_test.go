@@ -434,3 +434,5 @@ func TestEmbeddedRefusesAPITokens(t *testing.T) {
 		}
 	}
 }
+
+func (*replica) NoteUse(api.Token) {}

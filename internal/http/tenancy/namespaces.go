@@ -14,7 +14,7 @@ func requireAdmin(ctx context.Context) error {
 	if isAdmin(ctx) {
 		return nil
 	}
-	return api.Errorf(api.CodeForbidden, "managing namespaces and tokens needs the scope admin")
+	return api.Errorf(api.CodeForbidden, "managing namespaces needs the scope admin")
 }
 
 // errOtherNamespace refuses access outside the caller's namespace. It does not reveal whether the

@@ -17,16 +17,30 @@ import (
 // maxTokenName is the maximum length of a token's name in bytes.
 const maxTokenName = 255
 
+// requireTokenScope refuses a caller that may manage no tokens. The leader checks which ones it may.
+func requireTokenScope(ctx context.Context) error {
+	if caller.Of(ctx).May(api.ScopeToken) {
+		return nil
+	}
+	return api.Errorf(api.CodeForbidden, "managing tokens needs the scope token or admin")
+}
+
 // CreateToken stores a token with the name, namespace, scopes and expiry of wanted, and returns it
 // with its secret.
 func (s *Service) CreateToken(ctx context.Context, wanted api.Token) (api.Token, error) {
-	if err := requireAdmin(ctx); err != nil {
+	if err := requireTokenScope(ctx); err != nil {
 		return api.Token{}, err
 	}
 	by := caller.Of(ctx)
 	token := api.Token{Name: wanted.Name, Namespace: cmp.Or(wanted.Namespace, by.In()), Scopes: wanted.Scopes,
 		Created: s.wall().UTC().Truncate(time.Second), Creator: by.Principal(),
 		ExpiresAt: wanted.ExpiresAt.UTC().Truncate(time.Second)} // tokens are stored with a precision of seconds
+	if !isAdmin(ctx) {
+		if token.Namespace != by.In() {
+			return api.Token{}, errOtherNamespace(ctx)
+		}
+		token.Parent = by.Token
+	}
 	if err := validateToken(token, s.wall()); err != nil {
 		return api.Token{}, err
 	}
@@ -61,8 +75,7 @@ func validateToken(token api.Token, now time.Time) error {
 	return nil
 }
 
-// checkLifetime refuses a token that would outlive the caller's. Its scopes need no such check,
-// because the caller has admin, which includes all others.
+// checkLifetime refuses a token that would outlive the caller's.
 func (s *Service) checkLifetime(ctx context.Context, token api.Token) error {
 	if caller.Of(ctx).Token == "" {
 		return nil
@@ -85,14 +98,19 @@ func (s *Service) callerToken(ctx context.Context) (api.Token, error) {
 }
 
 // Tokens yields the API tokens of a namespace, or of all if it is "" or api.AllNamespaces. It omits
-// the single-use tokens behind upload URLs.
+// the single-use tokens behind upload URLs. Only administrators see other namespaces, and the tokens of administrators.
 func (s *Service) Tokens(ctx context.Context, namespace string) iter.Seq2[api.Token, error] {
-	if err := requireAdmin(ctx); err != nil {
+	if err := requireTokenScope(ctx); err != nil {
 		return failed[api.Token](err)
 	}
 	err := cmp.Or(s.catchUp(ctx), s.supported())
 	if namespace == api.AllNamespaces {
 		namespace = ""
+	}
+	if own := caller.Of(ctx).In(); !isAdmin(ctx) {
+		if namespace = cmp.Or(namespace, own); namespace != own {
+			return failed[api.Token](errOtherNamespace(ctx))
+		}
 	}
 	if err == nil && namespace != "" {
 		_, err = s.existing(ctx, namespace)
@@ -102,7 +120,8 @@ func (s *Service) Tokens(ctx context.Context, namespace string) iter.Seq2[api.To
 	}
 	return func(yield func(api.Token, error) bool) {
 		for stored, err := range s.pinset.APITokens(namespace) {
-			if stored.Upload == nil && !yield(stored.Token, err) {
+			visible := stored.Upload == nil && (isAdmin(ctx) || !stored.Scopes.Allows(api.ScopeAdmin))
+			if visible && !yield(stored.Token, err) {
 				return
 			}
 		}
@@ -111,7 +130,7 @@ func (s *Service) Tokens(ctx context.Context, namespace string) iter.Seq2[api.To
 
 // RevokeToken removes a token.
 func (s *Service) RevokeToken(ctx context.Context, id string) error {
-	if err := requireAdmin(ctx); err != nil {
+	if err := requireTokenScope(ctx); err != nil {
 		return err
 	}
 	return s.cluster.RemoveAPIToken(ctx, id)

@@ -26,16 +26,17 @@ func (r TokenRequest) oneExpiry() error {
 
 // CreateToken generates an API token. The secret never leaves the receiving peer for the leader.
 var CreateToken = operation.Op[TokenRequest, api.Token]{
-	Method: "POST", Path: "/tokens", Scope: api.ScopeAdmin, Audited: true,
+	Method: "POST", Path: "/tokens", Scope: api.ScopeToken, Audited: true,
 	Summary: "Creates an API token. Only this response has its `secret`. Each request creates another token, " +
-		"even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it.",
-	Errors: route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported), Example: "namespace=acme&scope=read,add&name=ci",
+		"even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it. " +
+		"Without the scope `admin`, it can have [no more rights](../guides/namespaces.md#let-a-customer-manage-its-tokens) than the caller.",
+	Errors: route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeOverQuota, api.CodeUnsupported), Example: "namespace=acme&scope=read,add&name=ci",
 	Strict: true, NoStore: true, Retry: operation.Never,
 	Params: param.List[TokenRequest]{
 		param.Query("namespace", param.Text, func(r *TokenRequest) *string { return &r.Token.Namespace },
 			"the namespace that the token acts in (required)"),
 		param.Query("scope", scopes, func(r *TokenRequest) *api.Scopes { return &r.Token.Scopes },
-			"`read`, `pin`, `unpin`, `add`, `webhook`; in the namespace `default` also `metrics`, `node`, `admin` (required)"),
+			"`read`, `pin`, `unpin`, `add`, `webhook`, `name`, `token`; in the namespace `default` also `metrics`, `node`, `admin` (required)"),
 		param.Query("name", param.Text, func(r *TokenRequest) *string { return &r.Token.Name },
 			"a label for the token"),
 		param.Query("expire-in", param.Duration, func(r *TokenRequest) *time.Duration { return &r.Lifetime },
@@ -47,20 +48,21 @@ var CreateToken = operation.Op[TokenRequest, api.Token]{
 
 // Tokens lists the API tokens of a namespace.
 var Tokens = operation.List[string, api.Token]{
-	Method: "GET", Path: "/tokens", Scope: api.ScopeAdmin, Freshness: operation.ReadPoint,
-	Summary: "Lists the API tokens, without their secrets.",
+	Method: "GET", Path: "/tokens", Scope: api.ScopeToken, Freshness: operation.ReadPoint,
+	Summary: "Lists the API tokens, without their secrets. Without the scope `admin`, a token gets those of its namespace.",
 	Example: "namespace=acme",
 	Params: param.List[string]{param.Query("namespace", namespaceOrAll.Default(api.AllNamespaces), param.Whole,
 		"only tokens of this namespace; default: all")},
 }
 
-// RevokeToken is an administrator's route to RemoveToken.
+// RevokeToken is the route to RemoveToken.
 var RevokeToken = operation.Op[string, operation.None]{
-	Method: "DELETE", Path: "/tokens/{id}", Scope: api.ScopeAdmin, Audited: true,
-	Summary: "Revokes an API token on all peers, with the upload URLs that it created.",
-	Errors:  route.WithCodes(tenancyWriteErrors, api.CodeNotFound),
-	Retry:   operation.Removal,
-	Params:  param.List[string]{param.Path("id", param.Checked(api.ValidateTokenID), param.Whole)},
+	Method: "DELETE", Path: "/tokens/{id}", Scope: api.ScopeToken, Audited: true,
+	Summary: "Revokes an API token on all peers, with its upload URLs and the tokens that have it as `parent`. " +
+		"Without the scope `admin`, the caller must have all its rights.",
+	Errors: route.WithCodes(tenancyWriteErrors, api.CodeNotFound),
+	Retry:  operation.Removal,
+	Params: param.List[string]{param.Path("id", param.Checked(api.ValidateTokenID), param.Whole)},
 }
 
 // PutToken stores a token.
@@ -74,4 +76,16 @@ var RemoveToken = operation.Op[string, operation.None]{
 	Name: "Tokens.Remove", Roles: operation.Members, Since: api.NamespacesSince, Scope: route.AnyCredential,
 	Summary: "Revokes a token or uses up an upload URL, in another namespace only with the scope `admin`.",
 	Certain: []api.Code{api.CodeNotFound},
+}
+
+// DelegateToken stores a token for a caller that is not an administrator.
+var DelegateToken = operation.Op[api.StoredToken, operation.None]{
+	Name: "Tokens.Delegate", Roles: operation.Members, Since: api.AdministrationSince, Scope: api.ScopeToken,
+	Summary: "Stores an API token that has no more rights than the caller's, and ends with it.",
+}
+
+// UseTokens records the use of tokens by ID.
+var UseTokens = operation.Op[[]string, operation.None]{
+	Name: "Tokens.Use", Roles: operation.Members, Since: api.AdministrationSince, Scope: api.ScopeAdmin,
+	Summary: "Sets the last use of API tokens to the current hour.",
 }

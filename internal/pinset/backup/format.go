@@ -44,12 +44,22 @@ type namespaceLine struct {
 	UnpinGuard bool               `json:"unpin_guard"`
 	Usage      api.NamespaceUsage `json:"usage"` // ignored on import, which recomputes it from the claims
 	Days       []api.DailyUsage   `json:"days,omitempty"`
+	Suspension *suspensionFields  `json:"suspension,omitempty"`
+}
+
+type suspensionFields struct {
+	Since  jsonTime `json:"since"`
+	Reason string   `json:"reason"`
 }
 
 func newNamespaceLine(n *Namespace) namespaceLine {
+	var suspension *suspensionFields
+	if n.Suspended() {
+		suspension = &suspensionFields{jsonTime{n.Suspension.Since}, n.Suspension.Reason}
+	}
 	return namespaceLine{
 		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: jsonTime{n.Created}},
-		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days,
+		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days, Suspension: suspension,
 	}
 }
 
@@ -69,17 +79,26 @@ func parseNamespace(text []byte) (*Namespace, error) {
 			return nil, fmt.Errorf("namespace %s has usage on the invalid day %.20q; a day looks like 2030-01-31", line.Namespace, usage.Day)
 		}
 	}
-	return &Namespace{Days: line.Days, Namespace: api.Namespace{
+	var suspension api.Suspension
+	if saved := line.Suspension; saved != nil {
+		if err := api.ValidateSuspensionReason(saved.Reason); err != nil {
+			return nil, fmt.Errorf("namespace %s: %w", line.Namespace, err)
+		}
+		suspension = api.Suspension{Since: saved.Since.Time, Reason: saved.Reason}
+	}
+	return &Namespace{Days: line.Days, Namespace: api.Namespace{Suspension: suspension,
 		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 
-// tokenLine is the JSON line that describes an API token in an export.
+// tokenLine is the JSON line that describes an API token in an export. It omits the last use, with which
+// earlier releases would refuse nearly every export.
 type tokenLine struct {
 	lineHead
 	ID        string     `json:"id"`
 	Name      string     `json:"name,omitempty"`
 	Scopes    api.Scopes `json:"scopes"`
 	Creator   string     `json:"creator,omitempty"`
+	Parent    string     `json:"parent,omitempty"`
 	ExpiresAt jsonTime   `json:"expires_at,omitzero"`
 	Hash      string     `json:"sha256"` // SHA-256 of the token's secret, in hexadecimal
 }
@@ -90,6 +109,7 @@ func newTokenLine(t *api.StoredToken) tokenLine {
 	return tokenLine{
 		lineHead: lineHead{Type: pinlist.TypeToken, Namespace: t.Namespace, Reference: notAPin, Created: jsonTime{t.Created}},
 		ID:       t.ID, Name: t.Name, Scopes: t.Scopes, Creator: t.Creator, ExpiresAt: jsonTime{t.ExpiresAt}, Hash: hex.EncodeToString(t.Hash[:]),
+		Parent: t.Parent,
 	}
 }
 
@@ -102,11 +122,13 @@ func parseToken(text []byte) (*api.StoredToken, error) {
 		return nil, fmt.Errorf(`a token needs an "id" of 1 to %d printable ASCII characters`, maxTokenID)
 	}
 	token := &api.StoredToken{Token: api.Token{ID: line.ID, Name: line.Name, Namespace: line.Namespace, Scopes: line.Scopes,
-		Created: line.Created.Time, Creator: line.Creator, ExpiresAt: line.ExpiresAt.Time}}
+		Created: line.Created.Time, Creator: line.Creator, Parent: line.Parent, ExpiresAt: line.ExpiresAt.Time}}
 	hash, err := hex.DecodeString(line.Hash)
 	switch {
 	case err != nil || len(hash) != len(token.Hash):
 		return nil, fmt.Errorf(`the "sha256" of token %s is not 64 hexadecimal digits`, line.ID)
+	case line.Parent != "" && (api.ValidateTokenID(line.Parent) != nil || line.Scopes.Allows(api.ScopeToken)):
+		return nil, fmt.Errorf(`the "parent" of token %s must be a token's ID, and absent with the scope token or admin`, line.ID)
 	case line.Scopes == 0:
 		return nil, fmt.Errorf(`token %s has no "scopes"`, line.ID)
 	case line.Scopes.ClusterWide() && line.Namespace != api.DefaultNamespace:

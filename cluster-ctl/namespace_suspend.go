@@ -1,0 +1,45 @@
+package main
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+func namespaceSuspendCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "suspend",
+		Usage:     "Refuse the credentials of a namespace, and keep its content",
+		ArgsUsage: "NAME",
+		Description: "Every peer refuses its tokens, upload URLs and download links, and its follows take no new content. " +
+			"Administrators can still work in it, and a public gateway still serves its content.\n\n" +
+			"Example:\n  cluster-ctl namespace suspend acme --reason 'invoice 17 is unpaid'",
+		Flags: []cli.Flag{&cli.StringFlag{Name: "reason", Usage: "show `TEXT` to the holders of its tokens (required)"}},
+		Action: func(c *cli.Context) error {
+			name, err := namespaceArg(c)
+			if err != nil {
+				return err
+			}
+			if err := api.ValidateSuspensionReason(c.String("reason")); err != nil {
+				return usagef("--reason: %v", err)
+			}
+			return p.printNamespace(p.cluster.SuspendNamespace(c.Context, name, c.String("reason")))
+		},
+	}
+}
+
+func namespaceResumeCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:        "resume",
+		Usage:       "End the suspension of a namespace",
+		ArgsUsage:   "NAME",
+		Description: "Its credentials work again, unless they have expired.\n\nExample:\n  cluster-ctl namespace resume acme",
+		Action: func(c *cli.Context) error {
+			name, err := namespaceArg(c)
+			if err != nil {
+				return err
+			}
+			return p.printNamespace(p.cluster.ResumeNamespace(c.Context, name))
+		},
+	}
+}
