@@ -23,5 +23,8 @@ func (d *Daemon) leadApplications(ctx context.Context) {
 			worker.Loop("publications", d.publisher().Lead).After(d.node.Ready()),
 		)
 	}
+	if d.naming.leader.Routing != nil {
+		workers = append(workers, worker.Loop("names", d.naming.leader.Lead).After(d.node.Ready()))
+	}
 	worker.Run(ctx, workers...)
 }

@@ -11,6 +11,7 @@ func (d *Daemon) openOperations() {
 		d.followOperations(),
 		d.cluster.DenyOperations(),
 		d.workerOperations(),
+		d.openOwnedNames(),
 		d.debugOperations(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)

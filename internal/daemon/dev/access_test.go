@@ -35,7 +35,7 @@ var (
 			"GET /content/file/ipfs/{path...}, GET /content/file/ipns/{path...}, " +
 			"GET /content/tar/ipfs/{path...}, GET /content/tar/ipns/{path...}, " +
 			"GET /content/car/ipfs/{path...}, GET /content/car/ipns/{path...}, " +
-			"GET /follows, GET /follows/ipns/{follow}, " +
+			"GET /follows, GET /follows/ipns/{follow}, GET /owned-names, GET /owned-names/{label}, " +
 			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
@@ -64,6 +64,10 @@ var (
 		"token": "POST /tokens, GET /tokens, DELETE /tokens/{id}",
 
 		"read|metrics": "GET /events",
+
+		"name": "POST /owned-names/{label}, POST /owned-names/{label}/import, POST /owned-names/{label}/publish, " +
+			"POST /owned-names/{label}/rename, DELETE /owned-names/{label}",
+		"name+token": "POST /owned-names/{label}/export",
 	}
 	pinsvcAccess = map[string]string{
 		"public":    "GET /health",
@@ -239,7 +243,7 @@ func (f *accessFixture) tableProbes(base string, routes []string, access map[str
 		f.Fatalf("decide who may use each route: the API has\n%q\nand the expectation\n%q", got, want)
 	}
 	fill := strings.NewReplacer("{cid}", f.target, "ipns/{path...}", "ipns/"+absentPeer, "{path...}", f.target+"/f", "{requestid}", f.requestID,
-		"{follow}", "site.test", "{manifest}", f.target, "{key}", "scratch", "{webhook}", "0123456789abcdef",
+		"{follow}", "site.test", "{manifest}", f.target, "{key}", "scratch", "{label}", "scratch", "{webhook}", "0123456789abcdef",
 		"{peer}", absentPeer, "{name}", "scratch", "{id}", "0123456789abcdef", "{token}", "x", "{secret}", "x", "/changes", "/changes?since=0",
 		"/ipfs/gc", "/ipfs/gc?local=invalid") // a GC takes ten seconds
 	for _, route := range routes {

@@ -22,6 +22,7 @@ var All = []operation.Declaration{
 	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],
 	Publish, Publications, Unpublish,
 	Name, PublishName,
+	OwnedNames, OwnedName, CreateOwnedName, ImportOwnedName, PublishOwnedName, RenameOwnedName, ExportOwnedName, RemoveOwnedName,
 	PinOrbitDB, OrbitDBs, OrbitDB, UnpinOrbitDB,
 	ConfirmUnpins, RecoverAll, Recover, Status, Allocation, Explain,
 	Allocations, Statuses, Changes, Uploads,
