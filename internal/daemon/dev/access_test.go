@@ -389,7 +389,7 @@ func TestAccess(t *testing.T) {
 		t.Fatalf("the victim sees %s", before)
 	}
 	probes := slices.Concat(f.restProbes(), f.pinsvcProbes(), f.proxyProbes())
-	other := f.token("other", "read", "pin", "unpin", "add", "webhook")
+	other := f.token("other", "read", "pin", "unpin", "add", "webhook", "token")
 	for _, method := range []string{"POST", "DELETE"} { // read with and without a pin on the victim's CID
 		f.must(other, probe{method: method, url: f.rest + "/pins/" + f.target})
 		for _, p := range probes {
@@ -399,7 +399,7 @@ func TestAccess(t *testing.T) {
 		}
 	}
 	credentials := []credential{{}, other}
-	for _, scope := range []string{"read", "pin", "unpin", "add", "webhook"} {
+	for _, scope := range []string{"read", "pin", "unpin", "add", "webhook", "token"} {
 		credentials = append(credentials, f.token("other", scope), f.token("default", scope))
 	}
 	for _, c := range append(credentials, f.token("default", "metrics"), f.token("default", "node"), f.token("default", "admin")) {

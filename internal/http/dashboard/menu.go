@@ -26,7 +26,7 @@ func (v *request) menu() (groups []menuGroup) {
 			{"usage", "Usage", "/ui/usage", api.ScopeRead}}},
 		{"Manage", []menuEntry{
 			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},
-			{"tokens", "Tokens", "/ui/tokens", api.ScopeAdmin},
+			{"tokens", "Tokens", "/ui/tokens", api.ScopeToken},
 			{"webhooks", "Webhooks", "/ui/webhooks", api.ScopeWebhook},
 			{"denylist", "Denylist", "/ui/denylist", api.ScopeAdmin},
 			{"audit", "Audit log", "/ui/audit", api.ScopeRead}}},

@@ -158,6 +158,8 @@ func noticeText(key string) string {
 		"namespace-create":  "The namespace was created. It needs a token before a client can use it.",
 		"namespace-update":  "The settings were saved.",
 		"namespace-remove":  "The namespace was removed.",
+		"namespace-suspend": "The namespace was suspended.",
+		"namespace-resume":  "The namespace was resumed.",
 		"token-revoke":      "The token was revoked.",
 		"webhook-retry":     "The failed messages will be sent again now.",
 		"webhook-remove":    "The webhook was removed.",
