@@ -117,6 +117,9 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 	dag.SetGrowth(ctx, dag.Growth{Entries: dag.KeptEntries, EntryPrefix: len(r.URL.Path)}) // a listing links to each entry
 	h.ServeHTTP(&errorWriter{ResponseWriter: response, req: req}, r.WithContext(context.WithValue(ctx, requestKey{}, req)))
 	if (ctx.Err() != nil || req.missing() != nil) && !isComplete(r, response) {
+		if req.denial.Load() != nil && response.Status != 0 {
+			_ = http.NewResponseController(w).Flush() // without a header, a load balancer would take this peer for failed
+		}
 		panic(http.ErrAbortHandler)
 	}
 }
