@@ -62,8 +62,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	if err != nil {
 		return nil, err
 	}
-	denied = denied.With(denyrules.NewChecker(d.state))
-	d.denied = denied
+	d.denied = denied.With(denyrules.NewChecker(d.state))
 	network := c.Network()
 	return node.New(node.Config{
 		Dir:             repository,
@@ -101,7 +100,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		GatewayRouting:     d.routingAPI(),
 		GatewayDomains:     c.GatewayDomains,
 		Wall:               d.now,
-		Denied:             denied,
+		Denied:             d.denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))
 }
