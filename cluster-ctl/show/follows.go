@@ -61,6 +61,9 @@ func Follow(now time.Time) func(io.Writer, api.Follow) {
 		if r := f.Record; r != nil {
 			fmt.Fprintf(w, "  record: sequence %d, valid until %s\n", r.Sequence, Timestamp(r.Expires))
 		}
+		if f.Served.Defined() {
+			fmt.Fprintf(w, "  served: %s\n", f.Served)
+		}
 		for _, v := range f.Versions {
 			status := "complete"
 			if v.Completed.IsZero() {
@@ -88,6 +91,9 @@ func followNotes(f api.Follow, now time.Time) (notes []string) {
 		notes = append(notes, note)
 	} else if f.Pinset && f.State == api.FollowFetching {
 		notes = append(notes, "waiting for copies of the index or of new entries; see 'cluster-ctl status'")
+	}
+	if current, _ := f.Current(); f.Served.Defined() && (f.Served != current.Cid || f.State != api.FollowCurrent) {
+		notes = append(notes, fmt.Sprintf("gateways serve %s", f.Served))
 	}
 	if f.LastError != "" {
 		notes = append(notes, fmt.Sprintf("failing for %s: %s", timeSince(f.FailingSince, now, ""), f.LastError))

@@ -41,7 +41,8 @@ func (d *Daemon) openFollows() {
 	}
 	d.followLeader = follow.NewLeader(deps)
 	d.alertSources = append(d.alertSources, d.followLeader.Conditions)
-	d.follows = follow.NewService(deps, func(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
+	sites := follow.NewSites(deps, d.sitesConfig())
+	d.follows = follow.NewService(deps, sites, func(ctx context.Context, req api.FollowRequest) (api.FollowResult, error) {
 		return ops.FollowSteps[req.Op].Call(ctx, d.cluster.Operations(), req)
 	})
 }

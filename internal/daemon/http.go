@@ -237,7 +237,7 @@ func (d *Daemon) openHandlers() {
 		Logger:       d.loggerFor("proxy"),
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates, Claims: service}))
-	d.gateway.SetHandler(d.httpTraffic.Count(d.node.Gateway(d.blockSources().NewSession)))
+	d.gateway.SetHandler(d.httpTraffic.Count(d.siteGateway()))
 }
 
 // protectPuts keeps the blocks that the node's RPC API stores until release is called. Only the embedded node

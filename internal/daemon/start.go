@@ -147,6 +147,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	mfs := files.Config{Self: d.ID(), Name: d.opts.Config.PeerName, Off: !d.opts.Config.IPFSKeepFiles}
 	d.files = files.New(mfs, d.node, d.cluster, d.loggerFor("files"))
 	g.Go(worker.Essential("files", d.files.Run).After(d.node.Ready()))
+	g.Go(worker.Essential("sites", d.follows.Sites().Run))
 	g.Go(worker.Essential("uploads", d.uploads.Run))
 	g.Start("GC guards", d.gc.Run)
 	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))

@@ -58,6 +58,9 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 		if _, err := w.deps.pinVersion(ctx, r, newest); err != nil {
 			return false, err
 		}
+		if err := w.storeComplete(ctx, r, []version{newest}); err != nil {
+			return false, err
+		}
 		w.deps.Logger.Info("a new version of a followed name is complete", "namespace", r.namespace, "name", r.name, "cid", newest.Cid)
 	} else if err := w.checkCopies(ctx, r); err != nil || w.refetching {
 		return false, err
@@ -107,6 +110,9 @@ func (w *worker) pinTarget(ctx context.Context, r *record) ([]version, error) {
 		}
 	}
 	versions := slices.Insert(older, 0, target)
+	if err := w.storeComplete(ctx, r, versions); err != nil { // first, because the quota may refuse the target
+		return nil, err
+	}
 	for i, v := range versions {
 		if v.Options != digest(r.Options) || i == 0 && !isNewest || i < r.Keep && v.claim.ReplacedBy.Defined() {
 			if versions[i], err = w.deps.pinVersion(ctx, r, v); err != nil {

@@ -29,6 +29,12 @@ type record struct {
 	Seen   time.Time      `json:"seen,omitzero"`  // when Target was set
 	Keys   []signedRecord `json:"keys,omitempty"` // the keys on the way to Target, followed by those of earlier checks
 
+	// What gateways serve; see Sites.
+	Resolved     time.Time   `json:"resolved,omitzero"`        // when the lookup that found Target began
+	Complete     siteVersion `json:"complete,omitzero"`        // the follow's newest complete version
+	Shared       siteVersion `json:"shared,omitzero"`          // a later target that some other pin has completed
+	InGatewayDNS bool        `json:"in_gateway_dns,omitempty"` // see SitesConfig.DNS
+
 	Synced   Synced    `json:"synced,omitzero"`    // of a pinset
 	SyncedAt time.Time `json:"synced_at,omitzero"` // when Target was applied
 

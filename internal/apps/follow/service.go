@@ -14,14 +14,18 @@ const healthTimeout = 2 * time.Second
 // Service reads follows from this peer's pinset, and sends changes to the leader. It acts in the namespace
 // of the caller in each context, and does not check the caller's scopes.
 type Service struct {
-	deps Deps
-	ask  func(context.Context, api.FollowRequest) (api.FollowResult, error)
+	deps  Deps
+	sites *Sites
+	ask   func(context.Context, api.FollowRequest) (api.FollowResult, error)
 }
 
 // NewService returns a Service. ask calls Leader.Do on the leader, and returns once this peer has applied its writes.
-func NewService(deps Deps, ask func(context.Context, api.FollowRequest) (api.FollowResult, error)) *Service {
-	return &Service{deps: deps, ask: ask}
+func NewService(deps Deps, sites *Sites, ask func(context.Context, api.FollowRequest) (api.FollowResult, error)) *Service {
+	return &Service{deps: deps, sites: sites, ask: ask}
 }
+
+// Sites returns what chooses the versions that gateways serve.
+func (s *Service) Sites() *Sites { return s.sites }
 
 // Add follows a name, or replaces the settings of its follow.
 func (s *Service) Add(ctx context.Context, spec api.FollowSpec) (api.Follow, error) {
@@ -106,6 +110,7 @@ func (s *Service) describe(ctx context.Context, all map[string]api.FollowHealth,
 			return nil, err
 		}
 		follows[i] = r.describe(versions, health)
+		follows[i].Served = s.sites.served(ctx, r)
 		awaited[i] = awaitedBy(follows[i], versions)
 	}
 	return follows, s.deps.countCopies(ctx, follows, awaited)

@@ -32,7 +32,7 @@ const (
 // auditUser is the user under which the audit log has the changes that follows make.
 const auditUser = "(follow)"
 
-// worker keeps one follow up to date on the leader. Only it writes that follow's record and versions.
+// worker keeps one follow up to date on the leader. Only it writes that follow's target and versions.
 type worker struct {
 	deps            *Deps
 	namespace, name string
@@ -49,6 +49,7 @@ type worker struct {
 	fetch       fetchProgress
 	awaited     awaited
 	refetching  bool
+	superseded  siteVersion // the target before the current one, which may still complete
 
 	mu      sync.Mutex
 	id      string // of the follow; empty until its record has been read
@@ -139,6 +140,9 @@ func (w *worker) round(ctx context.Context, r *record) time.Duration {
 	if errors.Is(err, api.ErrConflict) { // the pin got other holders meanwhile
 		poll, err = true, nil
 	}
+	if due && err != nil && !r.Pinset && r.Target != r.Complete.Cid && r.Target != r.Shared.Cid {
+		_ = w.deps.storeShared(ctx, followKey{w.namespace, w.name}, r.targetVersion()) // repeated with the failed check
+	}
 	w.report(ctx, cmp.Or(w.checkErr, err), due)
 	if requested != nil {
 		close(requested)
@@ -172,15 +176,20 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 	case <-ctx.Done():
 		return r, ctx.Err()
 	}
+	begun := w.deps.Wall().UTC()
 	found, err := w.deps.resolve(ctx, r)
 	<-w.lookups
 	if err != nil {
 		signal(w.republish)
 		return r, err
 	}
+	if found.target != r.Target {
+		w.superseded = r.targetVersion()
+	}
 	next, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
 		if r.Path, r.Keys = found.path, found.keys; r.Target != found.target {
 			r.Target, r.Seen, r.SyncedAt, w.poll = found.target, w.deps.now(), time.Time{}, 0
+			r.Resolved = begun
 		}
 	})
 	if err != nil {

@@ -75,7 +75,7 @@ func (w *world) elect() {
 	w.resign()
 	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.New(watch.Deps{Pinset: w, Peers: w, Ask: w.ask}), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
-	w.leader, w.service = leader, NewService(deps, leader.Do)
+	w.leader, w.service = leader, NewService(deps, NewSites(deps, SitesConfig{}), leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { leader.Lead(ctx) })

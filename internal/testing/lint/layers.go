@@ -60,7 +60,7 @@ var layers = []layer{
 	{pkg: "adder", may: []string{"internal/content/dag", "internal/replica/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
-		"internal/content/peerread", "internal/content/readahead")},
+		"internal/content/peerread", "internal/content/readahead", "internal/content/site")},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
@@ -106,7 +106,7 @@ var layers = []layer{
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
 	{pkg: "internal/replica/drainwarning", why: whyFeature},
 	{pkg: "internal/observe/eventfeed", why: whyFeature},
-	{pkg: "internal/apps/follow", may: []string{"internal/replica/replace", "internal/replica/watch", "internal/pinset/records", "node/ipnsrecord"}, why: whyFeature},
+	{pkg: "internal/apps/follow", may: []string{"internal/content/site", "internal/replica/replace", "internal/replica/watch", "internal/pinset/records", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/replica/gc", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/apps/mirror", may: []string{"internal/pinset/records", "internal/apps/follow", "internal/apps/pinindex", "internal/replica/replace", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/apps/naming", may: []string{"state", "internal/pinset/records", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},

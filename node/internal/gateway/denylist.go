@@ -141,6 +141,11 @@ func (b filteredBackend) ResolveMutable(ctx context.Context, p path.Path) (path.
 	if err == nil {
 		err = b.checkPath(ctx, to.String())
 	}
+	for _, via := range requestFrom(ctx).via {
+		if err == nil {
+			err = b.checkPath(ctx, via)
+		}
+	}
 	return to, ttl, changed, err
 }
 
@@ -173,6 +178,11 @@ func (b filteredBackend) checkTree(ctx context.Context, p path.ImmutablePath) er
 	r, archive := requestFrom(ctx), b.denied.NewArchive()
 	if err := cmp.Or(archive.Path(r.path), archive.Path(p.String())); err != nil || archive == nil {
 		return r.deny(err)
+	}
+	for _, via := range r.via {
+		if err := archive.Path(via); err != nil {
+			return r.deny(err)
+		}
 	}
 	resolved, err := b.ResolvePath(ctx, p)
 	if errors.Is(err, &resolver.ErrNoLink{}) {

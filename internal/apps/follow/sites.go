@@ -1,0 +1,184 @@
+package follow
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/site"
+	registry "github.com/holdfast-ipfs/holdfast/internal/util/worker"
+)
+
+// siteTTL is how long clients may cache a followed site. No follow's settings change it.
+const siteTTL = 30 * time.Second
+
+// SitesConfig describes this peer's gateway.
+type SitesConfig struct {
+	// DNS is the gateway's resolver, if follows use another. A domain is then served only once both have agreed
+	// on it, so that a follow cannot expose an internal name.
+	DNS LookupTXT
+	// Fetch is set if the gateway serves content from outside the cluster, which a tenant's follow must not hide.
+	Fetch bool
+}
+
+// Sites chooses the version of each followed name that gateways serve: the newest that is complete in any
+// namespace. It runs on every peer and needs no leader.
+type Sites struct {
+	deps   Deps
+	config SitesConfig
+
+	mu     sync.Mutex
+	names  map[string]*followers // nil until the follows have been listed
+	checks map[string]*siteCheck
+	spawn  func(func(context.Context)) // nil unless Run is running
+}
+
+// followers are the follows of one name.
+type followers struct {
+	namespaces []string
+	cached     atomic.Pointer[siteState] // nil until the name is requested
+}
+
+// siteState is what the records of a name's follows say.
+type siteState struct {
+	candidates []candidate
+	hidden     bool // see SitesConfig.DNS
+	operator   bool // the default namespace follows the name
+}
+
+// NewSites returns a Sites. It starts nothing.
+func NewSites(deps Deps, config SitesConfig) *Sites {
+	return &Sites{deps: deps, config: config, checks: map[string]*siteCheck{}}
+}
+
+// Run keeps the index of followed names current until ctx is cancelled.
+func (s *Sites) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	s.setSpawn(func(check func(context.Context)) { running.Go(func() { check(ctx) }) })
+	for range s.deps.records().Changes(ctx, scanInterval) {
+		registry.Report(ctx, s.index(ctx))
+	}
+	s.setSpawn(nil)
+	running.Wait()
+	return nil
+}
+
+func (s *Sites) setSpawn(spawn func(func(context.Context))) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.spawn = spawn
+}
+
+func (s *Sites) index(ctx context.Context) error {
+	keys, err := s.deps.records().Keys(ctx, api.AllNamespaces)
+	if err != nil {
+		return err
+	}
+	names := map[string]*followers{}
+	for _, key := range keys {
+		if names[key.Name] == nil {
+			names[key.Name] = &followers{}
+		}
+		names[key.Name].namespaces = append(names[key.Name].namespaces, key.Namespace)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.names = names
+	maps.DeleteFunc(s.checks, func(name string, _ *siteCheck) bool { return names[name] == nil })
+	return nil
+}
+
+// followersOf returns nil if no namespace follows the name.
+func (s *Sites) followersOf(ctx context.Context, name string) *followers {
+	s.mu.Lock()
+	names := s.names
+	s.mu.Unlock()
+	if names == nil && s.index(ctx) == nil { // a request right after the start
+		return s.followersOf(ctx, name)
+	}
+	return names[name]
+}
+
+// read reads the records of a name's follows, and caches the result.
+func (s *Sites) read(name string, f *followers) *siteState {
+	state := &siteState{hidden: s.config.DNS != nil && api.IsDNSLink(name)}
+	var follows []*record
+	for _, namespace := range f.namespaces {
+		if r, err := s.deps.load(namespace, name); err == nil && !r.Removing { // the leader reports an invalid one
+			follows = append(follows, r)
+			state.hidden = state.hidden && !r.InGatewayDNS
+			state.operator = state.operator || namespace == api.DefaultNamespace && !r.Pinset
+		}
+	}
+	state.candidates = candidatesOf(follows)
+	f.cached.Store(state)
+	return state
+}
+
+// choose returns the newest candidate that is still pinned.
+func (s *Sites) choose(state *siteState) (candidate, bool) {
+	if i := slices.IndexFunc(state.candidates, s.deps.stillPinned); i >= 0 {
+		return state.candidates[i], true
+	}
+	return candidate{}, false
+}
+
+// Lookup is a site.Lookup. It may start a check of the name; see revalidate.
+func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
+	f := s.followersOf(ctx, name)
+	if f == nil {
+		return site.Version{}, false
+	}
+	state := f.cached.Load()
+	if state == nil || len(state.candidates) > 0 && !s.deps.stillPinned(state.candidates[0]) {
+		state = s.read(name, f) // an old version can be unpinned before Run sees the new one
+	}
+	chosen, found := s.choose(state)
+	if !found {
+		return site.Version{}, false
+	}
+	if s.revalidate(ctx, state, chosen) {
+		state = s.read(name, f)
+		chosen, found = s.choose(state)
+	}
+	if !found || !s.serves(state, chosen) {
+		return site.Version{}, false
+	}
+	version := site.Version{Path: api.Path("/ipfs/" + chosen.Cid.String()), TTL: siteTTL}
+	if chosen.Path != "" && chosen.Path != version.Path {
+		version.Via = append(version.Via, chosen.Path)
+	}
+	for key := range chosen.Sequences {
+		version.Via = append(version.Via, api.Path(key))
+	}
+	return version, true
+}
+
+// serves reports whether the gateway serves chosen instead of resolving the name itself.
+func (s *Sites) serves(state *siteState, chosen candidate) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	check := s.checks[chosen.of.name]
+	outdated := check != nil && check.outdated == chosen.Cid
+	return !state.hidden && (!s.config.Fetch || state.operator || !outdated)
+}
+
+// served returns what the gateway serves for the name of a follow, which the index may still lack.
+func (s *Sites) served(ctx context.Context, r *record) api.Cid {
+	f := s.followersOf(ctx, r.name)
+	if f == nil {
+		f = &followers{}
+	}
+	if !slices.Contains(f.namespaces, r.namespace) {
+		f = &followers{namespaces: append(slices.Clone(f.namespaces), r.namespace)}
+	}
+	state := s.read(r.name, f)
+	if chosen, found := s.choose(state); found && s.serves(state, chosen) {
+		return chosen.Cid
+	}
+	return api.Cid{}
+}
