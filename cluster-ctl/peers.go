@@ -45,17 +45,50 @@ func peersRmCommand(p *program) *cli.Command {
 		ArgsUsage: peerArgsUsage,
 		Description: "The peer's pins are reallocated to other peers. It keeps its data but can no longer connect to the cluster.\n\n" +
 			"The command fails if the peer, up or down, may have the only complete replica of a pin. " +
-			"Run 'cluster-ctl peers drain' first to move its pins.\n\n" + peerHelp,
+			"Run 'cluster-ctl peers drain' first to move its pins.\n\n" +
+			"It warns of what only that peer has: its node's IPNS keys, MFS tree and own pins, unfinished uploads, and the only " +
+			"scheduled backups. Warnings do not stop the removal; see them first with --warnings-only.\n\n" + peerHelp,
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "force",
-			Usage: "remove the peer even if this loses the last replica of pins or leaves too few live voters for a quorum"}},
+			Usage: "remove the peer even if this loses the last replica of pins or leaves too few live voters for a quorum"},
+			&cli.BoolFlag{Name: "warnings-only", Usage: "print the warnings, and do not remove the peer"}},
 		Action: func(c *cli.Context) error {
 			id, err := p.peerArg(c)
 			if err != nil {
 				return err
 			}
-			return p.cluster.RemovePeer(c.Context, api.RemoveRequest{Peer: id, Force: c.Bool("force")})
+			if c.Bool("warnings-only") {
+				warnings, err := p.cluster.RemovalWarnings(c.Context, id)
+				return printResult(&p.Screen, warnings, err, func(w io.Writer, warnings []string) {
+					for _, text := range warnings {
+						fmt.Fprintln(w, show.Sentence(text))
+					}
+				})
+			}
+			return p.removePeer(c.Context, api.RemoveRequest{Peer: id, Force: c.Bool("force")})
 		},
 	}
+}
+
+// removalCheckTimeout exceeds the time for which a peer waits for the warnings of another.
+const removalCheckTimeout = 8 * time.Second
+
+// removePeer warns of what only the peer has, and removes it even if that check fails.
+func (p *program) removePeer(ctx context.Context, req api.RemoveRequest) error {
+	timeout := removalCheckTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/4)
+	}
+	check, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	warnings, unchecked := p.cluster.RemovalWarnings(check, req.Peer)
+	for _, text := range warnings {
+		p.Notef("warning: %s", show.Sentence(text))
+	}
+	err := p.cluster.RemovePeer(ctx, req)
+	if err == nil && unchecked != nil {
+		p.Notef("warning: the peer could not be checked for data that only it has (%s); keep its data directory", show.Sentence(unchecked.Error()))
+	}
+	return err
 }
 
 func peersPromoteCommand(p *program) *cli.Command {
@@ -121,8 +154,8 @@ func peersDrainCommand(p *program) *cli.Command {
 		Description: "The peer gets no new pins and keeps each replica until other peers have a complete copy. Afterwards remove it with " +
 			"'cluster-ctl peers rm', or use --rm. The drain runs in the background and survives restarts; run the command again " +
 			"to see its progress.\n\n" +
-			"Fails if the other peers cannot take the pins or the remaining voters would have no quorum. IPNS keys, and pins of " +
-			"the peer's IPFS node that the cluster does not manage, are not moved; the command warns about them.\n\n" + peerHelp + "\n\n" +
+			"Fails if the other peers cannot take the pins or the remaining voters would have no quorum. It moves only pins, " +
+			"and warns of what else the peer has, as 'peers rm' does.\n\n" + peerHelp + "\n\n" +
 			"Example:\n  cluster-ctl peers drain --rm PEER",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "cancel", Usage: "cancel the drain: the peer keeps its remaining pins and accepts new ones"},

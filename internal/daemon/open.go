@@ -303,7 +303,7 @@ func (d *Daemon) openCluster() (err error) {
 	transport, events := &lateTransport{}, rpcEvents(d.metrics)
 	d.remote = rpc.NewClient(d.tracedTransport(rpc.Observed(transport, events)))
 	d.openMonitor()
-	warnings := drainwarning.Checker{Self: d.ID(), Node: d.node, GetPin: d.state.Get, Remote: d.remote.DrainWarnings}
+	warnings := d.drainWarnings()
 	reads := readindex.New(readindex.Deps{Self: d.ID(), Log: d.log, Remote: d.remote, PinsetIndex: d.state.Applied})
 	deps := cluster.Deps{
 		State:         d.state,

@@ -11,6 +11,7 @@ func (d *Daemon) openOperations() {
 		d.followOperations(),
 		d.cluster.DenyOperations(),
 		d.workerOperations(),
+		d.removalOperations(),
 		d.openOwnedNames(),
 		d.debugOperations(),
 	)...)

@@ -53,7 +53,7 @@ var (
 		"webhook": "POST /webhooks, GET /webhooks, GET /webhooks/{webhook}, GET /webhooks/{webhook}/failures, " +
 			"POST /webhooks/{webhook}/test, POST /webhooks/{webhook}/retry, DELETE /webhooks/{webhook}",
 		"admin": "GET /peers, POST /peers, DELETE /peers/{peer}, POST /peers/{peer}/promote, POST /peers/{peer}/demote, " +
-			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, POST /peers/{peer}/drain, " +
+			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, GET /peers/{peer}/removal-warnings, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
 			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /debug/bundle, POST /publications, DELETE /publications, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +

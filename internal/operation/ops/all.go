@@ -9,7 +9,7 @@ import (
 var All = []operation.Declaration{
 	Drain, Repair, Maintain, Rebalance, Policy,
 	Scrub, Prove, Usage, RepoGC, NodePins, RemoveNodePin, HandOver,
-	ID, Version, Peers, RemovePeer, Promote, Demote, AutoRole, TransferLeadership,
+	ID, Version, Peers, RemovePeer, RemovalWarnings, Promote, Demote, AutoRole, TransferLeadership,
 	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview, Workers, DebugBundle,
 	Namespaces, Namespace, CreateNamespace, UpdateNamespace, ImportNamespace, RemoveNamespace, UsageReport, UsageReports,
 	SuspendNamespace, ResumeNamespace,

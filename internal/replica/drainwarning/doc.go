@@ -1,3 +1,3 @@
-// Package drainwarning warns of what stays behind on a peer's IPFS node when a drain moves its
-// cluster pins to other peers: the node's own pins and its IPNS keys.
+// Package drainwarning warns of what only one peer has, and neither a drain nor its removal moves: its node's
+// IPNS keys, MFS tree and own pins, its unfinished uploads, and the only scheduled backups.
 package drainwarning

@@ -24,18 +24,39 @@ type Node interface {
 // embeddedNode is a Node whose IPNS keys leave the cluster with its peer.
 type embeddedNode interface {
 	NameKeys(context.Context) ([]string, error)
+	Files(context.Context) (cid.Cid, error)
 }
 
-// Checker lists the IPFS node pins and IPNS keys that would be lost if a peer were drained and removed.
+// Checker lists what would be lost if a peer were drained and removed.
 type Checker struct {
-	Self   peer.ID
-	Node   Node
-	GetPin func(cid.Cid) (api.Pin, bool, error)
-	Remote func(context.Context, peer.ID) ([]string, error) // calls DrainWarnings on another peer
+	Self    peer.ID
+	Node    Node
+	GetPin  func(cid.Cid) (api.Pin, bool, error)
+	Remote  func(context.Context, peer.ID) ([]string, error) // calls DrainWarnings on another peer
+	Uploads func(api.UploadQuery) []api.Upload               // those on this peer
+	View    func() []api.PeerView
 }
 
-// Of returns the warnings for draining the given peer. If it cannot be asked, a warning says so.
+// Of returns the warnings for draining or removing the given peer. If it cannot be asked, a warning says so.
 func (c Checker) Of(ctx context.Context, id peer.ID) []string {
+	return append(c.ask(ctx, id), c.backupWarnings(id)...)
+}
+
+// backupWarnings goes by the peers' last reports, so it also covers a peer that is down.
+func (c Checker) backupWarnings(id peer.ID) (warnings []string) {
+	for _, view := range c.View() {
+		switch backup := view.Report.Backup; {
+		case backup == nil:
+		case view.Report.Peer == id:
+			warnings = []string{"no other peer is known to make backups of the pinset; set backup.folder on another peer"}
+		case view.State != api.PeerDown && backup.Error == "":
+			return nil
+		}
+	}
+	return warnings
+}
+
+func (c Checker) ask(ctx context.Context, id peer.ID) []string {
 	if id == c.Self {
 		return c.DrainWarnings(ctx)
 	}
@@ -49,13 +70,22 @@ func (c Checker) Of(ctx context.Context, id peer.ID) []string {
 }
 
 func uncheckedWarning(err error) string {
-	return fmt.Sprintf("a drain moves neither the IPFS node's own pins nor its IPNS keys, and the peer could not be checked for them (%v); "+
-		"run 'cluster-ctl ipfs pins' and 'ipfs key list' on that peer to list them", err)
+	return fmt.Sprintf("the peer could not be checked for IPNS keys, an MFS tree, pins of its own IPFS node and unfinished uploads (%v); "+
+		"they are not moved, so keep its data directory", err)
 }
 
-// DrainWarnings describes this peer's IPNS keys and the pins of its IPFS node that the cluster
+// DrainWarnings describes what only this peer stores.
+func (c Checker) DrainWarnings(ctx context.Context) []string {
+	warnings := c.nodeWarnings(ctx)
+	if n := len(c.Uploads(api.UploadQuery{Namespace: api.AllNamespaces})); n > 0 {
+		warnings = append(warnings, fmt.Sprintf("the peer has unfinished uploads (%d), which their clients must start again once it is removed", n))
+	}
+	return warnings
+}
+
+// nodeWarnings describes this peer's IPNS keys, its MFS tree and the pins of its IPFS node that the cluster
 // lacks. It returns none for an external node, which outlives its peer.
-func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
+func (c Checker) nodeWarnings(ctx context.Context) (warnings []string) {
 	node, embedded := c.Node.(embeddedNode)
 	if !embedded {
 		return nil
@@ -68,9 +98,11 @@ func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
 	}
 	if n := len(keys); n > 0 {
 		warnings = append(warnings, fmt.Sprintf(
-			"the peer's IPNS keys (%d: %s) are not moved, and their names expire unless another peer has the key; "+
-				"keep its data directory and import them elsewhere ('ipfs key import')", n, strings.Join(keys[:min(n, 10)], ", ")))
+			"the peer's IPNS keys (%d: %s) are not moved, and their names expire unless the cluster or another peer has the key; "+
+				"run 'cluster-ctl name adopt --peer %s KEY' before it is removed, or keep its data directory",
+			n, strings.Join(keys[:min(n, 10)], ", "), c.Self))
 	}
+	warnings = append(warnings, c.filesWarnings(ctx, node)...)
 	count, err := c.countNodePins(ctx)
 	if count > 0 {
 		number := fmt.Sprint(count)
@@ -83,6 +115,21 @@ func (c Checker) DrainWarnings(ctx context.Context) (warnings []string) {
 		warnings = append(warnings, uncheckedWarning(err))
 	}
 	return warnings
+}
+
+func (c Checker) filesWarnings(ctx context.Context, node embeddedNode) []string {
+	root, err := node.Files(ctx)
+	if err != nil {
+		return []string{fmt.Sprintf("the peer's MFS tree could not be read (%v); keep its data directory", err)}
+	} else if !root.Defined() {
+		return nil
+	}
+	if _, pinned, err := c.GetPin(root); err != nil || !pinned {
+		return []string{fmt.Sprintf("the peer's current MFS tree is not pinned in the cluster; "+
+			"run 'cluster-ctl pin add --wait %s' before it is removed, or keep its data directory", root)}
+	}
+	return []string{fmt.Sprintf("the peer's MFS tree stays pinned, but 'ipfs files' on other peers does not show it; "+
+		"run 'ipfs files cp /ipfs/%s /restored' on one of them", root)}
 }
 
 // countNodePins counts the node's own pins that the pinset does not cover.
