@@ -131,6 +131,8 @@ func routes() map[string]handler {
 		"POST /ui/denylist/{cid}/remove": form(v.removeDenyRule, v.takedown),
 		"POST /ui/denylist/{cid}/unpin":  form(v.removeClaims, v.takedown),
 
+		"GET /ui/follows": v.follows,
+
 		"GET /ui/webhooks":              v.webhooks,
 		"POST /ui/webhooks":             form(v.createWebhook, v.webhooks),
 		"GET /ui/webhooks/{id}":         v.webhook,

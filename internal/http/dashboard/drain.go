@@ -17,6 +17,7 @@ type drainData struct {
 	Targets  []peerRow // the peers that can take pins
 	Free     uint64    // on Targets
 	Short    part[shortPins]
+	Removal  part[[]string]
 	Warnings []string
 }
 
@@ -88,6 +89,7 @@ func (v *request) showDrain(warnings []string) error {
 		data.Short.load(ctx, &done, func(ctx context.Context) (shortPins, error) {
 			return v.countShortPins(ctx, p, others, len(data.Targets))
 		})
+		data.Removal.load(ctx, &done, func(ctx context.Context) ([]string, error) { return v.client.RemovalWarnings(ctx, p.ID.ID) })
 		done.Wait()
 	}
 	return render(v, view{Template: "drain", Title: "Drain " + clip(p.Name), Section: "peers", Address: p.URL()}, data)

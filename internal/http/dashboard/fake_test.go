@@ -170,12 +170,15 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /peers":               respondAll(id, api.ID{ID: testPeer(1), State: api.PeerUp}, api.ID{ID: testPeer(2), Error: name, State: api.PeerDown}),
 		"GET /peers/{peer}/drain":  respond(drain),
 		"POST /peers/{peer}/drain": respond(drain),
-		"GET /maintenance":         respond([]api.Maintenance{{On: true, Until: now, Note: name}}),
-		"GET /rebalance":           respond(rebalance),
-		"GET /rebalance/plan":      respond(rebalance),
-		"GET /allocations":         respondAll(fullPage(pin)...),
-		"GET /download-links":      respondAll(api.DownloadLink{Content: api.Path("/ipfs/" + testCid(0).String()), Filename: name, Creator: name}),
-		"GET /allocations/{cid}":   respond(pin(0)),
+
+		"GET /peers/{peer}/removal-warnings": respond(drain.Warnings),
+		"GET /follows":                       respondAll(api.Follow{FollowSpec: api.FollowSpec{Name: name}, FollowHealth: api.FollowHealth{LastError: name}}),
+		"GET /maintenance":                   respond([]api.Maintenance{{On: true, Until: now, Note: name}}),
+		"GET /rebalance":                     respond(rebalance),
+		"GET /rebalance/plan":                respond(rebalance),
+		"GET /allocations":                   respondAll(fullPage(pin)...),
+		"GET /download-links":                respondAll(api.DownloadLink{Content: api.Path("/ipfs/" + testCid(0).String()), Filename: name, Creator: name}),
+		"GET /allocations/{cid}":             respond(pin(0)),
 		"GET /pins": respondAll(fullPage(func(n int) api.GlobalPinInfo {
 			return api.GlobalPinInfo{Cid: testCid(n), Name: name, PeerMap: map[string]api.PinInfoShort{testPeer(0).String(): status}}
 		})...),

@@ -23,6 +23,7 @@ func (v *request) menu() (groups []menuGroup) {
 		{"Content", []menuEntry{
 			{"pins", "Pins", "/ui/pins", api.ScopeRead},
 			{"upload", "Upload", "/ui/upload", api.ScopeAdd},
+			{"follows", "Follows", "/ui/follows", api.ScopeRead},
 			{"usage", "Usage", "/ui/usage", api.ScopeRead}}},
 		{"Manage", []menuEntry{
 			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},

@@ -105,10 +105,11 @@ func (v *request) peers() error {
 }
 
 type peerData struct {
-	Peer   peerRow
-	Pins   part[uint64]
-	Drain  part[api.Drain]
-	Alerts part[[]api.Alert]
+	Peer    peerRow
+	Pins    part[uint64]
+	Drain   part[api.Drain]
+	Removal part[[]string] // once the peer is drained
+	Alerts  part[[]api.Alert]
 }
 
 func (v *request) peer() error {
@@ -129,6 +130,10 @@ func (v *request) peer() error {
 		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID || a.Tenant }), err
 	})
 	parts.Wait()
+	if data.Drain.Value.Done {
+		data.Removal.load(ctx, &parts, func(ctx context.Context) ([]string, error) { return v.client.RemovalWarnings(ctx, p.ID.ID) })
+		parts.Wait()
+	}
 	return render(v, view{Template: "peer", Title: clip(p.Name), Section: "peers", Live: true, Address: p.URL()}, data)
 }
 
