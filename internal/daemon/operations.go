@@ -10,6 +10,8 @@ func (d *Daemon) openOperations() {
 	d.endpoints = d.cluster.Operations().Register(slices.Concat(
 		d.followOperations(),
 		d.cluster.DenyOperations(),
+		d.linkOperations(),
+		d.sortOperations(),
 		d.workerOperations(),
 		d.removalOperations(),
 		d.openOwnedNames(),

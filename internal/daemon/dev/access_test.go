@@ -25,10 +25,11 @@ import (
 // "any" for every valid credential, "password", or scopes joined by "+" (all of them) or "|" (one).
 var (
 	restAccess = map[string]string{
-		"public":   "GET /health, GET /health/ready, POST /upload/{secret}",
+		"public":   "GET /health, GET /health/ready, POST /upload/{secret}, GET /download/{name}",
 		"any":      "GET /id, GET /version, GET /capabilities",
 		"password": "POST /token",
 		"read": "GET /allocations, GET /pinlist, GET /allocations/{cid}, GET /pins, GET /pins/{cid}, GET /changes, GET /usage, " +
+			"GET /sorted-pins, POST /download-links, GET /download-links, DELETE /download-links/{id}, " +
 			"GET /orbitdb, GET /orbitdb/{manifest}, " +
 			"GET /content/stat/ipfs/{path...}, GET /content/stat/ipns/{path...}, " +
 			"GET /content/ls/ipfs/{path...}, GET /content/ls/ipns/{path...}, " +
@@ -275,7 +276,7 @@ func (f *accessFixture) restProbes() []probe {
 	}
 	probes := f.tableProbes(f.rest, routes, restAccess)
 	for _, query := range []string{"/allocations?size=true", "/allocations?name=" + privateText, "/pins?local=true", "/pins?filter=pinned",
-		"/pins?cids=" + f.target, "/usage?name-prefix=p", "/audit?cid=" + f.target} {
+		"/sorted-pins?order=newest", "/sorted-pins?order=largest", "/pins?cids=" + f.target, "/usage?name-prefix=p", "/audit?cid=" + f.target} {
 		probes = append(probes, probe{rule: "read", method: "GET", url: f.rest + query})
 	}
 	return append(probes,

@@ -25,5 +25,6 @@ var All = []operation.Declaration{
 	OwnedNames, OwnedName, CreateOwnedName, ImportOwnedName, PublishOwnedName, RenameOwnedName, ExportOwnedName, RemoveOwnedName,
 	PinOrbitDB, OrbitDBs, OrbitDB, UnpinOrbitDB,
 	ConfirmUnpins, RecoverAll, Recover, Status, Allocation, Explain,
-	Allocations, Statuses, Changes, Uploads,
+	Allocations, Statuses, Changes, Uploads, SortedPins,
+	CreateDownloadLink, DownloadLinks, RevokeDownloadLink, PutDownloadLink, RemoveDownloadLink,
 }
