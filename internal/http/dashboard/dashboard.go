@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"log/slog"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -79,6 +80,13 @@ type handler func(*request) error
 
 // routes returns the pages and actions that need a caller, by http.ServeMux pattern.
 func routes() map[string]handler {
+	all := clusterRoutes()
+	maps.Copy(all, managementRoutes())
+	return all
+}
+
+// clusterRoutes returns the routes for peers and pins.
+func clusterRoutes() map[string]handler {
 	type v = *request
 	return map[string]handler{
 		"GET /ui/{$}": v.overview,
@@ -109,7 +117,13 @@ func routes() map[string]handler {
 		"GET /ui/pins/{cid}/links":              v.pinLinks,
 		"POST /ui/pins/{cid}/links":             form(v.createLink, v.pinLinks),
 		"POST /ui/pins/{cid}/links/{id}/revoke": form(v.revokeLink, v.pinLinks),
+	}
+}
 
+// managementRoutes returns the other routes.
+func managementRoutes() map[string]handler {
+	type v = *request
+	return map[string]handler{
 		"GET /ui/namespaces":                 v.namespaces,
 		"POST /ui/namespaces":                form(v.createNamespace, v.namespaces),
 		"GET /ui/namespaces/{name}":          v.namespacePage,
