@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"net/http"
 	"sync"
 
@@ -16,8 +17,9 @@ func (d *Daemon) routingAPI() http.Handler {
 		return nil
 	}
 	handler := sync.OnceValue(func() http.Handler {
+		owned := func(_ context.Context, name string) ([]byte, error) { return d.nameDirectory().SignedRecord(name) }
 		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied,
-			Gateways: c.GatewayAddresses(), Restrictions: c.Restrictions()}
+			Records: []routing.RecordSource{owned}, Gateways: c.GatewayAddresses(), Restrictions: c.Restrictions()}
 		if embedded, ok := d.node.(*node.Node); ok {
 			deps.Records = append(deps.Records, embedded.StoredNameRecord)
 		}

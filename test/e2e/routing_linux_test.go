@@ -46,11 +46,12 @@ func TestDelegatedRouting(t *testing.T) {
 		return d.Outside.Shell(`ipfs add -Q --only-hash --raw-leaves ../alice/site/` + file)
 	}
 	nodeName := d.Admin.Shell(`ipfs name publish -Q /ipfs/` + root + `/small`)
+	ownedName := d.Admin.Shell(`cluster-ctl name create -Q site; cluster-ctl name publish site /ipfs/` + root + ` >&2`)
 	d.Bob.Shell(`curl -qs -o /dev/null -w '%{http_code}' "$GATEWAY_URL/ipfs/` + root + `/small" | grep 406`)
 	loseHolder(t, d, root)
 
 	resolve := `for _ in 1 2; do ipfs name resolve --nocache ` + nodeName + ` | grep ` + root + `/small; done; `
-	getRoot := resolve + `ipfs get -o site ` + root + `; diff -r site ../alice/site`
+	getRoot := resolve + `ipfs get -o site /ipns/` + strings.TrimPrefix(ownedName, "/ipns/") + `; diff -r site ../alice/site`
 	getInner := `ipfs cat ` + hashOf("large") + ` | cmp - ../alice/site/large`
 	for i, client := range []struct{ transport, connections, script string }{
 		{"HTTP", "^$", getRoot}, {"HTTP", "^$", getInner}, {"TCP", "/tcp/4001/", getRoot},
@@ -65,6 +66,9 @@ func TestDelegatedRouting(t *testing.T) {
 		kubo.Kill()
 	}
 	fetchInBrowser(t, d, chromium, hashOf("small"))
+
+	d.Admin.Shell(`cluster-ctl deny add --reason test ` + root + `
+		until curl -qfsS "$GATEWAY_URL/routing/v1/providers/` + root + `" | grep -F '"Providers":[]'; do sleep 0.1; done`)
 }
 
 // loseHolder kills a holder of root. The router must name exactly the live holders before and after.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,25 +13,31 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/namesys"
-	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/boxo/routing/offline"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// oneDNSLink resolves site.example.
-type oneDNSLink struct {
-	namesys.NameSystem
-	root string
+// oneDNSLink returns a name system in which only site.example exists.
+func oneDNSLink(t *testing.T, root string) namesys.NameSystem {
+	names, err := namesys.NewNameSystem(offline.NewOfflineRouter(datastore.NewMapDatastore(), nil), namesys.WithDNSResolver(siteDNS(root)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
 }
 
-func (n oneDNSLink) Resolve(_ context.Context, p path.Path, _ ...namesys.ResolveOption) (namesys.Result, error) {
-	rest, found := strings.CutPrefix(p.String(), "/ipns/site.example")
-	if !found {
-		return namesys.Result{}, namesys.ErrResolveFailed
+// siteDNS resolves the DNSLink of site.example to a CID.
+type siteDNS string
+
+func (siteDNS) LookupIPAddr(context.Context, string) ([]net.IPAddr, error) { return nil, nil }
+
+func (root siteDNS) LookupTXT(_ context.Context, name string) ([]string, error) {
+	if !strings.HasPrefix(name, "_dnslink.site.example") {
+		return nil, &net.DNSError{IsNotFound: true}
 	}
-	to, err := path.NewPath("/ipfs/" + n.root + rest)
-	return namesys.Result{Path: to}, err
+	return []string{"dnslink=/ipfs/" + string(root)}, nil
 }
 
 // siteWithRoutingPath stores a site that has the file /routing/v1/page.
@@ -55,7 +62,7 @@ func TestRoutingAndTrustlessModes(t *testing.T) {
 	store, root := siteWithRoutingPath(t)
 	router := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(routed) })
 	for mode, c := range []Config{{}, {Routing: router}, {Routing: router, Trustless: true}} {
-		c.Blocks, c.Names, c.Domains = store, oneDNSLink{root: root}, []string{"dweb.example"}
+		c.Blocks, c.Names, c.Domains = store, oneDNSLink(t, root), []string{"dweb.example"}
 		h, err := New(c)
 		if err != nil {
 			t.Fatal(err)
