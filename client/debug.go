@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
@@ -19,6 +21,8 @@ func (c *Client) DebugBundle(ctx context.Context, req api.BundleRequest) (io.Rea
 	if err != nil {
 		return nil, err
 	}
+	// A query for capabilities could reach another peer than the request. The route refuses unknown parameters.
+	k.optional = slices.Collect(maps.Keys(k.query))
 	for attempt := 1; ; attempt++ {
 		last := attempt == bundleAttempts
 		k.recent = last // only then tell a missing route from a missing peer
