@@ -32,8 +32,8 @@ func siteFlag() cli.Flag {
 func siteChangeFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		siteFlag(),
-		&cli.BoolFlag{Name: "no-ipns", Usage: "do not create or update the site's IPNS name, which needs the scope node"},
-		&cli.BoolFlag{Name: "new-name", Usage: "give the site a new IPNS name if this peer lacks the key of the old one"},
+		&cli.BoolFlag{Name: "no-ipns", Usage: "do not create or update the site's IPNS name, which needs the scope name"},
+		&cli.BoolFlag{Name: "new-name", Usage: "give the site a new IPNS name if the key of the old one is lost"},
 		&cli.DurationFlag{Name: "keep-old", Value: 48 * time.Hour, Usage: "unpin the site's previous root after this `DURATION`"},
 		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the site's path: /ipns/NAME, or /ipfs/CID with --no-ipns"},
 	}, optionFlags(func(o *api.Option) bool { return strings.HasPrefix(o.Key, "replication_factor") }))
@@ -43,7 +43,8 @@ func (p *program) site(c *cli.Context) (dist.Site, error) {
 	if err := dist.CheckName(c.String("site")); err != nil {
 		return dist.Site{}, usagef("--site: %v", err)
 	}
-	return dist.Site{Cluster: p.upToDate(), Name: c.String("site"), Administrator: !p.hasAPIToken}, nil
+	cluster := p.upToDate()
+	return dist.Site{Cluster: cluster, Names: cluster, Name: c.String("site"), Administrator: !p.hasAPIToken}, nil
 }
 
 // siteChange parses the flags of siteChangeFlags.

@@ -48,6 +48,7 @@ type Cluster interface {
 // Site is a distribution site in the namespace of its Cluster.
 type Site struct {
 	Cluster  Cluster
+	Names    OwnedNames // if nil, only the keys of nodes are used
 	Name     string
 	Progress func(bytes uint64) // if set, is called with the bytes that an upload has sent
 	// Administrator says that the caller may choose the holders of a pin.

@@ -60,6 +60,10 @@ func (withoutNodeScope) Name(context.Context, string) (api.Name, error) {
 	return api.Name{}, api.Errorf(api.CodeForbidden, "forbidden: this request needs the scope node, and token t has read; use a token with that scope")
 }
 
+func (c withoutNodeScope) PublishName(ctx context.Context, key string, _ api.NameUpdate) (api.Name, error) {
+	return c.Name(ctx, key)
+}
+
 func TestTokenWithoutNodeScope(t *testing.T) {
 	s, release := newStore(), toolRelease(t, "v1.0.0", "")
 	site := s.site(nil)

@@ -15,7 +15,7 @@ const maxRounds = 30
 
 // Options apply to every change of a site.
 type Options struct {
-	IPNSKey string         // the key of the peer's node that names the site; "" publishes no name
+	IPNSKey string         // the key of the peer's node that names the site, unless the cluster owns its name; "" publishes no name
 	NewName bool           // accept a key that does not belong to the site's IPNS name
 	KeepOld time.Duration  // how long a replaced root stays pinned
 	Pin     api.PinOptions // the replication factors; if unset, those last chosen for the site
@@ -67,6 +67,7 @@ type update struct {
 	pinned  api.Cid // the root that this update added last
 
 	name      api.Path // the site's IPNS name, once it is known
+	owned     bool     // the cluster has its key
 	pointed   api.Cid  // the root to which this update last pointed the name
 	pointings int      // how often it did
 }
