@@ -98,6 +98,8 @@ type Deps struct {
 	// RegisterMFS returns once the cluster has accepted a pin of the node's current MFS tree. If it is
 	// nil, MFS is not pinned.
 	RegisterMFS func(ctx context.Context) error
+	// Names serves the key and name commands with the cluster's keys. If it is nil, they all go to Node.
+	Names Names
 	// Namespace looks up a namespace, for its quota. If it is nil, the proxy applies no quotas.
 	Namespace func(name string) (api.Namespace, bool)
 	// Unpinned limits the blocks that are stored without a pin. It may be nil.
@@ -191,6 +193,10 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if ok {
 		httproute.Report(w, kuborpc.Root+"/"+call.Name)
 	}
+	usesKeyring := p.usesKeyring(api.CallerOf(r.Context()), call)
+	if usesKeyring {
+		call.Scopes = []api.Scope{api.ScopeName}
+	}
 	if ok && r.Method == http.MethodPost {
 		var err *api.Error
 		if r, err = authorize(r, call, found); err != nil {
@@ -208,6 +214,8 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if _, admitted := p.admit(out, r); admitted {
 			deny(out, api.AsError(tooLarge))
 		}
+	case usesKeyring:
+		p.serveKeyCommand(out, r, call)
 	case ok && call.By == kuborpc.Node:
 		out.expect(call, p.deps.Spools)
 		p.deps.Node.ServeHTTP(out, call.Request(r))

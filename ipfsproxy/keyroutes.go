@@ -1,0 +1,109 @@
+package ipfsproxy
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+)
+
+// keyRoute describes a command that works with the keys of both the node and the cluster.
+type keyRoute struct {
+	route
+	// inCluster reports whether a call may concern the cluster's keys. Other calls go to the node unchanged,
+	// if the caller has the scope node.
+	inCluster func(*keyring, kuborpc.Call) bool
+	run       func(*keyring, context.Context, *call, *response) error
+}
+
+var (
+	ipnsBaseOption = option{"ipns-base", "", stringOpt}
+	keyOption      = option{"key", "k", stringOpt}
+	localOption    = option{"local", "L", boolOpt} // one of Kubo's global options, so the ipfs command can send it
+
+	keyGenOptions    = []option{ipnsBaseOption, localOption, {"type", "t", stringOpt}, {"size", "s", intOpt}}
+	keyImportOptions = []option{ipnsBaseOption, localOption, {"format", "f", stringOpt}, {"allow-any-key-type", "", boolOpt}}
+	keyListOptions   = []option{ipnsBaseOption, {"l", "", boolOpt}}
+	keyRenameOptions = []option{ipnsBaseOption, {"force", "f", boolOpt}}
+	keySignOptions   = []option{ipnsBaseOption, keyOption, {"signature", "s", stringOpt}}
+	resolveOptions   = []option{{"recursive", "r", boolOpt}, {"nocache", "n", boolOpt}, {"stream", "s", boolOpt}}
+	publishOptions   = []option{keyOption, {"resolve", "", boolOpt}, {"lifetime", "t", stringOpt}, {"ttl", "", stringOpt},
+		{"quieter", "Q", boolOpt}, {"sequence", "", stringOpt}, {"pin", "", boolOpt}}
+)
+
+var keyRoutes = map[string]keyRoute{
+	"key/gen":      {route{options: keyGenOptions, args: []string{"name"}, element: "KeyOutput"}, createsOwned, (*keyring).generate},
+	"key/import":   {route{options: keyImportOptions, args: []string{"name"}, file: "key", element: "KeyOutput"}, createsOwned, (*keyring).importKey},
+	"key/list":     {route{options: keyListOptions, element: "KeyOutputList"}, hasOwned, (*keyring).list},
+	"key/ls":       {route{options: keyListOptions, element: "KeyOutputList"}, hasOwned, (*keyring).list},
+	"key/rm":       {route{options: keyListOptions, args: []string{"name"}, stdin: true, element: "KeyOutputList"}, hasOwned, (*keyring).remove},
+	"key/rename":   {route{options: keyRenameOptions, args: []string{"name", "newName"}, element: "KeyRenameOutput"}, hasOwned, (*keyring).rename},
+	"key/sign":     {route{options: keySignOptions, file: "data", element: "KeySignOutput"}, selectsOwned, (*keyring).sign},
+	"key/verify":   {route{options: keySignOptions, file: "data", element: "KeyVerifyOutput"}, selectsOwned, (*keyring).verify},
+	"name/publish": {route{options: publishOptions, args: []string{"ipfs-path"}, stdin: true, element: "IpnsEntry"}, selectsOwned, (*keyring).publish},
+	"name/resolve": {route{options: resolveOptions, args: []string{"name"}, element: "ResolvedPath"}, resolvesOwned, (*keyring).resolveName},
+}
+
+// createsOwned leaves a new key to the node on request, and if only the node accepts its label.
+func createsOwned(k *keyring, call kuborpc.Call) bool {
+	if len(call.Args) != 1 || api.ValidateNameLabel(call.Args[0]) != nil {
+		return false
+	}
+	_, taken := k.owned(call.Args[0])
+	return taken || !slices.ContainsFunc(slices.Concat(call.Options[localOption.name], call.Options[localOption.short]), func(text string) bool {
+		local, _ := kuborpc.ParseBool(text) // parse reports an invalid value
+		return local
+	})
+}
+
+func hasOwned(k *keyring, _ kuborpc.Call) bool {
+	return slices.ContainsFunc(k.keys, func(key ipnsKey) bool { return key.owned != nil })
+}
+
+func selectsOwned(k *keyring, call kuborpc.Call) bool {
+	_, found := k.owned(cmp.Or(call.Options.Get(keyOption.name), call.Options.Get(keyOption.short)))
+	return found
+}
+
+func resolvesOwned(k *keyring, call kuborpc.Call) bool {
+	return len(call.Args) == 1 && k.target(call.Args[0]) != ""
+}
+
+// usesKeyring reports whether a call runs under the scope name. A token with only the scope node keeps
+// to the node's keys.
+func (p *proxy) usesKeyring(by api.Caller, call kuborpc.Call) bool {
+	_, listed := keyRoutes[call.Name]
+	return listed && call.By == kuborpc.Node && p.deps.Names != nil && (by.May(api.ScopeName) || !by.May(api.ScopeNode))
+}
+
+// serveKeyCommand runs a command of keyRoutes for a caller with the scope name.
+func (p *proxy) serveKeyCommand(w *responseWriter, r *http.Request, command kuborpc.Call) {
+	found, k := keyRoutes[command.Name], &keyring{proxy: p, caller: api.CallerOf(r.Context())}
+	var err error
+	enabled := p.deps.Names.Enabled(r.Context())
+	if enabled {
+		err = k.load(r.Context())
+	}
+	if err == nil && k.caller.May(api.ScopeNode) && (!enabled || !found.inCluster(k, command)) {
+		if slices.Contains(found.options, localOption) { // Kubo would log that it is deprecated
+			command.Options.Del(localOption.name)
+			command.Options.Del(localOption.short)
+		}
+		w.expect(command, p.deps.Spools)
+		p.deps.Node.ServeHTTP(w, command.Request(r))
+		return
+	}
+	found.route.run = func(_ *proxy, ctx context.Context, c *call, a *response) error {
+		if err != nil {
+			return err
+		}
+		if len(c.args) > len(found.args) && command.Name != "key/rm" {
+			return api.Errorf(api.CodeInvalid, "expected %d argument(s), got %d", len(found.args), len(c.args))
+		}
+		return found.run(k, ctx, c, a)
+	}
+	p.serveCommand(w, command.Request(r), command.Name, found.route)
+}
