@@ -7,6 +7,9 @@ type Publication struct {
 	Namespace string    `json:"namespace"`
 	Name      string    `json:"name"` // /ipns/KEY
 	Created   time.Time `json:"created"`
+	// RandomKey is absent if the key is derived from the cluster secret, so that anyone who has had a join
+	// token can sign for the name.
+	RandomKey bool `json:"random_key,omitempty"`
 
 	Root     Cid       `json:"root,omitzero"`    // the current index; absent until the first is complete
 	Sequence uint64    `json:"sequence"`         // of the IPNS record

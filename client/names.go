@@ -18,3 +18,8 @@ func (c *Client) Name(ctx context.Context, key string) (api.Name, error) {
 func (c *Client) PublishName(ctx context.Context, key string, update api.NameUpdate) (api.Name, error) {
 	return invoke(ctx, c.sender, ops.PublishName, ops.NameRequest{Key: key, Update: update})
 }
+
+// AdoptName moves a key from a peer's IPFS node to the owned names of Config.Namespace. It needs the scope admin.
+func (c *Client) AdoptName(ctx context.Context, request api.NameAdoption) (api.OwnedName, error) {
+	return invoke(ctx, c.sender, ops.AdoptName, request)
+}

@@ -24,3 +24,9 @@ func (c *Client) Publications(ctx context.Context) iter.Seq2[api.Publication, er
 func (c *Client) UnpublishPinset(ctx context.Context) error {
 	return perform(ctx, c.sender, ops.Unpublish, operation.None{})
 }
+
+// RekeyPinset moves the publication of Config.Namespace to a new IPNS name with a random key. Followers of
+// the old name keep the last version.
+func (c *Client) RekeyPinset(ctx context.Context) (api.Publication, error) {
+	return invoke(ctx, c.sender, ops.Rekey, operation.None{})
+}

@@ -13,7 +13,7 @@ import (
 func nameCommand(p *program) *cli.Command {
 	return group("name", "Publish IPNS names that the cluster owns and renews",
 		nameCreateCommand(p), namePublishCommand(p), nameLsCommand(p), nameRenameCommand(p),
-		nameImportCommand(p), nameExportCommand(p), nameRmCommand(p))
+		nameImportCommand(p), nameAdoptCommand(p), nameExportCommand(p), nameRmCommand(p))
 }
 
 func onlyNameFlag() cli.Flag {

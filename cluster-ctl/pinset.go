@@ -12,7 +12,7 @@ import (
 
 func pinsetCommand(p *program) *cli.Command {
 	return group("pinset", "Publish a namespace's pins for other clusters to follow",
-		pinsetPublishCommand(p), pinsetLsCommand(p), pinsetUnpublishCommand(p))
+		pinsetPublishCommand(p), pinsetLsCommand(p), pinsetRekeyCommand(p), pinsetUnpublishCommand(p))
 }
 
 func pinsetPublishCommand(p *program) *cli.Command {
@@ -26,10 +26,44 @@ func pinsetPublishCommand(p *program) *cli.Command {
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the IPNS name"}},
 		Action: func(c *cli.Context) error {
 			publication, err := p.cluster.PublishPinset(c.Context)
-			if c.Bool("quieter") {
-				return printResult(&p.Screen, publication, err, func(w io.Writer, pub api.Publication) { fmt.Fprintln(w, show.Name(pub.Name)) })
+			return p.printPublication(c, publication, err)
+		},
+	}
+}
+
+func (p *program) printPublication(c *cli.Context, publication api.Publication, err error) error {
+	if err == nil {
+		p.warnOfDerivedKey(publication)
+	}
+	if c.Bool("quieter") {
+		return printResult(&p.Screen, publication, err, func(w io.Writer, pub api.Publication) { fmt.Fprintln(w, show.Name(pub.Name)) })
+	}
+	return printResult(&p.Screen, publication, err, show.NewPublication)
+}
+
+func (p *program) warnOfDerivedKey(publication api.Publication) {
+	if !publication.RandomKey {
+		p.Notef("warning: anyone who has had a join token can sign for %s; once all peers are upgraded, move to a random key with "+
+			"'cluster-ctl pinset rekey --namespace %s'", show.Name(publication.Name), show.Name(publication.Namespace))
+	}
+}
+
+func pinsetRekeyCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:  "rekey",
+		Usage: "Move a published pinset to a new IPNS name with a random key",
+		Description: "Use it if the key is derived from the cluster secret, has leaked, or is lost. The old key is deleted. " +
+			"Followers keep the last version until they follow the new name.\n\nExample:\n  cluster-ctl pinset rekey --namespace datasets --yes",
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm that the old name ends (required)"},
+			&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the IPNS name"},
+		},
+		Action: func(c *cli.Context) error {
+			if !c.Bool("yes") {
+				return usagef("the present name would end, and its followers would get no more updates; add --yes to confirm")
 			}
-			return printResult(&p.Screen, publication, err, show.NewPublication)
+			publication, err := p.cluster.RekeyPinset(c.Context)
+			return p.printPublication(c, publication, err)
 		},
 	}
 }
@@ -44,7 +78,16 @@ func pinsetLsCommand(p *program) *cli.Command {
 			if _, err := p.applyAllNamespaces(c); err != nil {
 				return err
 			}
-			return show.List(&p.Screen, p.cluster.Publications(c.Context), show.Publications())
+			return show.List(&p.Screen, func(yield func(api.Publication, error) bool) {
+				for publication, err := range p.cluster.Publications(c.Context) {
+					if err == nil {
+						p.warnOfDerivedKey(publication)
+					}
+					if !yield(publication, err) {
+						return
+					}
+				}
+			}, show.Publications())
 		},
 	})
 }

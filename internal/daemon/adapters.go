@@ -76,6 +76,7 @@ type nodeHandler struct {
 	repoHandler
 	blocktransfer.Server
 	drainwarning.Checker
+	keyMover
 	node Node
 }
 

@@ -355,7 +355,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 		Joiner:  joinHandler{d.cluster, d.monitor.Leaderless, d.access().Strictest},
 		Tracker: d.cluster,
 		Monitor: d.monitor,
-		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, d.node},
+		Node:    nodeHandler{d.cluster, blocktransfer.Server{Store: d.node}, warnings, keyMover{d}, d.node},
 		Events:  events,
 		Tracing: d.rpcTracing(),
 		Follows: d.followLeader,

@@ -12,6 +12,7 @@ func (d *Daemon) openOperations() {
 		d.cluster.DenyOperations(),
 		d.linkOperations(),
 		d.sortOperations(),
+		d.keyOperations(),
 		d.workerOperations(),
 		d.removalOperations(),
 		d.openOwnedNames(),

@@ -20,9 +20,10 @@ import (
 
 const recordName = "pinset" // a namespace has one publication
 
-// Kind declares the records of publications. An import never lowers a sequence.
+// Kind declares the records of publications. An import never lowers a sequence or changes a name.
 var Kind = records.Kind[api.Publication]{Name: "publication", Limit: 1, Check: checkImported, Restore: func(current, saved api.Publication) api.Publication {
 	if saved.Sequence > current.Sequence {
+		saved.Name, saved.RandomKey = current.Name, current.RandomKey
 		return saved
 	}
 	return current
@@ -51,19 +52,19 @@ type Names interface {
 // that keeps the publications current.
 type Publisher struct {
 	Deps
+	owned   OwnedNames
 	names   Names
 	secret  []byte
 	records records.Store[api.Publication]
 }
 
-// NewPublisher returns a Publisher that derives its IPNS keys from the cluster's secret. If names is nil,
-// nothing can be published.
-func NewPublisher(deps Deps, names Names, secret []byte) *Publisher {
-	return &Publisher{Deps: deps, names: names, secret: secret, records: Kind.In(deps.Records)}
+// NewPublisher returns a Publisher that keeps its IPNS keys in owned. While the cluster's version is too old
+// for that, it derives them from secret and sends the records to names. If names is nil, nothing can be published.
+func NewPublisher(deps Deps, owned OwnedNames, names Names, secret []byte) *Publisher {
+	return &Publisher{Deps: deps, owned: owned, names: names, secret: secret, records: Kind.In(deps.Records)}
 }
 
-// key returns the IPNS key and name of a namespace. Every peer derives the same, so no key is stored or
-// sent. A later namespace with the same name gets another.
+// key returns the derived IPNS key and name of a namespace. A later namespace with the same name gets another.
 func (p *Publisher) key(name string) (key crypto.PrivKey, ipnsName string, err error) {
 	namespace, exists := p.Pinset.Namespace(name)
 	if !exists {
@@ -123,7 +124,7 @@ func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
 		return api.Publication{}, err
 	}
 	namespace := caller.Of(ctx).In()
-	_, name, err := p.key(namespace)
+	_, derived, err := p.key(namespace)
 	if err != nil {
 		return api.Publication{}, err
 	}
@@ -131,24 +132,38 @@ func (p *Publisher) Publish(ctx context.Context) (api.Publication, error) {
 	if err != nil || revision != 0 {
 		return publication, err
 	}
-	publication = api.Publication{Namespace: namespace, Name: name, Created: p.Wall().UTC().Truncate(time.Second)}
+	name, err := p.chooseName(ctx, derived)
+	if err != nil {
+		return api.Publication{}, err
+	}
+	publication = api.Publication{Namespace: namespace, Name: name, RandomKey: name != derived, Created: p.Wall().UTC().Truncate(time.Second)}
 	if err = p.store(ctx, publication, 0); errors.Is(err, api.ErrConflict) { // another request was first
 		return p.Publish(ctx)
 	}
 	return publication, err
 }
 
-// Unpublish ends the publication of the caller's namespace. The leader then unpins its indexes.
+// Unpublish ends the publication of the caller's namespace. The leader then unpins its indexes. Its
+// name stays for the next publication.
 func (p *Publisher) Unpublish(ctx context.Context) error {
 	if _, err := caller.Require(ctx); err != nil {
 		return err
 	}
 	namespace := caller.Of(ctx).In()
+	if publication, names, err := p.current(ctx); err == nil { // an unreadable record can be removed too
+		if err := p.removeNames(ctx, names, publication.Name); err != nil {
+			return err
+		}
+	}
 	err := p.records.Remove(ctx, namespace, recordName)
 	if errors.Is(err, api.ErrNotFound) {
-		return api.Errorf(api.CodeNotFound, "the pinset of the namespace %q is not published; 'cluster-ctl pinset ls' lists those that are", namespace)
+		return errNotPublished(namespace)
 	}
 	return err
+}
+
+func errNotPublished(namespace string) error {
+	return api.Errorf(api.CodeNotFound, "the pinset of the namespace %q is not published; 'cluster-ctl pinset ls' lists those that are", namespace)
 }
 
 // Publications yields the publication of the caller's namespace or, for an administrator who names

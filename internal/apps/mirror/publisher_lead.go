@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/pinindex"
@@ -79,6 +80,7 @@ type worker struct {
 	builder    *builder
 	incomplete *watch.Subscription // for the builder
 	announced  api.Cid             // the root in the last IPNS record
+	importAt   time.Time           // when to try again to store a derived key
 	renewAt    time.Time
 	repeatAt   time.Time // when the node has had time to find peers; zero before the first record
 }
@@ -104,6 +106,9 @@ func (p *Publisher) maintain(ctx context.Context, namespace string) {
 		default:
 			if w == nil || !created.Equal(publication.Created) {
 				w, created = &worker{Publisher: p, namespace: namespace, incomplete: incomplete}, publication.Created
+				if !publication.RandomKey {
+					p.Logger.Warn("the key of a published pinset is derived from the cluster secret; replace it with 'cluster-ctl pinset rekey'", "namespace", namespace)
+				}
 			}
 			err = w.report(ctx, w.publish(ctx, publication))
 		}
@@ -198,17 +203,12 @@ func (w *worker) commit(ctx context.Context, previous cid.Cid, index pinindex.In
 	return err
 }
 
-// announce signs and sends the IPNS record, if the root has changed or the record is due for renewal. It
+// sign signs and sends the record of a derived key, if the root has changed or the record is due for renewal. It
 // signs only a stored root and sequence, so two leaders never give one sequence different roots.
-func (w *worker) announce(ctx context.Context) error {
-	key, name, err := w.key(w.namespace)
-	if err != nil {
-		return err
-	}
-	publication, err := w.change(ctx, func(p *api.Publication) { p.Name = name }) // a restored cluster has another secret
+func (w *worker) sign(ctx context.Context, key crypto.PrivKey, publication api.Publication) error {
 	now := w.Wall()
-	if err != nil || !publication.Root.Defined() || publication.Root == w.announced && now.Before(w.renewAt) {
-		return err
+	if !publication.Root.Defined() || publication.Root == w.announced && now.Before(w.renewAt) {
+		return nil
 	}
 	record, err := ipnsrecord.Sign(key, api.Path("/ipfs/"+publication.Root.String()), publication.Sequence, now.Add(recordLifetime), recordTTL)
 	if err != nil {
@@ -216,7 +216,7 @@ func (w *worker) announce(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, putTimeout)
 	defer cancel()
-	if err = w.names.PutNameRecord(ctx, name, record); err != nil || !w.announced.Defined() {
+	if err = w.names.PutNameRecord(ctx, publication.Name, record); err != nil || !w.announced.Defined() {
 		err = cmp.Or(w.readBack(ctx, publication), err)
 	}
 	if err != nil {

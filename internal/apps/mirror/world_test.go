@@ -34,6 +34,7 @@ type world struct {
 	signed   []byte // the encoding of record
 	failFrom int    // the number of changes from which writes fail; 0 means never
 	scans    int
+	owned    fakeNames
 	records  records.Table // set by the first leader
 
 	second   map[cid.Cid]api.PinInfoShort // the status on a second peer

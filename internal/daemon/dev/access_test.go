@@ -57,6 +57,7 @@ var (
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, GET /peers/{peer}/removal-warnings, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
 			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /debug/bundle, POST /publications, DELETE /publications, " +
+			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +
@@ -86,6 +87,7 @@ var (
 		"pin+unpin": "pin/update",
 		"add":       "add, block/put, dag/put, dag/import",
 		"admin":     "repo/gc",
+		"name|node": "key/gen, key/import, key/list, key/ls, key/rename, key/rm, key/sign, key/verify, name/publish, name/resolve",
 	}
 )
 
@@ -308,7 +310,7 @@ func (f *accessFixture) proxyProbes() (probes []probe) {
 	for _, name := range kuborpc.Names() {
 		p := call(rules[name], name+"?arg="+f.target)
 		switch p.rule {
-		case "", "admin": // the invalid option keeps the command from running
+		case "", "admin", "name|node": // the invalid option keeps the command from running
 			p = call(cmp.Or(p.rule, "node"), name+"?stream-channels=invalid")
 		case "any":
 			p = call(p.rule, name)

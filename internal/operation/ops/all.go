@@ -20,7 +20,7 @@ var All = []operation.Declaration{
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,
 	FollowSteps[api.FollowOpAdd], FollowSteps[api.FollowOpCheck], FollowSteps[api.FollowOpRemove], FollowSteps[api.FollowOpHealth],
-	Publish, Publications, Unpublish,
+	Publish, Publications, Unpublish, Rekey, AdoptName,
 	Name, PublishName,
 	OwnedNames, OwnedName, CreateOwnedName, ImportOwnedName, PublishOwnedName, RenameOwnedName, ExportOwnedName, RemoveOwnedName,
 	PinOrbitDB, OrbitDBs, OrbitDB, UnpinOrbitDB,

@@ -9,9 +9,10 @@ import (
 // Name returns the IPNS name of a key.
 var Name = operation.Op[string, api.Name]{
 	Method: "GET", Path: "/names/{key}", Scope: api.ScopeNode,
-	Summary: "Returns the IPNS name of a key of this peer's IPFS node, and what the name points to.",
-	Errors:  []api.Code{api.CodeNotFound},
-	Params:  param.List[string]{param.Path("key", param.Text, param.Whole)},
+	Summary: "Returns the IPNS name of a key of this peer's IPFS node, and what the name points to. " +
+		"If the node lacks the key, an owned name with that label is used, which also needs the scope `name`.",
+	Errors: []api.Code{api.CodeNotFound},
+	Params: param.List[string]{param.Path("key", param.Text, param.Whole)},
 }
 
 // NameRequest is the request of PublishName.
@@ -24,7 +25,8 @@ type NameRequest struct {
 var PublishName = operation.Op[NameRequest, api.Name]{
 	Method: "POST", Path: "/names/{key}", Scope: api.ScopeNode,
 	Summary: "Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. " +
-		"The peer renews the record. The key is not copied to other peers, and the content is not pinned.",
+		"The peer renews the record. The key is not copied to other peers, and the content is not pinned. " +
+		"An owned name is used as by `GET`.",
 	Errors: []api.Code{api.CodeNotFound, api.CodeConflict},
 	Strict: true,
 	Params: param.List[NameRequest]{

@@ -29,3 +29,13 @@ var Unpublish = operation.Op[operation.None, operation.None]{
 	Errors:  publicationErrors,
 	Retry:   operation.Removal,
 }
+
+// Rekey gives a publication another name.
+var Rekey = operation.Op[operation.None, api.Publication]{
+	Method: "POST", Path: "/publications/rekey", Scope: api.ScopeAdmin, Reach: route.OneNamespace, Audited: true, Strict: true,
+	Summary: "Moves the namespace's published pinset to a new IPNS name with a random key, and deletes the old key. " +
+		"Followers of the old name keep the last version.",
+	Errors: route.WithCodes(publicationErrors, api.CodeOverQuota),
+	Retry:  operation.Never,
+	Sample: api.Publication{Namespace: sampleName.Namespace, Name: sampleName.Name, Created: sampleName.Created, RandomKey: true},
+}

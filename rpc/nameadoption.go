@@ -1,0 +1,31 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// NameAdoption is the request of Node.AdoptName.
+type NameAdoption struct {
+	Request api.NameAdoption
+	By      api.Caller
+}
+
+// nameAdopter is optionally implemented by a Node.
+type nameAdopter interface {
+	AdoptName(context.Context, api.NameAdoption) (api.OwnedName, error)
+}
+
+func (s *nodeService) AdoptName(ctx context.Context, in NameAdoption, out *Reply[api.OwnedName]) error {
+	node, ok := s.handler.(nameAdopter)
+	if !ok {
+		return out.set(api.OwnedName{}, api.Errorf(api.CodeUnsupported, "the peer cannot move its IPNS keys; use 'cluster-ctl name import'"))
+	}
+	return out.set(node.AdoptName(api.WithCaller(ctx, in.By), in.Request))
+}
+
+// AdoptName asks the peer in the request to move a key of its IPFS node to the cluster.
+func (c *Client) AdoptName(ctx context.Context, in NameAdoption) (api.OwnedName, error) {
+	return call[NameAdoption, api.OwnedName](ctx, c, in.Request.Peer, serviceNode, "AdoptName", in)
+}
