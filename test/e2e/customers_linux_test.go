@@ -25,6 +25,7 @@ func TestCustomerAdministration(t *testing.T) {
 	root := alice(`echo kept >file; cluster-ctl add -Q file`)
 	alice(`says 'scope token' cluster-ctl token ls
 		cluster-ctl upload-url create --max-size 1MiB | sed 's|.*/||' >url
+		cluster-ctl download-link create ` + root + ` >link
 		stronger=$CLUSTER_TOKEN CLUSTER_TOKEN=$owner
 		cluster-ctl token create -Q --namespace alice --scope read --expire-in 1d >child
 		curl -q -fsS -u ":$(cat child)" http://` + d.Peers[2].IP + `:9094/version
@@ -52,6 +53,7 @@ func TestCustomerAdministration(t *testing.T) {
 		thrice says suspended page tokens
 		says suspended curl -sS -X POST -H 'Tus-Resumable: 1.0.0' -H 'Upload-Length: 1' "$CLUSTER_URL/uploads"
 		says 'suspended; ask' curl -q -sS -d text "$CLUSTER_URL/upload/$(cat url)"
+		says 403 curl -q -fsS "$(cat link)"
 		says kept curl -q -sS "$GATEWAY_URL/ipfs/` + root + `"
 		cp jar copy; page logout -X POST; mv copy jar`)
 	d.Bob.Shell(customerFunctions + `cluster-ctl pin ls; says 'scope admin' cluster-ctl namespace resume alice`)
@@ -63,6 +65,7 @@ func TestCustomerAdministration(t *testing.T) {
 	revoke := `soon cluster-ctl --token $owner token revoke $id
 		soon thrice says revoked cluster-ctl --token $(cat child) pin ls`
 	alice(`soon thrice says "by token:$id.*last used" cluster-ctl --token $owner token ls
+		says kept curl -q -fsS "$(cat link)"
 		says 'session has ended' page tokens
 		curl -q -fsS -d text "$CLUSTER_URL/upload/$(cat url)"
 		` + revoke)

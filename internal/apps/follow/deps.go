@@ -29,6 +29,7 @@ type Cluster interface {
 
 // Pinset reads this peer's replica of the pinset.
 type Pinset interface {
+	Namespace(name string) (api.Namespace, bool)
 	Get(cid.Cid) (api.Pin, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]

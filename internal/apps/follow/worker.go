@@ -129,6 +129,12 @@ func (w *worker) round(ctx context.Context, r *record) time.Duration {
 		}
 		return 0
 	}
+	if w.pauseIfSuspended() {
+		if requested != nil {
+			close(requested)
+		}
+		return maxPoll
+	}
 	due := requested != nil || !time.Now().Before(w.nextCheck)
 	if due {
 		r, w.checkErr = w.check(ctx, r)

@@ -39,6 +39,7 @@ type world struct {
 	mu             sync.Mutex
 	claims         map[api.ClaimID]api.Claim
 	revisions      map[cid.Cid]uint64
+	suspension     api.Suspension
 	writes         int
 	leaderReplaces bool             // replacements are recorded, and never finished; otherwise the command version is held
 	failEvery      int              // if set, every nth write fails

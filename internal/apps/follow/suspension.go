@@ -1,0 +1,23 @@
+package follow
+
+import (
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// pauseIfSuspended reports whether the follow's namespace is suspended. That shows as the follow's last
+// error, but starts no alert.
+func (w *worker) pauseIfSuspended() bool {
+	namespace, _ := w.deps.Pinset.Namespace(w.namespace)
+	err := namespace.CheckActive()
+	if err == nil {
+		return false
+	}
+	w.await(api.Cid{})
+	w.nextCheck = time.Time{} // due once it is resumed
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.health.LastError, w.health.FailingSince = errorText(err), w.deps.now()
+	return true
+}
