@@ -24,14 +24,15 @@ func TestTakedown(t *testing.T) {
 		refused() { if "$@" >out 2>&1 || ! grep -aq denylist out; then cat out; return 1; fi; }
 		status() { test "$(curl -sS -o /dev/null -w '%{http_code}' "${@:2}")" = "$1"; }
 		`
-	d.Alice.Shell(prelude + `ipfs dag export $bad >bad.car; for _ in 1 2 3; do status 200 $GATEWAY_URL/ipfs/$dir/bad; done`)
+	d.Alice.Shell(prelude + `ipfs dag export $bad >bad.car; cluster-ctl download-link create $dir/bad >link
+		for _ in 1 2 3; do status 200 $GATEWAY_URL/ipfs/$dir/bad; done`)
 	d.Bob.Shell(prelude + `cluster-ctl pin add $v1; cluster-ctl pin add $raw`)
 	name := d.Admin.Shell(prelude + `ipfs name publish -Q $dir`)
 	d.Outside.Shell(prelude + `ipfs cat $dir/good`)
 
 	denyEverywhere(t, d, bad)
 	d.Alice.Shell(prelude + `
-		for url in $GATEWAY_URL/{ipfs/{$v1,$raw,$dir/bad,$bad?format=car},ipns/` + name + `/bad} $CLUSTER_URL/content/{file,car}/ipfs/{$bad,$dir/bad}; do
+		for url in $(cat link) $GATEWAY_URL/{ipfs/{$v1,$raw,$dir/bad,$bad?format=car},ipns/` + name + `/bad} $CLUSTER_URL/content/{file,car}/ipfs/{$bad,$dir/bad}; do
 			for _ in 1 2 3; do status 410 $url; done
 		done
 		status 410 -H "If-None-Match: \"$bad\"" $GATEWAY_URL/ipfs/$dir/bad
@@ -57,6 +58,7 @@ func TestTakedown(t *testing.T) {
 
 	d.Peers[0].Shell(`cluster-service state export -f pins.json`)
 	d.Admin.Shell(prelude + `refused cluster-ctl pin add $raw
+		cluster-ctl name create site; refused cluster-ctl name publish site $bad
 		cluster-ctl deny claims $raw | grep 'alice.*protected'
 		cluster-ctl deny unpin --dry-run $bad | grep 'would be removed: 2'
 		cluster-ctl deny unpin $bad | grep 'claims removed: 2'
