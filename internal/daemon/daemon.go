@@ -116,7 +116,7 @@ type Daemon struct {
 	httpTraffic   overview.Traffic
 	tenantFaults  *tenantfault.Counter
 	overview      *overview.Service
-	denied        *denylist.Lists // nil without denylists
+	denied        *denylist.Lists // the denylist files and the cluster's rules
 	deniedErr     error           // why the denylists of a peer with an external node could not be loaded
 	issuer        join.Issuer
 
