@@ -147,6 +147,12 @@ func managementRoutes() map[string]handler {
 
 		"GET /ui/follows": v.follows,
 
+		"GET /ui/names":                 v.ownedNames,
+		"POST /ui/names":                form(v.createOwnedName, v.ownedNames),
+		"GET /ui/names/{name}":          v.ownedName,
+		"POST /ui/names/{name}/publish": form(v.publishOwnedName, v.ownedName),
+		"POST /ui/names/{name}/remove":  form(v.removeOwnedName, v.ownedName),
+
 		"GET /ui/webhooks":              v.webhooks,
 		"POST /ui/webhooks":             form(v.createWebhook, v.webhooks),
 		"GET /ui/webhooks/{id}":         v.webhook,

@@ -204,6 +204,9 @@ func TestFormsCallTheAPI(t *testing.T) {
 		{"/ui/namespaces/acme", "max-bytes=2+GiB&max-rate=5",
 			"PATCH /namespaces/acme?max-bytes=2147483648&max-pending=0&max-pins=0&max-rate=5&max-replication=0&unpin-guard=false"},
 		{"/ui/namespaces/acme/remove", "confirm=acme", "DELETE /namespaces/acme"},
+		{"/ui/names", "label=site&namespace=acme", "POST /owned-names/site?namespace=acme"},
+		{"/ui/names/site/publish?namespace=acme", "previous=none&path=" + c, "POST /owned-names/site/publish?namespace=acme&path=" + c + "&previous=none"},
+		{"/ui/names/site/remove?namespace=acme", "", "DELETE /owned-names/site?namespace=acme"},
 		{"/ui/tokens/abc/revoke", "", "DELETE /tokens/abc"},
 		{"/ui/webhooks/" + hookID + "/retry", "", "POST /webhooks/" + hookID + "/retry"},
 	} {

@@ -146,6 +146,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 	status := api.PinInfoShort{PeerName: name, Status: api.StatusPinError, Error: name, Timestamp: now}
 	quota := api.Quota{MaxBytes: 1 << 30, MaxPins: 10, MaxPending: 10, MaxRate: 1, MaxReplication: 2}
 	report := api.UsageReport{Namespace: "acme", Quota: quota, Days: []api.DailyUsage{{Day: "2020-01-01", ByteHours: 24}, {Day: "2020-01-02", ByteHours: 48}}}
+	owned := api.OwnedName{Namespace: "acme", Label: "site", Name: "/ipns/k51", Path: api.Path("/ipns/a.test/" + markup), LastError: name, Updated: now}
 	hook := api.Webhook{ID: hookID, Name: name, URL: name, Creator: name, Created: now, Types: api.EventTypes(), Secret: "whsec_once",
 		Status: api.WebhookStatus{State: api.WebhookFailing, LastError: name, Gaps: 1, LastGap: now}}
 	token := api.Token{ID: "abc", Name: name, Namespace: "acme", Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd), Creator: name, Created: now, Secret: "hf_once"}
@@ -205,6 +206,8 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /audit": respondAll(fullPage(func(n int) api.AuditRecord {
 			return api.AuditRecord{Index: 1000, Time: now, Action: "pin", Namespace: "acme", Cid: testCid(n), Detail: name, User: name}
 		})...),
+		"GET /owned-names":            respondAll(fullPage(func(int) api.OwnedName { return owned })...),
+		"GET /owned-names/{label}":    respond(owned),
 		"GET /webhooks":               respondAll(fullPage(func(int) api.Webhook { return hook })...),
 		"POST /webhooks":              respond(hook),
 		"GET /webhooks/{id}":          respond(hook),

@@ -24,6 +24,7 @@ func (v *request) menu() (groups []menuGroup) {
 			{"pins", "Pins", "/ui/pins", api.ScopeRead},
 			{"upload", "Upload", "/ui/upload", api.ScopeAdd},
 			{"follows", "Follows", "/ui/follows", api.ScopeRead},
+			{"names", "Names", "/ui/names", api.ScopeRead},
 			{"usage", "Usage", "/ui/usage", api.ScopeRead}}},
 		{"Manage", []menuEntry{
 			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},
