@@ -1,0 +1,79 @@
+package ipnskey
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"slices"
+	"testing"
+	"testing/cryptotest"
+
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// generate returns a key with its two encodings.
+func generate(t testing.TB, keyType int) (key crypto.PrivKey, protobuf, text []byte) {
+	key, _, err := crypto.GenerateKeyPair(keyType, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	protobuf, _ = crypto.MarshalPrivateKey(key)
+	std, _ := crypto.PrivKeyToStdKey(key)
+	if pointer, ok := std.(*ed25519.PrivateKey); ok {
+		std = *pointer
+	}
+	der, _ := x509.MarshalPKCS8PrivateKey(std)
+	if keyType == crypto.Secp256k1 {
+		header, _ := hex.DecodeString("303e020100301006072a8648ce3d020106052b8104000a042730250201010420")
+		scalar, _ := key.Raw()
+		der = append(header, scalar...)
+	}
+	return key, protobuf, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+}
+
+func TestParse(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 1)
+	for _, keyType := range crypto.KeyTypes {
+		want, protobuf, text := generate(t, keyType)
+		windows := append([]byte("\uFEFF"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))...)
+		for i, data := range [][]byte{protobuf, text, windows} {
+			if got, err := Parse(data); err != nil || !got.Equals(want) {
+				t.Errorf("type %d, form %d: %v", keyType, i, err)
+			}
+		}
+	}
+	_, protobuf, text := generate(t, crypto.Ed25519)
+	_, other, _ := generate(t, crypto.Ed25519)
+	for what, data := range map[string][]byte{
+		"empty": nil, "truncated": protobuf[:40], "two keys": slices.Concat(text, text),
+		"encrypted":           bytes.ReplaceAll(text, []byte("PRIVATE"), []byte("ENCRYPTED PRIVATE")),
+		"another public part": slices.Concat(protobuf[:36], other[36:]),
+		"zero on secp256k1":   append([]byte{8, 2, 18, 32}, make([]byte, 32)...),
+	} {
+		if _, err := Parse(data); api.CodeOf(err) != api.CodeInvalid {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for _, keyType := range []int{crypto.Ed25519, crypto.Secp256k1, crypto.ECDSA} {
+		_, protobuf, text := generate(f, keyType)
+		f.Add(protobuf)
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		key, err := Parse(data)
+		if err != nil {
+			return
+		}
+		stored, _ := crypto.MarshalPrivateKey(key)
+		if again, err := Parse(stored); err != nil || !again.Equals(key) {
+			t.Errorf("an accepted key cannot be read back: %v", err)
+		}
+	})
+}
