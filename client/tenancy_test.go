@@ -85,8 +85,8 @@ func TestTenancyRoundTrip(t *testing.T) {
 	expect(token, api.AllNamespaces)(first(c.Tokens(ctx, "")))
 	expect(token, "acme")(first(c.In("acme").Tokens(ctx, "")))
 	expect(nil, "3f9a")(nil, c.RevokeToken(ctx, "3f9a"))
-	expect(report, "acme", at)(c.In("acme").UsageReport(ctx, "", at))
-	expect(report, "acme", time.Time{})(first(c.UsageReports(ctx, time.Time{})))
+	expect(report.WithGBMonths(), "acme", at)(c.In("acme").UsageReport(ctx, "", at))
+	expect(report.WithGBMonths(), "acme", time.Time{})(first(c.UsageReports(ctx, time.Time{})))
 	expect(record, query)(first(c.Audit(ctx, query)))
 }
 

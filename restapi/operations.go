@@ -3,6 +3,7 @@ package restapi
 import (
 	"net/http"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
@@ -24,7 +25,7 @@ func (s *server) endpoints(endpoints []operation.Endpoint) []entry {
 		entries = append(entries, s.entryOf(e, func(w http.ResponseWriter, r *http.Request, q *query) {
 			values := e.Serve(r.Context(), operation.Request{Source: s.source(r, q), ID: func() (string, error) { return requestID(r) }})
 			if e.Stream {
-				stream(s.responder, w, r, values, encodeValue)
+				stream(s.responder, w, r, values, encodeItem)
 				return
 			}
 			for value, err := range values {
@@ -40,6 +41,25 @@ func (s *server) endpoints(endpoints []operation.Endpoint) []entry {
 		}))
 	}
 	return entries
+}
+
+// encodeItem writes an item of a declared list. A pin gets the form that it has in other listings, with
+// empty lists instead of null.
+func encodeItem(e *encoder, item any) {
+	sorted, ok := item.(api.SortedPin)
+	if !ok {
+		e.value(item)
+		return
+	}
+	e.raw(`{"pin":`)
+	e.pin(sorted.Pin)
+	if sorted.Bytes != nil {
+		e.raw(`,"bytes":`)
+		e.unsigned(*sorted.Bytes)
+	}
+	e.raw(`,"cursor":`)
+	e.text(sorted.Cursor)
+	e.raw("}")
 }
 
 // declaration is an operation.Op or an operation.List.
