@@ -47,6 +47,7 @@ func example(r route.Route) string {
 	path := strings.NewReplacer("/namespaces/{name}", "/namespaces/acme", "/tokens/{id}", "/tokens/3f9a1c0b7d2e4856", "{webhook}", exampleWebhookID,
 		"{follow}", "docs.example.org",
 		"{key}", "website", "{label}", "site",
+		"/download-links/{id}", "/download-links/0123456789abcdef",
 		"{cid}", cidA.String(), "{peer}", peerB.String(), "{name}", "freespace", "{space}/{path}", "ipfs/"+cidA.String()+"/a/b").Replace(template(r.Path))
 	path = strings.Replace(path, "{manifest}", exampleManifest, 1)
 	if r.Example != "" {

@@ -66,7 +66,7 @@ var DownloadLinks = operation.List[operation.None, api.DownloadLink]{
 var RevokeDownloadLink = operation.Op[string, operation.None]{
 	Method: "DELETE", Path: "/download-links/{id}", Scope: api.ScopeRead, Audited: true,
 	Summary: "Revokes a download link. Without the scope `admin`, a token can revoke those that it created.",
-	Errors:  route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeUnsupported),
+	Errors:  route.WithCodes(route.WriteErrors, api.CodeInvalid, api.CodeNotFound, api.CodeUnsupported),
 	Retry:   operation.Removal,
 	Params: param.List[string]{param.Path("id", param.Checked(func(id string) error {
 		if api.ValidateTokenID(id) != nil { // not quoted, because it may be the link itself
