@@ -198,6 +198,13 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return t.setRebalance(op.SetRebalance)
 	case *statepb.Command_SetPolicy:
 		return t.setPolicy(op.SetPolicy)
+	}
+	return t.runNamespaceCommand(c, s)
+}
+
+// runNamespaceCommand is run for the operations since api.NamespacesSince.
+func (t *tx) runNamespaceCommand(c *statepb.Command, s *txPin) (Result, error) {
+	switch op := c.Op.(type) {
 	case *statepb.Command_Claim:
 		return t.claim(op.Claim, s)
 	case *statepb.Command_Record:
