@@ -24,13 +24,39 @@ func (s *Selection) Charges(fn func(api.SizedPin) (bool, error)) error {
 	if s.claims == nil {
 		return nil
 	}
+	if s.filter.SelectsAll() {
+		return s.allCharges(fn)
+	}
 	return s.eachView((*table).each, func(r row, _ *statepb.Pin, own []*statepb.Claim) (bool, error) {
 		out := api.SizedPin{Pin: api.Pin{Cid: api.NewCid(r.cid)}}
 		for _, claim := range own {
-			if !claim.Pending && (out.Bytes == nil || claim.Bytes > *out.Bytes) {
-				out.Bytes = new(claim.Bytes)
-			}
+			raiseCharge(&out, claim)
 		}
 		return fn(out)
 	})
+}
+
+// allCharges is Charges without conditions. It reads no pins, because the claims on a CID are adjacent.
+func (s *Selection) allCharges(fn func(api.SizedPin) (bool, error)) error {
+	var out api.SizedPin
+	more := true
+	err := s.claims.each(func(r row) (_ bool, err error) {
+		if out.Cid.Defined() && out.Cid.Cid != r.cid {
+			more, err = fn(out)
+			out.Bytes = nil
+		}
+		out.Cid = api.NewCid(r.cid)
+		raiseCharge(&out, r.claim)
+		return more, err
+	})
+	if err == nil && more && out.Cid.Defined() {
+		_, err = fn(out)
+	}
+	return err
+}
+
+func raiseCharge(pin *api.SizedPin, claim *statepb.Claim) {
+	if !claim.Pending && (pin.Bytes == nil || claim.Bytes > *pin.Bytes) {
+		pin.Bytes = new(claim.Bytes)
+	}
 }
