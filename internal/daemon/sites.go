@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
@@ -9,7 +8,7 @@ import (
 )
 
 func (d *Daemon) sitesConfig() follow.SitesConfig {
-	config := follow.SitesConfig{Fetch: d.opts.Config.GatewayFetch}
+	config := follow.SitesConfig{Fetch: d.opts.Config.GatewayFetch, Owned: d.nameDirectory().LastComplete}
 	if names, ok := d.node.(nameNode); ok && d.opts.Config.FollowDNSServer != "" {
 		config.DNS = names.LookupTXT
 	}
@@ -18,13 +17,5 @@ func (d *Daemon) sitesConfig() follow.SitesConfig {
 
 // siteGateway returns the node's gateway, which serves the last complete version of the cluster's names.
 func (d *Daemon) siteGateway() http.Handler {
-	return site.Handler(d.lookupSite, d.node.Gateway(d.blockSources().NewSession))
-}
-
-// lookupSite prefers the owner of a name to its followers.
-func (d *Daemon) lookupSite(ctx context.Context, name string) (site.Version, bool) {
-	if path, ttl, err := d.nameDirectory().LastComplete(name); err == nil {
-		return site.Version{Path: path, TTL: ttl}, true
-	}
-	return d.follows.Sites().Lookup(ctx, name)
+	return site.Handler(d.follows.Sites().Lookup, d.node.Gateway(d.blockSources().NewSession))
 }

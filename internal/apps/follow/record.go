@@ -31,6 +31,7 @@ type record struct {
 
 	// What gateways serve; see Sites.
 	Resolved     time.Time   `json:"resolved,omitzero"`        // when the lookup that found Target began
+	Alias        api.Path    `json:"alias,omitempty"`          // see resolution
 	Complete     siteVersion `json:"complete,omitzero"`        // the follow's newest complete version
 	Shared       siteVersion `json:"shared,omitzero"`          // a later target that some other pin has completed
 	InGatewayDNS bool        `json:"in_gateway_dns,omitempty"` // see SitesConfig.DNS

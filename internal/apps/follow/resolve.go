@@ -26,6 +26,7 @@ type resolution struct {
 	path   api.Path
 	target api.Cid
 	keys   []signedRecord
+	alias  api.Path // the /ipns path that the name itself points to, if any
 }
 
 // resolve looks up the name of r one step at a time, so that the sequence of every key on the way is checked.
@@ -37,6 +38,9 @@ func (d *Deps) resolve(ctx context.Context, r *record) (out resolution, err erro
 	for step := 0; strings.HasPrefix(path, "/ipns/"); step++ {
 		if step == maxNames {
 			return out, api.Errorf(api.CodeInvalid, "%s leads through more than %d names; its owner must point it to an /ipfs path", r.name, maxNames)
+		}
+		if step == 1 {
+			out.alias = api.Path(path)
 		}
 		first, rest, _ := strings.Cut(strings.TrimPrefix(path, "/ipns/"), "/")
 		name, err := api.ParseIPNSName(first)

@@ -19,7 +19,7 @@ func restore(current, saved record) record {
 	if current.aheadOf(saved.Keys) {
 		others = saved.Keys
 		saved.Path, saved.Target, saved.Seen, saved.Keys, saved.SyncedAt = current.Path, current.Target, current.Seen, current.Keys, time.Time{}
-		saved.Resolved, saved.Complete, saved.Shared = current.Resolved, current.Complete, current.Shared
+		saved.Alias, saved.Resolved, saved.Complete, saved.Shared = current.Alias, current.Resolved, current.Complete, current.Shared
 	}
 	for _, other := range others {
 		unused := signedRecord{NameRecord: other.NameRecord, Unused: true}

@@ -18,13 +18,14 @@ import (
 type siteVersion struct {
 	Cid       api.Cid           `json:"cid"`
 	Path      api.Path          `json:"path,omitempty"`      // the /ipfs path that led to Cid
+	Alias     api.Path          `json:"alias,omitempty"`     // see resolution
 	Resolved  time.Time         `json:"resolved"`            // when the lookup that found it began
 	Sequences map[string]uint64 `json:"sequences,omitempty"` // of the keys on the way
 	Pin       api.Cid           `json:"pin,omitzero"`        // the pin that contains it, unless the follow keeps it
 }
 
 func (found resolution) siteVersion(resolved time.Time) siteVersion {
-	v := siteVersion{Cid: found.target, Path: found.path, Resolved: resolved, Sequences: map[string]uint64{}}
+	v := siteVersion{Cid: found.target, Path: found.path, Alias: found.alias, Resolved: resolved, Sequences: map[string]uint64{}}
 	for _, key := range found.keys {
 		if !key.Unused {
 			v.Sequences[key.Name] = key.Sequence
@@ -34,7 +35,7 @@ func (found resolution) siteVersion(resolved time.Time) siteVersion {
 }
 
 func (r *record) targetVersion() siteVersion {
-	return resolution{r.Path, r.Target, r.Keys}.siteVersion(cmp.Or(r.Resolved, r.Seen))
+	return resolution{r.Path, r.Target, r.Keys, r.Alias}.siteVersion(cmp.Or(r.Resolved, r.Seen))
 }
 
 // outranks reports whether v was reached through a later record of some key than other.
@@ -101,7 +102,7 @@ func (d *Deps) storeShared(ctx context.Context, key followKey, v siteVersion) er
 
 func rootOf(path api.Path) api.Cid {
 	root, _, _ := strings.Cut(strings.TrimPrefix(string(path), "/ipfs/"), "/")
-	c, _ := api.DecodeCid(root) // targetOf has checked it
+	c, _ := api.DecodeCid(root) // undefined for an /ipns path
 	return c
 }
 

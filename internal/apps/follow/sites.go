@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type SitesConfig struct {
 	DNS LookupTXT
 	// Fetch is set if the gateway serves content from outside the cluster, which a tenant's follow must not hide.
 	Fetch bool
+	// Owned, if set, returns the last complete version of a name that the cluster owns, and its TTL.
+	Owned func(name string) (api.Path, time.Duration, error)
 }
 
 // Sites chooses the version of each followed name that gateways serve: the newest that is complete in any
@@ -119,6 +122,15 @@ func (s *Sites) read(name string, f *followers) *siteState {
 	return state
 }
 
+// state is like read, but uses the cache.
+func (s *Sites) state(name string, f *followers) *siteState {
+	state := f.cached.Load()
+	if state == nil || len(state.candidates) > 0 && !s.deps.stillPinned(state.candidates[0]) {
+		return s.read(name, f) // an old version can be unpinned before Run sees the new one
+	}
+	return state
+}
+
 // choose returns the newest candidate that is still pinned.
 func (s *Sites) choose(state *siteState) (candidate, bool) {
 	if i := slices.IndexFunc(state.candidates, s.deps.stillPinned); i >= 0 {
@@ -129,14 +141,14 @@ func (s *Sites) choose(state *siteState) (candidate, bool) {
 
 // Lookup is a site.Lookup. It may start a check of the name; see revalidate.
 func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
+	if version, owned := s.owned(name); owned {
+		return version, true
+	}
 	f := s.followersOf(ctx, name)
 	if f == nil {
 		return site.Version{}, false
 	}
-	state := f.cached.Load()
-	if state == nil || len(state.candidates) > 0 && !s.deps.stillPinned(state.candidates[0]) {
-		state = s.read(name, f) // an old version can be unpinned before Run sees the new one
-	}
+	state := s.state(name, f)
 	chosen, found := s.choose(state)
 	if !found {
 		return site.Version{}, false
@@ -148,6 +160,9 @@ func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
 	if !found || !s.serves(state, chosen) {
 		return site.Version{}, false
 	}
+	if s.aliasIsAhead(ctx, chosen) {
+		return site.Version{Path: chosen.Alias, TTL: siteTTL}, true
+	}
 	version := site.Version{Path: api.Path("/ipfs/" + chosen.Cid.String()), TTL: siteTTL}
 	if chosen.Path != "" && chosen.Path != version.Path {
 		version.Via = append(version.Via, chosen.Path)
@@ -156,6 +171,33 @@ func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
 		version.Via = append(version.Via, api.Path(key))
 	}
 	return version, true
+}
+
+func (s *Sites) owned(name string) (site.Version, bool) {
+	if s.config.Owned == nil {
+		return site.Version{}, false
+	}
+	path, ttl, err := s.config.Owned(name)
+	return site.Version{Path: path, TTL: ttl}, err == nil
+}
+
+// aliasIsAhead reports whether the name of c points to one that the cluster owns, or of which it has a later version.
+func (s *Sites) aliasIsAhead(ctx context.Context, c candidate) bool {
+	if c.Alias == "" {
+		return false
+	}
+	first, _, _ := strings.Cut(strings.TrimPrefix(string(c.Alias), "/ipns/"), "/")
+	name, _ := api.ParseIPNSName(first) // resolve has checked it
+	if _, owned := s.owned(name); owned {
+		return true
+	}
+	f := s.followersOf(ctx, name)
+	if f == nil {
+		return false
+	}
+	state := s.state(name, f)
+	other, found := s.choose(state)
+	return found && other.outranks(c.siteVersion) && s.serves(state, other)
 }
 
 // serves reports whether the gateway serves chosen instead of resolving the name itself.
@@ -169,6 +211,9 @@ func (s *Sites) serves(state *siteState, chosen candidate) bool {
 
 // served returns what the gateway serves for the name of a follow, which the index may still lack.
 func (s *Sites) served(ctx context.Context, r *record) api.Cid {
+	if version, owned := s.owned(r.name); owned {
+		return cidOfPath(version.Path)
+	}
 	f := s.followersOf(ctx, r.name)
 	if f == nil {
 		f = &followers{}
@@ -178,7 +223,19 @@ func (s *Sites) served(ctx context.Context, r *record) api.Cid {
 	}
 	state := s.read(r.name, f)
 	if chosen, found := s.choose(state); found && s.serves(state, chosen) {
-		return chosen.Cid
+		if !s.aliasIsAhead(ctx, chosen) {
+			return chosen.Cid
+		}
+		version, _ := s.owned(string(chosen.Alias))
+		return cidOfPath(version.Path)
+	}
+	return api.Cid{}
+}
+
+// cidOfPath returns the CID of the path /ipfs/CID. It is undefined for other paths, which only the gateway resolves.
+func cidOfPath(path api.Path) api.Cid {
+	if root := rootOf(path); string(path) == "/ipfs/"+root.String() {
+		return root
 	}
 	return api.Cid{}
 }

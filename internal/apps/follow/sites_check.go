@@ -98,7 +98,7 @@ func (s *Sites) check(ctx context.Context, served candidate, hidden bool) (outda
 	}
 	found, err := s.deps.resolve(ctx, &r)
 	current := found.siteVersion(begun)
-	if err != nil || current.Cid == served.Cid || served.outranks(current) {
+	if err != nil || current.Cid == served.Cid && current.Alias == served.Alias || served.outranks(current) {
 		return outdated, err
 	}
 	return served.Cid, s.deps.storeShared(ctx, key, current)

@@ -135,6 +135,30 @@ func TestNewestVersionOfAllNamespacesComesFirst(t *testing.T) {
 	}
 }
 
+// A follow of a domain does not hide the versions of its key that it has missed.
+func TestDomainLeadsToTheVersionOfItsKey(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		w.link(w.name)
+		w.add(api.FollowSpec{Name: domain, IntervalSeconds: 86400})
+		expect := func(config SitesConfig, want string) {
+			t.Helper()
+			if got, _ := NewSites(w.leader.deps, config).Lookup(t.Context(), domain); string(got.Path) != want {
+				t.Errorf("got %+v, want %s", got, want)
+			}
+		}
+		expect(SitesConfig{}, pathOf("a"))
+		expect(SitesConfig{Owned: func(name string) (api.Path, time.Duration, error) {
+			if name != w.name {
+				return "", 0, api.ErrNotFound
+			}
+			return api.Path(pathOf("owned")), time.Minute, nil
+		}}, w.name)
+		w.publish(6, pathOf("b"))
+		w.after(nextCheck, w.name, api.FollowCurrent, "b")
+		expect(SitesConfig{}, w.name)
+	})
+}
+
 func TestInternalDomainIsNotServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

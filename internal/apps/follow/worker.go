@@ -193,7 +193,7 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 		w.superseded = r.targetVersion()
 	}
 	next, err := w.deps.update(ctx, w.namespace, w.name, func(r *record) {
-		if r.Path, r.Keys = found.path, found.keys; r.Target != found.target {
+		if r.Path, r.Keys, r.Alias = found.path, found.keys, found.alias; r.Target != found.target {
 			r.Target, r.Seen, r.SyncedAt, w.poll = found.target, w.deps.now(), time.Time{}, 0
 			r.Resolved = begun
 		}
