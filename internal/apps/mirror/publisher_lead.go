@@ -154,7 +154,7 @@ func (w *worker) publish(ctx context.Context, publication api.Publication) error
 		w.builder = &builder{Deps: w.Deps, namespace: w.namespace, base: publication.Root.Cid, incomplete: w.incomplete}
 	}
 	if publication.Root != w.announced { // an update would unpin the index to which the name still points
-		if err := w.announce(ctx); err != nil {
+		if err := w.report(ctx, w.announce(ctx)); err != nil { // the update can take minutes after a restore
 			return err
 		}
 	}
