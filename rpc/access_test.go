@@ -105,6 +105,10 @@ func (stubHandler) Do(context.Context, api.FollowRequest) (api.FollowResult, err
 	return api.FollowResult{}, nil
 }
 
+func (stubHandler) AdoptName(context.Context, api.NameAdoption) (api.OwnedName, error) {
+	return api.OwnedName{}, nil
+}
+
 func stubServices() Services {
 	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{},
 		Reads: &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}

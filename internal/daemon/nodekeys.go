@@ -52,7 +52,7 @@ func (d *Daemon) keyOperations() []operation.Binding {
 			case d.roleOf(request.Peer) == rpc.Stranger:
 				return api.OwnedName{}, api.Errorf(api.CodeNotFound, "%s is not a peer of this cluster; 'cluster-ctl peers ls' lists them", request.Peer)
 			}
-			return d.remote.AdoptName(ctx, rpc.NameAdoption{Request: request, By: caller.Of(ctx)})
+			return d.remote.AdoptName(ctx, request, caller.Of(ctx))
 		}),
 	}
 }
