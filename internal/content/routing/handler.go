@@ -22,6 +22,12 @@ type handler struct {
 func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/routing/v1/"), "/")
 	w = &cacheWriter{ResponseWriter: w, cacheControl: h.cacheControl(kind)}
+	// The gateway's 14 further lines of CORS headers would be as large as the records.
+	w.Header().Del("Access-Control-Expose-Headers")
+	w.Header().Set("Access-Control-Allow-Methods", "GET, HEAD, OPTIONS")
+	if r.Method != http.MethodOptions {
+		w.Header().Del("Access-Control-Allow-Headers")
+	}
 	switch {
 	case r.Method == http.MethodOptions:
 		w.WriteHeader(http.StatusNoContent)
