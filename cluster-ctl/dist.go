@@ -32,7 +32,7 @@ func siteFlag() cli.Flag {
 func siteChangeFlags() []cli.Flag {
 	return slices.Concat([]cli.Flag{
 		siteFlag(),
-		&cli.BoolFlag{Name: "no-ipns", Usage: "do not create or update the site's IPNS name, which needs the scope name"},
+		&cli.BoolFlag{Name: "no-ipns", Usage: "do not create or update the site's IPNS name, which needs the scope name or node"},
 		&cli.BoolFlag{Name: "new-name", Usage: "give the site a new IPNS name if the key of the old one is lost"},
 		&cli.DurationFlag{Name: "keep-old", Value: 48 * time.Hour, Usage: "unpin the site's previous root after this `DURATION`"},
 		&cli.BoolFlag{Name: "quieter", Aliases: []string{"Q"}, Usage: "print only the site's path: /ipns/NAME, or /ipfs/CID with --no-ipns"},

@@ -47,15 +47,16 @@ var keyRoutes = map[string]keyRoute{
 	"name/resolve": {route{options: resolveOptions, args: []string{"name"}, element: "ResolvedPath"}, resolvesOwned, (*keyring).resolveName},
 }
 
-// createsOwned leaves a new key to the node on request, and if only the node accepts its label.
+// createsOwned leaves a new key to the node, where every token with the scope node can use it, unless the
+// call has local=false.
 func createsOwned(k *keyring, call kuborpc.Call) bool {
-	if len(call.Args) != 1 || api.ValidateNameLabel(call.Args[0]) != nil {
+	if len(call.Args) != 1 {
 		return false
 	}
 	_, taken := k.owned(call.Args[0])
-	return taken || !slices.ContainsFunc(slices.Concat(call.Options[localOption.name], call.Options[localOption.short]), func(text string) bool {
+	return taken || slices.ContainsFunc(slices.Concat(call.Options[localOption.name], call.Options[localOption.short]), func(text string) bool {
 		local, _ := kuborpc.ParseBool(text) // parse reports an invalid value
-		return local
+		return !local
 	})
 }
 

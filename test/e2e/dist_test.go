@@ -92,8 +92,8 @@ func TestDistributionSite(t *testing.T) {
 	first := site.publish(writeRelease(t, "v0.1.0", ctlBin, serviceBin))
 
 	var concurrent sync.WaitGroup
-	for version, through := range map[string]*testPeer{"v0.0.9": publisher, "v0.2.0-rc1": other} {
-		dir, site := writeRelease(t, version), distSite{t, through, site.key}
+	for _, version := range []string{"v0.0.9", "v0.2.0-rc1"} {
+		dir := writeRelease(t, version)
 		concurrent.Go(func() {
 			if next := site.publish(dir); next.Name != first.Name || next.NewBytes > 200_000 || next.SharedBytes < first.NewBytes-50_000 {
 				t.Errorf("%s: %+v after %+v", version, next, first)
@@ -105,6 +105,9 @@ func TestDistributionSite(t *testing.T) {
 	}
 	if old, err := publisher.rest.Allocation(t.Context(), first.Root); err != nil || time.Until(old.ExpireAt).Round(time.Hour) != 48*time.Hour {
 		t.Errorf("the first root should expire in two days: %+v, %v", old, err)
+	}
+	if _, problems, err := other.ctl(time.Minute, "dist", "publish", "--unsigned", writeRelease(t, "v0.3.0")); err == nil || !strings.Contains(problems, "does not have that key") {
+		t.Errorf("publishing through a peer without the IPNS key: %v, %s", err, problems)
 	}
 
 	fetchWithKubo(t, other, "/ipfs/"+first.Root.String(), "v0.1.0")

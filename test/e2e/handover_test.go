@@ -32,7 +32,7 @@ func TestNodePinsAfterTakeover(t *testing.T) {
 		waitStatus(t, former, root, api.StatusPinned)
 		roots = append(roots, root)
 	}
-	response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/key/gen?local=true&arg=site", former.ports.proxy), "", nil)
+	response, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/key/gen?arg=site", former.ports.proxy), "", nil)
 	if err != nil || response.Body.Close() != nil || response.StatusCode != http.StatusOK {
 		t.Fatalf("key gen: %v %v", response, err)
 	}

@@ -17,8 +17,8 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 	}
 	blog, carolsSite := carol.Run("ipfs", "key", "gen", "blog"), carol.Shell(release("v1.0.0"))
 
-	// A site from before the upgrade has a node key.
-	site := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "--local", "dist-releases")
+	// An administrator gets a node key by default.
+	site := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "dist-releases")
 	if got := d.Admin.Shell("CLUSTER_TOKEN=" + token("default", "read,add,pin,unpin,node") + " " + release("v1.0.0")); got != site {
 		t.Fatalf("the site is %s, want %s", got, site)
 	}
@@ -27,12 +27,17 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 	}
 	d.Admin.Run("cluster-ctl", "name", "adopt", "--peer", first.Name, "dist-releases")
 
+	prepared := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "--local=false", "dist-prepared")
+
 	first.Kill()
 	page := carol.Shell("echo hello | ipfs add -Q")
 	carol.Run("ipfs", "name", "publish", "--key", "blog", page)
 	carol.Shell(`for _ in 1 2; do ipfs name resolve ` + blog + ` | grep ` + page + `; done`)
 	if a, c := d.Admin.Shell(release("v1.1.0")), carol.Shell(release("v1.1.0")); a != site || c != carolsSite {
 		t.Errorf("the sites moved from %s and %s to %s and %s", site, carolsSite, a, c)
+	}
+	if got := d.Admin.Shell("cluster-ctl dist publish -Q --unsigned --site prepared " + writeRelease(t, "v1.0.0")); got != prepared {
+		t.Errorf("the site is %s, want the owned name %s", got, prepared)
 	}
 	for path, want := range map[string]string{blog: "hello", site + "/holdfast/versions": "v1.1.0", carolsSite + "/holdfast/versions": "v1.1.0"} {
 		d.Outside.Shell(`until ipfs cat "$(ipfs name resolve --nocache ` + path + `)" | grep ` + want + `; do sleep 0.5; done`)

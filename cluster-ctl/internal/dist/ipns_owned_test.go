@@ -38,9 +38,10 @@ func (f *fakeOwned) PublishOwnedName(_ context.Context, r api.NamePublish) (api.
 	return f.name, nil
 }
 
-func TestNameOfANewSite(t *testing.T) {
-	for code, want := range map[api.Code]api.Path{"": fakeOwnedName, api.CodeUnsupported: fakeName, api.CodeForbidden: fakeName, api.CodeNoLeader: ""} {
+func TestNameOfACustomersNewSite(t *testing.T) {
+	for code, want := range map[api.Code]api.Path{"": fakeOwnedName, api.CodeUnsupported: "", api.CodeForbidden: "", api.CodeNoLeader: ""} {
 		site, owned := newStore().site(nil), &fakeOwned{}
+		site.Cluster = withoutNodeScope{site.Cluster}
 		if site.Names = owned; code != "" {
 			owned.refusal = api.Errorf(code, "refused")
 		}
@@ -52,7 +53,6 @@ func TestNameOfANewSite(t *testing.T) {
 
 func TestSiteKeepsTheNameOfItsNodeKey(t *testing.T) {
 	s, owned := newStore(), &fakeOwned{}
-	s.publish(t, toolRelease(t, "v1.0.0", ""))
 	site := s.site(nil)
 	site.Names = owned
 	publish := func(version string, target *api.Path) {
@@ -62,6 +62,7 @@ func TestSiteKeepsTheNameOfItsNodeKey(t *testing.T) {
 			t.Fatalf("%s: %+v, %v; the name points to %s", version, got, err, *target)
 		}
 	}
+	publish("v1.0.0", &s.name.Path)
 	publish("v1.1.0", &s.name.Path)
 	owned.name = api.OwnedName{Label: site.label(), Name: fakeOwnedName} // another key with the same label
 	publish("v1.2.0", &s.name.Path)

@@ -63,7 +63,7 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 	key, _, _ := crypto.GenerateEd25519Key(rand.Reader)
 	file := string(must(crypto.MarshalPrivateKey(key))(t))
 	run := func(c tenant, wantOwned int) (responses []string) {
-		id := c.kuboMatch("key/import?arg=one", keyIDPattern, file)
+		id := c.kuboMatch("key/import?arg=one&local=false", keyIDPattern, file)
 		if names := must(collect(admin.OwnedNames(t.Context())))(t); len(names) != wantOwned {
 			t.Fatalf("the cluster owns %+v", names)
 		}
@@ -71,8 +71,8 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 		publish := "name/publish?key=one&arg=" + path
 		for _, command := range []string{
 			"key/list", "key/ls?l=true&encoding=text", "key/ls?encoding=xml&ipns-base=b58mh", "key/ls?ipns-base=none",
-			"key/gen?arg=one", "key/gen?arg=one&local=true", "key/gen?arg=self", "key/gen", "key/gen?arg=x&type=dsa", "key/gen?arg=x&size=1",
-			"key/gen?arg=x&type=rsa&size=512", "key/import?arg=x&format=none data",
+			"key/gen?arg=one", "key/gen?arg=one&local=true", "key/gen?arg=self", "key/gen", "key/gen?arg=x&local=false&type=dsa", "key/gen?arg=x&local=false&size=1",
+			"key/gen?arg=x&local=false&type=rsa&size=512", "key/import?arg=x&local=false&format=none data",
 			"key/sign?k=one data", "key/verify?key=one&signature=" + signature + " data", "key/verify?key=" + id + "&signature=" + signature + " other",
 			publish, publish + "&encoding=text&ttl=0s", publish + "&encoding=text&Q=true&t=87600h", "name/publish?key=" + id + " " + path,
 			publish + "&ttl=-1s", publish + "&lifetime=1h&ttl=2h", publish + "&lifetime=soon", "name/publish?key=none&arg=" + path,
@@ -93,8 +93,10 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 			t.Errorf("the cluster responds\n%s\nand Kubo\n%s", got, want[i])
 		}
 	}
-	admin.kuboMatch("key/gen?arg=my+site", keyIDPattern) // only the node accepts this label
-	node.kuboMatch("key/rm?arg=my+site", keyIDPattern)
+	admin.kuboMatch("key/gen?arg=my+site&local=false", "invalid label")
+	id := admin.kuboMatch("key/gen?arg=plain", keyIDPattern) // a node key by default
+	node.kuboMatch("name/publish?key=plain&arg="+path, id)
+	node.kuboMatch("key/rm?arg=plain", id)
 }
 
 func testKeysOfCustomers(t *testing.T, a, b tenant, path string) {
