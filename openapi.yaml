@@ -918,6 +918,10 @@ paths:
                     path: /overview
                   - method: GET
                     parameters:
+                      - key
+                    path: /download/{name}
+                  - method: GET
+                    parameters:
                       - namespace
                     path: /content/stat/ipfs/{path...}
                   - method: GET
@@ -1105,6 +1109,7 @@ paths:
                     parameters:
                       - since
                       - format
+                      - gb-months
                       - consistent
                       - wait-index
                     path: /namespaces/{name}/usage
@@ -1112,6 +1117,7 @@ paths:
                     parameters:
                       - since
                       - format
+                      - gb-months
                       - consistent
                       - wait-index
                     path: /usage/namespaces
@@ -1236,10 +1242,137 @@ paths:
                       - namespace
                     path: /uploads
                   - method: GET
+                    parameters: []
+                    path: /peers/{peer}/removal-warnings
+                  - method: GET
                     parameters:
                       - peer
                       - local
                     path: /workers
+                  - method: POST
+                    parameters:
+                      - peers
+                      - profile
+                    path: /debug/bundle
+                  - method: POST
+                    parameters:
+                      - reason
+                    path: /namespaces/{name}/suspend
+                  - method: POST
+                    parameters: []
+                    path: /namespaces/{name}/resume
+                  - method: POST
+                    parameters:
+                      - reason
+                    path: /denylist/{cid}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /denylist
+                  - method: DELETE
+                    parameters: []
+                    path: /denylist/{cid}
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                    path: /claims/{cid}
+                  - method: DELETE
+                    parameters: []
+                    path: /claims/{cid}
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /publications/rekey
+                  - method: POST
+                    parameters:
+                      - peer
+                      - key
+                      - namespace
+                    path: /owned-names/{label}/adopt
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /owned-names
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /owned-names/{label}
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /owned-names/{label}
+                  - method: POST
+                    parameters:
+                      - path
+                      - ttl
+                      - lifetime
+                      - pin
+                      - min-sequence
+                      - namespace
+                    path: /owned-names/{label}/import
+                  - method: POST
+                    parameters:
+                      - path
+                      - ttl
+                      - lifetime
+                      - pin
+                      - previous
+                      - sequence
+                      - namespace
+                    path: /owned-names/{label}/publish
+                  - method: POST
+                    parameters:
+                      - to
+                      - namespace
+                    path: /owned-names/{label}/rename
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /owned-names/{label}/export
+                  - method: DELETE
+                    parameters:
+                      - namespace
+                    path: /owned-names/{label}
+                  - method: GET
+                    parameters:
+                      - order
+                      - status
+                      - after
+                      - limit
+                      - name
+                      - name-prefix
+                      - meta-KEY
+                      - peer
+                      - type
+                      - created-after
+                      - created-before
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /sorted-pins
+                  - method: POST
+                    parameters:
+                      - content
+                      - expiry
+                      - format
+                      - filename
+                      - namespace
+                    path: /download-links
+                  - method: GET
+                    parameters:
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /download-links
+                  - method: DELETE
+                    parameters: []
+                    path: /download-links/{id}
               schema:
                 $ref: '#/components/schemas/Capabilities'
           description: success
@@ -1325,6 +1458,111 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists the pins that changed after a log index, in their current state. See [the change feed](../guides/bulk.md).
+  /claims/{cid}:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deleteClaimsCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                claims:
+                  - cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                    created: "0001-01-01T00:00:00Z"
+                    name: setup.exe
+                    namespace: acme
+                    protected: false
+                rule:
+                  cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                  created: "0001-01-01T00:00:00Z"
+                  id: 8303f770736d5856a269f713c6ed79ed1217ee0bf60fd0d7547a2b8dbc0baa9a
+                  reason: malware
+              schema:
+                $ref: '#/components/schemas/Claimants'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes all claims on a denied CID, also protected ones, and returns those that this attempt removed.
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getClaimsCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                claims:
+                  - cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                    created: "0001-01-01T00:00:00Z"
+                    name: setup.exe
+                    namespace: acme
+                    protected: false
+                rule:
+                  cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                  created: "0001-01-01T00:00:00Z"
+                  id: 8303f770736d5856a269f713c6ed79ed1217ee0bf60fd0d7547a2b8dbc0baa9a
+                  reason: malware
+              schema:
+                $ref: '#/components/schemas/Claimants'
+          description: success
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the claims of all namespaces on a CID, in any version and with any codec. It is the preview of their removal.
   /content/car/{space}/{path}:
     get:
       description: 'Scope: `read`.'
@@ -1612,6 +1850,426 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Downloads a directory or file as a tar archive. A failure aborts the connection.
+  /debug/bundle:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postDebugBundle
+      parameters:
+        - description: 'IDs of the peers to include, separated by commas; default: all peers'
+          in: query
+          name: peers
+          schema:
+            type: string
+        - description: 'how long to record the CPU, mutex and block profiles, up to `1m`; `0s` omits them; default: `5s`'
+          in: query
+          name: profile
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: 'Downloads a [debug bundle](../operations/troubleshooting.md#collect-a-debug-bundle): a zip archive with the profiles, redacted settings and state of each peer. It needs no leader. Its `manifest.json` lists what is missing.'
+  /denylist:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getDenylist
+      parameters:
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                created: "0001-01-01T00:00:00Z"
+                id: 8303f770736d5856a269f713c6ed79ed1217ee0bf60fd0d7547a2b8dbc0baa9a
+                reason: malware
+              schema:
+                $ref: '#/components/schemas/DenyRule'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the cluster's deny rules, newest first.
+  /denylist/{cid}:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deleteDenylistCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes the rule that denies a CID.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postDenylistCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - description: why; only administrators see it (required)
+          in: query
+          name: reason
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                created: "0001-01-01T00:00:00Z"
+                id: 8303f770736d5856a269f713c6ed79ed1217ee0bf60fd0d7547a2b8dbc0baa9a
+                reason: malware
+              schema:
+                $ref: '#/components/schemas/DenyRule'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Stops every peer from serving and pinning a CID, or changes the reason of its rule. Existing pins stay.
+  /download-links:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getDownloadLinks
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                content: /ipfs/QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG/readme
+                created: "2026-01-02T03:04:05Z"
+                creator: user:admin
+                expires_at: "2026-01-02T04:04:05Z"
+                filename: readme
+                format: file
+                id: 0123456789abcdef
+                namespace: acme
+              schema:
+                $ref: '#/components/schemas/DownloadLink'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the download links that have not expired or been revoked, without their URLs. Without the scope `admin`, a token gets those that it created.
+    post:
+      description: 'Scope: `read`.'
+      operationId: postDownloadLinks
+      parameters:
+        - description: a CID that the namespace pins, or a path that begins with one (required)
+          in: query
+          name: content
+          schema:
+            type: string
+        - description: 'lifetime of the link, at most `7d`; default: `1h`'
+          in: query
+          name: expiry
+          schema:
+            type: string
+        - description: '`file`, `tar` or `car`; default: `file` for a file, `tar` for a directory or symlink, otherwise `car`'
+          in: query
+          name: format
+          schema:
+            type: string
+        - description: 'name under which the download is saved; default: the last segment of the path, or the name of the pin'
+          in: query
+          name: filename
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                content: /ipfs/QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG/readme
+                created: "2026-01-02T03:04:05Z"
+                creator: user:admin
+                expires_at: "2026-01-02T04:04:05Z"
+                filename: readme
+                format: file
+                id: 0123456789abcdef
+                namespace: acme
+                path: /download/readme?key=hf_0123456789abcdef_SECRET
+                url: http://127.0.0.1:9094/download/readme?key=hf_0123456789abcdef_SECRET
+              schema:
+                $ref: '#/components/schemas/DownloadLink'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates a URL that downloads one file or directory of the namespace without other credentials. Only this response has the URL. See [download links](../guides/download.md#download-links).
+  /download-links/{id}:
+    delete:
+      description: 'Scope: `read`.'
+      operationId: deleteDownloadLinksId
+      parameters:
+        - in: path
+          name: id
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "400":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: invalid
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Revokes a download link. Without the scope `admin`, a token can revoke those that it created.
+  /download/{name}:
+    get:
+      description: 'Scope: none; the route needs no credentials.'
+      operationId: getDownloadName
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: the secret of the link
+          in: query
+          name: key
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Uses a [download link](../guides/download.md#download-links), from any origin. The response is that of `/content/file`, `tar` or `car`.
   /events:
     get:
       description: 'Scope: `read` or `metrics`.'
@@ -2726,7 +3384,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Returns the IPNS name of a key of this peer's IPFS node, and what the name points to.
+      summary: Returns the IPNS name of a key of this peer's IPFS node, and what the name points to. If the node lacks the key, an owned name with that label is used, which also needs the scope `name`.
     post:
       description: 'Scope: `node`.'
       operationId: postNamesKey
@@ -2780,7 +3438,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. The peer renews the record. The key is not copied to other peers, and the content is not pinned.
+      summary: Points the IPNS name of a key of this peer's IPFS node to a CID, and creates the key if there is none. The peer renews the record. The key is not copied to other peers, and the content is not pinned. An owned name is used as by `GET`.
   /namespaces:
     get:
       description: 'Scope: `read`.'
@@ -3058,6 +3716,136 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Creates a namespace, or fails if the name is taken. Without settings it has no limits and no unpin guard. See [namespaces](../guides/namespaces.md).
+  /namespaces/{name}/resume:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postNamespacesNameResume
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                name: acme
+                quota:
+                  max_bytes: 0
+                  max_pending: 0
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                unpin_guard: false
+                usage:
+                  bytes: 0
+                  pending: 0
+                  pins: 0
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Ends the suspension of a namespace, if it has one.
+  /namespaces/{name}/suspend:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postNamespacesNameSuspend
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - description: up to 255 bytes, shown to the holders of its tokens (required)
+          in: query
+          name: reason
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                name: acme
+                quota:
+                  max_bytes: 0
+                  max_pending: 0
+                  max_pins: 0
+                  max_rate: 0
+                  max_replication: 0
+                suspension:
+                  reason: unpaid
+                  since: "2026-11-01T12:00:00Z"
+                unpin_guard: false
+                usage:
+                  bytes: 0
+                  pending: 0
+                  pins: 0
+              schema:
+                $ref: '#/components/schemas/Namespace'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Makes every peer refuse the tokens, upload URLs and download links of a namespace. Its content is kept.
   /namespaces/{name}/usage:
     get:
       description: 'Scope: `read`.'
@@ -3070,6 +3858,7 @@ paths:
             type: string
         - $ref: '#/components/parameters/usage-since'
         - $ref: '#/components/parameters/usage-format'
+        - $ref: '#/components/parameters/usage-gb-months'
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -3080,6 +3869,8 @@ paths:
                 days:
                   - byte_hours: 98304
                     day: "2026-11-01"
+                    gb_months: 1.3466301369863014e-07
+                gb_months: 1.3466301369863014e-07
                 namespace: acme
                 quota:
                   max_bytes: 1.073741824e+10
@@ -3506,6 +4297,685 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: 'Summarizes the cluster across all namespaces: health, peers, capacity, replicas by status, repair and recent history. It reads counters and reports, so it is fast for any pinset and while peers are down.'
+  /owned-names:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getOwnedNames
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-01-02T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pinned: false
+                sequence: 0
+                ttl_seconds: 60
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the IPNS names that the cluster owns.
+  /owned-names/{label}:
+    delete:
+      description: 'Scope: `name`.'
+      operationId: deleteOwnedNamesLabel
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Deletes the key of an owned name. Its targets stay pinned until their records have expired.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getOwnedNamesLabel
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-01-02T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pinned: false
+                sequence: 0
+                ttl_seconds: 60
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns an owned name.
+    post:
+      description: 'Scope: `name`.'
+      operationId: postOwnedNamesLabel
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-01-02T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pinned: false
+                sequence: 0
+                ttl_seconds: 60
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates an IPNS name with a random Ed25519 key, which every peer stores.
+  /owned-names/{label}/adopt:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postOwnedNamesLabelAdopt
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: ID of the peer that has the key (required)
+          in: query
+          name: peer
+          schema:
+            type: string
+        - description: 'the key''s name in `ipfs key ls`; default: the label'
+          in: query
+          name: key
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                complete: /ipns/example.org
+                created: "2026-01-02T03:04:05Z"
+                expires: "2026-01-04T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                path: /ipns/example.org
+                pinned: false
+                sequence: 1.767323045e+12
+                ttl_seconds: 60
+                updated: "2026-01-02T03:04:05Z"
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Moves an IPNS key from a peer's IPFS node to the cluster. The name keeps its target and TTL, and does not pin the target.
+  /owned-names/{label}/export:
+    post:
+      description: 'Scope: `name`.'
+      operationId: postOwnedNamesLabelExport
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                private_key: ZXhhbXBsZQ==
+              schema:
+                $ref: '#/components/schemas/NameKey'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the private key of an owned name, and records that in the audit log. The caller also needs the scope `token`.
+  /owned-names/{label}/import:
+    post:
+      description: 'Scope: `name`.'
+      operationId: postOwnedNamesLabelImport
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the target: a CID, or an `/ipfs/` or `/ipns/` path'
+          in: query
+          name: path
+          schema:
+            type: string
+        - description: 'how long resolvers may cache the record; default: as before, at first `1m`'
+          in: query
+          name: ttl
+          schema:
+            type: string
+        - description: 'how long each record is valid; default: as before, at first `48h`; below `5m` needs the scope `admin`'
+          in: query
+          name: lifetime
+          schema:
+            type: string
+        - description: 'pin the root CID of the target, which needs the scope `pin`; default: true'
+          in: query
+          name: pin
+          schema:
+            type: boolean
+        - description: new records get a higher sequence than this
+          in: query
+          name: min-sequence
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The key, in either format of `ipfs key export`.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-01-02T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pinned: false
+                sequence: 0
+                ttl_seconds: 60
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Creates an IPNS name from a private key. Without `path`, it keeps the target of the newest record that the cluster finds. If the label has this key and a target already, nothing changes.
+  /owned-names/{label}/publish:
+    post:
+      description: 'Scope: `name`.'
+      operationId: postOwnedNamesLabelPublish
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: 'the target: a CID, or an `/ipfs/` or `/ipns/` path'
+          in: query
+          name: path
+          schema:
+            type: string
+        - description: 'how long resolvers may cache the record; default: as before, at first `1m`'
+          in: query
+          name: ttl
+          schema:
+            type: string
+        - description: 'how long each record is valid; default: as before, at first `48h`; below `5m` needs the scope `admin`'
+          in: query
+          name: lifetime
+          schema:
+            type: string
+        - description: 'pin the root CID of the target, which needs the scope `pin`; default: true'
+          in: query
+          name: pin
+          schema:
+            type: boolean
+        - description: fail with `conflict` unless the name points to this path; `none` if it must have no target
+          in: query
+          name: previous
+          schema:
+            type: string
+        - description: 'the record''s sequence, above all earlier ones; default: from the clock'
+          in: query
+          name: sequence
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                complete: /ipns/example.org
+                created: "2026-01-02T03:04:05Z"
+                expires: "2026-01-04T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                path: /ipns/example.org
+                pinned: false
+                sequence: 1.767323045e+12
+                ttl_seconds: 60
+                updated: "2026-01-02T03:04:05Z"
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Points an owned name to `path`, which stays pinned while a valid record may point to it. The response does not wait for the content, and waits at most 2 seconds for the DHT.
+  /owned-names/{label}/rename:
+    post:
+      description: 'Scope: `name`.'
+      operationId: postOwnedNamesLabelRename
+      parameters:
+        - in: path
+          name: label
+          required: true
+          schema:
+            type: string
+        - description: the new label, which must be free (required)
+          in: query
+          name: to
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                created: "2026-01-02T03:04:05Z"
+                label: site
+                lifetime_seconds: 172800
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pinned: false
+                sequence: 0
+                ttl_seconds: 60
+              schema:
+                $ref: '#/components/schemas/OwnedName'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Changes the label of an owned name.
   /peers:
     get:
       description: 'Scope: `admin`.'
@@ -3969,6 +5439,40 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Requests that a peer be a Raft voter.
+  /peers/{peer}/removal-warnings:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getPeersPeerRemovalWarnings
+      parameters:
+        - in: path
+          name: peer
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                - no other peer is known to make backups of the pinset; set backup.folder on another peer
+              schema:
+                items:
+                  type: string
+                type: array
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: 'Describes what would leave the cluster with a peer: its node''s IPNS keys, MFS tree and own pins, its unfinished uploads, and the only scheduled backups. If the peer cannot be asked, a warning says so. It needs no leader.'
   /pinlist:
     get:
       description: 'Scope: `read`.'
@@ -5526,6 +7030,68 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Publishes the namespace's pinset under an IPNS name and keeps it current. The CIDs, names, sizes and modes of its pins become public; their metadata does not. If it is published already, nothing changes.
+  /publications/rekey:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postPublicationsRekey
+      parameters:
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 0
+                created: "2026-01-02T03:04:05Z"
+                name: /ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8
+                namespace: default
+                pins: 0
+                random_key: true
+                sequence: 0
+              schema:
+                $ref: '#/components/schemas/Publication'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Moves the namespace's published pinset to a new IPNS name with a random key, and deletes the old key. Followers of the old name keep the last version.
   /rebalance:
     delete:
       description: 'Scope: `admin`.'
@@ -5947,6 +7513,88 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Pauses scrubbing. It resumes automatically when the pause ends.
+  /sorted-pins:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getSortedPins
+      parameters:
+        - description: '`newest`, `oldest`, `largest` or `smallest` first (required); pins of unknown size come last'
+          in: query
+          name: order
+          schema:
+            type: string
+        - description: only pins that have one of these statuses on some peer
+          in: query
+          name: status
+          schema:
+            type: string
+        - description: the `cursor` of the last pin of the previous page
+          in: query
+          name: after
+          schema:
+            type: string
+        - description: 'maximum number of results, at most 10,000; default: 100'
+          in: query
+          name: limit
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`; `*` selects the pins of all namespaces'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/filter-name'
+        - $ref: '#/components/parameters/filter-name-prefix'
+        - $ref: '#/components/parameters/filter-meta-KEY'
+        - $ref: '#/components/parameters/filter-peer'
+        - $ref: '#/components/parameters/filter-type'
+        - $ref: '#/components/parameters/filter-created-after'
+        - $ref: '#/components/parameters/filter-created-before'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 4096
+                cursor: largest.4096.QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG
+                pin:
+                  allocations: []
+                  cid: QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG
+                  expire_at: "0001-01-01T00:00:00Z"
+                  max_depth: -1
+                  metadata: null
+                  mode: recursive
+                  name: manual
+                  origins: null
+                  pin_update: null
+                  reference: null
+                  replication_factor_max: -1
+                  replication_factor_min: -1
+                  shard_size: 0
+                  timestamp: "2026-01-02T03:04:05Z"
+                  type: pin
+                  user_allocations: null
+              schema:
+                $ref: '#/components/schemas/SortedPin'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists one page of the pinset by time or by size. An order by time uses an index. An order by size, or `status`, reads all matching pins for each page.
   /token:
     post:
       description: 'Scope: `admin`.'
@@ -5976,7 +7624,7 @@ paths:
       summary: Issues a bearer token for the request's user name and password. It is valid for a day on every peer that has this user. An API token cannot be exchanged for one.
   /tokens:
     get:
-      description: 'Scope: `admin`.'
+      description: 'Scope: `token`.'
       operationId: getTokens
       parameters:
         - description: 'only tokens of this namespace; default: all'
@@ -6014,9 +7662,9 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Lists the API tokens, without their secrets.
+      summary: Lists the API tokens, without their secrets. Without the scope `admin`, a token gets those of its namespace.
     post:
-      description: 'Scope: `admin`.'
+      description: 'Scope: `token`.'
       operationId: postTokens
       parameters:
         - description: the namespace that the token acts in (required)
@@ -6024,7 +7672,7 @@ paths:
           name: namespace
           schema:
             type: string
-        - description: '`read`, `pin`, `unpin`, `add`, `webhook`; in the namespace `default` also `metrics`, `node`, `admin` (required)'
+        - description: '`read`, `pin`, `unpin`, `add`, `webhook`, `name`, `token`; in the namespace `default` also `metrics`, `node`, `admin` (required)'
           in: query
           name: scope
           schema:
@@ -6059,6 +7707,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Token'
           description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
         "404":
           content:
             application/json:
@@ -6089,10 +7743,10 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Creates an API token. Only this response has its `secret`. Each request creates another token, even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it.
+      summary: Creates an API token. Only this response has its `secret`. Each request creates another token, even with the same `Idempotency-Key`; after `unknown_outcome`, look for the token by name and revoke it. Without the scope `admin`, it can have [no more rights](../guides/namespaces.md#let-a-customer-manage-its-tokens) than the caller.
   /tokens/{id}:
     delete:
-      description: 'Scope: `admin`.'
+      description: 'Scope: `token`.'
       operationId: deleteTokensId
       parameters:
         - in: path
@@ -6127,7 +7781,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Revokes an API token on all peers, with the upload URLs that it created.
+      summary: Revokes an API token on all peers, with its upload URLs and the tokens that have it as `parent`. Without the scope `admin`, the caller must have all its rights.
   /unpins/{token}:
     post:
       description: 'Scope: `unpin`.'
@@ -6756,6 +8410,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/usage-since'
         - $ref: '#/components/parameters/usage-format'
+        - $ref: '#/components/parameters/usage-gb-months'
         - $ref: '#/components/parameters/consistency-consistent'
         - $ref: '#/components/parameters/consistency-wait-index'
       responses:
@@ -6766,6 +8421,8 @@ paths:
                 days:
                   - byte_hours: 98304
                     day: "2026-11-01"
+                    gb_months: 1.3466301369863014e-07
+                gb_months: 1.3466301369863014e-07
                 namespace: acme
                 quota:
                   max_bytes: 1.073741824e+10
@@ -7539,6 +9196,12 @@ components:
       name: format
       schema:
         type: string
+    usage-gb-months:
+      description: add the column `gb_months` to CSV; JSON always has it
+      in: query
+      name: gb-months
+      schema:
+        type: boolean
     usage-since:
       description: 'start with the day (UTC) of this time; default: the first recorded day'
       in: query
@@ -7944,6 +9607,48 @@ components:
         - free_bytes
         - pinned_bytes
       type: object
+    Claimant:
+      properties:
+        cid:
+          description: in the form in which it is pinned
+          type: string
+        created:
+          format: date-time
+          type: string
+        creator:
+          description: the user or token that pinned it, if known
+          type: string
+        key:
+          description: distinguishes the namespace's claims, such as Pinning Service API requests
+          type: string
+        name:
+          type: string
+        namespace:
+          type: string
+        protected:
+          type: boolean
+      required:
+        - namespace
+        - cid
+        - protected
+        - created
+      type: object
+    Claimants:
+      properties:
+        cid:
+          description: the requested CID
+          type: string
+        claims:
+          items:
+            $ref: '#/components/schemas/Claimant'
+          type: array
+        rule:
+          $ref: '#/components/schemas/DenyRule'
+          description: absent unless the CID is denied
+      required:
+        - cid
+        - claims
+      type: object
     ConnectGraph:
       properties:
         cluster_id:
@@ -8003,9 +9708,73 @@ components:
         day:
           description: date in UTC, such as 2030-01-31
           type: string
+        gb_months:
+          description: the same amount in GB-months; absent if it is 0, and in exports
+          type: number
       required:
         - day
         - byte_hours
+      type: object
+    DenyRule:
+      properties:
+        cid:
+          type: string
+        created:
+          format: date-time
+          type: string
+        creator:
+          description: the user or token that added the rule
+          type: string
+        id:
+          description: SHA-256 of the CID's multihash; the audit log has it instead of the CID
+          type: string
+        reason:
+          description: shown only to administrators
+          type: string
+      required:
+        - id
+        - cid
+        - reason
+        - created
+      type: object
+    DownloadLink:
+      properties:
+        content:
+          description: the /ipfs path that the link opens
+          type: string
+        created:
+          format: date-time
+          type: string
+        creator:
+          type: string
+        expires_at:
+          format: date-time
+          type: string
+        filename:
+          description: name under which the download is saved
+          type: string
+        format:
+          description: file, tar or car
+          type: string
+        id:
+          description: public identifier, shown in logs and used to revoke the link
+          type: string
+        namespace:
+          type: string
+        path:
+          description: the path and query of the URL, which every peer accepts. It contains the secret, and is returned only when the link is created
+          type: string
+        url:
+          description: the path on the host to which the request was sent
+          type: string
+      required:
+        - id
+        - namespace
+        - content
+        - format
+        - filename
+        - created
+        - expires_at
       type: object
     Drain:
       properties:
@@ -8164,6 +9933,9 @@ components:
         refetching:
           description: means that the target was complete, but no peer has it now, as after a restore
           type: boolean
+        served:
+          description: the version that gateways serve for the name. It is absent if they resolve the name themselves
+          type: string
         state:
           description: resolving, fetching, current, failing or removing
           type: string
@@ -8594,6 +10366,19 @@ components:
         - key
         - name
       type: object
+    NameKey:
+      properties:
+        name:
+          description: /ipns/KEY
+          type: string
+        private_key:
+          description: in Kubo's format libp2p-protobuf-cleartext
+          format: byte
+          type: string
+      required:
+        - name
+        - private_key
+      type: object
     NameRecord:
       properties:
         expires:
@@ -8625,6 +10410,9 @@ components:
           type: string
         quota:
           $ref: '#/components/schemas/Quota'
+        suspension:
+          $ref: '#/components/schemas/Suspension'
+          description: absent unless the namespace is suspended
         unpin_guard:
           description: whether mass unpins need confirmation
           type: boolean
@@ -8786,6 +10574,62 @@ components:
         - capacity
         - peers
         - history
+      type: object
+    OwnedName:
+      properties:
+        complete:
+          description: the newest target of which a peer has had a complete copy. A target that the name does not pin counts at once
+          type: string
+        created:
+          format: date-time
+          type: string
+        expires:
+          description: when the record ends unless it is renewed
+          format: date-time
+          type: string
+        label:
+          description: identifies the name in its namespace
+          type: string
+        last_error:
+          description: why the record cannot be distributed or its target pinned
+          type: string
+        lifetime_seconds:
+          description: how long each record is valid
+          type: integer
+        manager:
+          description: the feature that alone may change the name, such as pinset
+          type: string
+        name:
+          description: /ipns/KEY
+          type: string
+        namespace:
+          type: string
+        path:
+          description: what the name points to; absent until it is published
+          type: string
+        pinned:
+          description: whether the name pins its target
+          type: boolean
+        sequence:
+          description: of the IPNS record
+          minimum: 0
+          type: integer
+        ttl_seconds:
+          description: how long resolvers may cache the record
+          type: integer
+        updated:
+          description: when the name was last published
+          format: date-time
+          type: string
+      required:
+        - namespace
+        - label
+        - name
+        - created
+        - pinned
+        - sequence
+        - ttl_seconds
+        - lifetime_seconds
       type: object
     PeerLevel:
       properties:
@@ -9389,6 +11233,9 @@ components:
           description: pins that the index lists
           minimum: 0
           type: integer
+        random_key:
+          description: absent if the key is derived from the cluster secret, so that anyone who has had a join token can sign for the name
+          type: boolean
         root:
           description: the current index; absent until the first is complete
           type: string
@@ -9943,6 +11790,33 @@ components:
         - reference
         - timestamp
       type: object
+    SortedPin:
+      properties:
+        bytes:
+          description: the size, in an order by size; absent if it is unknown
+          minimum: 0
+          type: integer
+        cursor:
+          description: continues the listing after this pin, on any peer
+          type: string
+        pin:
+          $ref: '#/components/schemas/Pin'
+      required:
+        - pin
+        - cursor
+      type: object
+    Suspension:
+      properties:
+        reason:
+          description: shown to the holders of the namespace's tokens
+          type: string
+        since:
+          format: date-time
+          type: string
+      required:
+        - since
+        - reason
+      type: object
     Token:
       properties:
         created:
@@ -9957,9 +11831,16 @@ components:
         id:
           description: public identifier, shown in logs and used to revoke the token
           type: string
+        last_used:
+          description: the start of the last hour in which a peer accepted the token; absent if no use is recorded
+          format: date-time
+          type: string
         name:
           type: string
         namespace:
+          type: string
+        parent:
+          description: the ID of the token that created this one with the scope token. Revoking it revokes this one too
           type: string
         scopes:
           type: string
@@ -10106,6 +11987,9 @@ components:
           items:
             $ref: '#/components/schemas/DailyUsage'
           type: array
+        gb_months:
+          description: the total of the days in GB-months
+          type: number
         namespace:
           type: string
         quota:
@@ -10121,6 +12005,7 @@ components:
         - usage
         - quota
         - days
+        - gb_months
       type: object
     Verdict:
       properties:
@@ -10128,6 +12013,11 @@ components:
           description: what the cluster is doing on its own or on request. They do not affect Status
           items:
             $ref: '#/components/schemas/Activity'
+          type: array
+        notices:
+          description: what may be a mistake or may be intended, such as settings that differ between peers. Their status is healthy
+          items:
+            $ref: '#/components/schemas/HealthProblem'
           type: array
         problems:
           description: worst first; empty only if the cluster is healthy
