@@ -49,18 +49,16 @@ type keyring struct {
 }
 
 // load reads the owned names of the caller's namespace and, with the scope node, the node's keys. A key that
-// both have counts as the cluster's.
+// both have is published by the cluster, and removed from the node first.
 func (k *keyring) load(ctx context.Context) error {
 	names, err := k.deps.Names.List(ctx)
 	if err != nil {
 		return err
 	}
 	var owned []ipnsKey
-	byID := map[peer.ID]*api.OwnedName{}
 	for _, name := range names {
 		if name.Manager == "" {
-			id := decodeKeyID(name.Name)
-			owned, byID[id] = append(owned, ipnsKey{name.Label, id, &name}), &name
+			owned = append(owned, ipnsKey{name.Label, decodeKeyID(name.Name), &name})
 		}
 	}
 	if k.caller.May(api.ScopeNode) {
@@ -69,10 +67,7 @@ func (k *keyring) load(ctx context.Context) error {
 			return fmt.Errorf("list the keys of the IPFS node: %w", err)
 		}
 		for _, key := range local.Keys {
-			id := decodeKeyID(key.ID)
-			if name := byID[id]; name == nil || name.Label != key.Name {
-				k.keys = append(k.keys, ipnsKey{label: key.Name, id: id})
-			}
+			k.keys = append(k.keys, ipnsKey{label: key.Name, id: decodeKeyID(key.ID)})
 		}
 	}
 	k.keys = append(k.keys, owned...)

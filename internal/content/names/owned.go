@@ -60,8 +60,12 @@ func (c Combined) PublishName(ctx context.Context, key string, update api.NameUp
 	case !update.Cid.Defined():
 		return name, nil
 	}
+	current, err := c.Owned.Get(ctx, string(name.Name))
+	if err != nil {
+		return api.Name{}, err
+	}
 	published, err := c.Owned.Publish(ctx, api.NamePublish{Label: string(name.Name), Previous: cmp.Or(update.Previous, api.NoPath),
-		NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + update.Cid.String()), NoPin: true}})
+		NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + update.Cid.String()), NoPin: !current.Pinned || current.Path == ""}})
 	name.Path = published.Path
 	return name, err
 }

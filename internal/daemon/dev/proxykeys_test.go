@@ -97,6 +97,13 @@ func testKeysLikeKubo(t *testing.T, node, admin tenant, path string) {
 	id := admin.kuboMatch("key/gen?arg=plain", keyIDPattern) // a node key by default
 	node.kuboMatch("name/publish?key=plain&arg="+path, id)
 	node.kuboMatch("key/rm?arg=plain", id)
+
+	// Removing the node's copy of an imported key must leave the owned name.
+	id = node.kuboMatch("key/import?arg=both", keyIDPattern, file)
+	must(admin.ImportOwnedName(t.Context(), api.NameImport{Label: "both", Key: api.PrivateKey(file)}))(t)
+	admin.kuboMatch("key/rm?arg=both", id)
+	node.kuboMatch("key/ls?encoding=text", "^200 self\n$")
+	must(admin.OwnedName(t.Context(), "both"))(t)
 }
 
 func testKeysOfCustomers(t *testing.T, a, b tenant, path string) {
@@ -164,6 +171,12 @@ func testKeyAdoption(t *testing.T, node, admin tenant, root api.Cid) {
 		t.Errorf("POST /names/site published %+v", got)
 	}
 	node.kuboMatch("name/resolve?nocache=true&arg="+id, root.String()+`"`)
+
+	name = must(admin.PublishOwnedName(ctx, api.NamePublish{Label: "site", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + root.String())}}))(t)
+	must(admin.PublishName(ctx, "site", api.NameUpdate{Cid: root, Previous: name.Path}))(t)
+	if name = must(admin.OwnedName(ctx, "site"))(t); !name.Pinned {
+		t.Errorf("POST /names/site ended the pinning of %+v", name)
+	}
 }
 
 // testPinsetKey loses, restores and replaces the key of the publication in a customer's namespace.
