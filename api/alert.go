@@ -119,6 +119,7 @@ const (
 	AlertPinsLost     = "lost"        // the peer has lost blocks of its pins
 	AlertPinsUnmended = "unmended"    // the peer has lost blocks that no other peer can supply
 	AlertFollow       = "follow"      // a followed name has been failing for a long time
+	AlertName         = "name"        // an owned name cannot be renewed
 	AlertUnproven     = "unproven"    // another peer failed a storage proof
 	AlertPinsUnusable = "unusable"    // the peer is allocated content that can never be pinned
 )

@@ -34,9 +34,6 @@ type OwnedName struct {
 	LastError string `json:"last_error,omitempty"` // why the record cannot be distributed or its target pinned
 }
 
-// AlertName is the alert about owned names that cannot be renewed.
-const AlertName = "name"
-
 // Defaults and limits of owned names.
 const (
 	DefaultNameTTL      = time.Minute
