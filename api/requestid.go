@@ -13,6 +13,9 @@ func (id ClaimID) IsRequest() bool {
 	return len(id.Key) == requestKeyLength && strings.Trim(id.Key, "0123456789abcdef") == ""
 }
 
+// IsName reports whether id is the claim with which an owned IPNS name keeps a target.
+func (id ClaimID) IsName() bool { return len(id.Key) == 28 && strings.HasPrefix(id.Key, "name") }
+
 // RequestKey returns the key of the Pinning Service API request whose requestid text is, in any form that
 // ParsePath accepts, for UnpinRequest.Claim. It returns nil for a CID or a path below one.
 func RequestKey(text string) *string {

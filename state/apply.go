@@ -167,6 +167,9 @@ func newTx(g *generation, index uint64, limits limits, known uint32) *tx {
 	}
 }
 
+// version returns the command version that is enabled.
+func (t *tx) version() uint32 { return layout.EnabledVersion(t.meta) }
+
 func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 	if allowed := layout.EnabledVersion(t.meta); c.Version > allowed {
 		return Result{}, fmt.Errorf("command has version %d, but the cluster has only enabled versions up to %d", c.Version, allowed)

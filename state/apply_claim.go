@@ -14,7 +14,27 @@ import (
 )
 
 // claimChange is a claim before and after a command. nil means that it does not exist.
-type claimChange struct{ old, next *statepb.Claim }
+type claimChange struct {
+	old, next *statepb.Claim
+	// The layout.NameExcess of the claim's namespace before and after this change.
+	oldExcess, nextExcess uint64
+}
+
+// applyTo makes the change to the claims on its CID, in place, and returns it with its effect on the excess.
+func (c claimChange) applyTo(claims []*statepb.Claim, version uint32) (claimChange, []*statepb.Claim) {
+	namespace := c.claim().Namespace
+	c.oldExcess = layout.NameExcess(claims, namespace, version)
+	switch i := findClaim(claims, namespace, c.claim().Key); {
+	case i < 0:
+		claims = append(claims, c.next)
+	case c.next == nil:
+		claims = slices.Delete(claims, i, i+1)
+	default:
+		claims[i] = c.next
+	}
+	c.nextExcess = layout.NameExcess(claims, namespace, version)
+	return c, claims
+}
 
 // claim returns the claim after the change or, if it is deleted, before it.
 func (c claimChange) claim() *statepb.Claim {
@@ -65,7 +85,7 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 			return result, err
 		}
 	}
-	changes, after, refused := planClaims(s.c, op, before)
+	changes, after, refused := planClaims(s.c, op, before, t.version())
 	if refused == nil {
 		refused = t.checkClaims(s.c, op, old, changes, after)
 	}
@@ -81,11 +101,7 @@ func (t *tx) checkSuccessor(op *statepb.ClaimOp) (Result, error) {
 	if err != nil {
 		return reject(api.CodeInvalid, "the successor of a claim has an invalid CID: %w", err), nil
 	}
-	s := &txPin{key: append([]byte{layout.PrefixPin}, op.Successor...)}
-	if i := slices.IndexFunc(t.pins.changes, func(changed *txPin) bool { return changed.c == c }); i >= 0 {
-		s = t.pins.changes[i]
-	}
-	pin, err := t.pins.stored(s)
+	pin, err := t.pins.stored(t.pins.find(c))
 	if err != nil || pin.GetRevision() == op.SuccessorRevision {
 		return Result{}, err
 	}
@@ -108,15 +124,18 @@ func claimsIn(claims []*statepb.Claim, namespace []byte) (out []*statepb.Claim) 
 
 // planClaims returns the changes that op makes and the claims that remain. It converts op.Put in place
 // to the stored form.
-func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim) (changes []claimChange, after []*statepb.Claim, _ *api.Error) {
+func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim, version uint32) (changes []claimChange, after []*statepb.Claim, _ *api.Error) {
 	after = slices.Clone(before)
+	add := func(change claimChange) {
+		change, after = change.applyTo(after, version)
+		changes = append(changes, change)
+	}
 	for _, ref := range op.Delete {
 		i := findClaim(after, ref.Namespace, ref.Key)
 		if i < 0 {
 			return nil, nil, notPinned(c).Err
 		}
-		changes = append(changes, claimChange{old: after[i]})
-		after = slices.Delete(after, i, i+1)
+		add(claimChange{old: after[i]})
 	}
 	for n, claim := range op.Put {
 		i := findClaim(after, claim.Namespace, claim.Key)
@@ -128,7 +147,7 @@ func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim) (change
 			claim.Options.Timestamp = &op.At
 		}
 		if i < 0 {
-			changes, after = append(changes, claimChange{next: claim}), append(after, claim)
+			add(claimChange{next: claim})
 			continue
 		}
 		// Keep a measured size that the leader may not have seen: setting it does not change the pin's
@@ -136,7 +155,7 @@ func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim) (change
 		if old := after[i]; old.Measured && old.Options.Mode == claim.Options.Mode && (claim.Pending || claim.Bytes == old.Bytes) {
 			claim.Pending, claim.Bytes, claim.Measured = false, old.Bytes, true
 		}
-		changes, after[i] = append(changes, claimChange{old: after[i], next: claim}), claim
+		add(claimChange{old: after[i], next: claim})
 	}
 	return changes, after, nil
 }
@@ -304,7 +323,8 @@ func (t *tx) setSizes(op *statepb.SetSizesOp) error {
 	for _, size := range op.Sizes {
 		ref := layout.ClaimRef{Namespace: string(size.Namespace), Key: string(size.Key)}
 		// Only a valid CID and namespace make the claim's key unambiguous.
-		if _, err := cid.Cast(size.Cid); err != nil || !t.namespaces.exists(ref.Namespace) {
+		c, err := cid.Cast(size.Cid)
+		if err != nil || !t.namespaces.exists(ref.Namespace) {
 			continue
 		}
 		old, err := t.storedClaim(size.Cid, ref)
@@ -317,9 +337,13 @@ func (t *tx) setSizes(op *statepb.SetSizesOp) error {
 		next := &statepb.Claim{Namespace: old.Namespace, Key: old.Key, Options: old.Options, Creator: old.Creator,
 			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Fallback: old.Fallback, Measured: true}
 		if namespace := t.namespaces.get(ref.Namespace); namespace != nil {
-			next.Bytes = min(next.Bytes, math.MaxUint64-(namespace.Bytes-old.Bytes)) // the counter must not wrap
+			next.Bytes = min(next.Bytes, math.MaxUint64-(namespace.Bytes-layout.OwnCharge(old, t.version()))) // the counter must not wrap
 		}
-		if _, err := t.writeClaim(size.Cid, claimChange{old, next}, op.At); err != nil {
+		change, err := t.resize(c, old, next)
+		if err == nil {
+			_, err = t.writeClaim(size.Cid, change, op.At)
+		}
+		if err != nil {
 			return err
 		}
 	}

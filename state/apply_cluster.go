@@ -64,8 +64,13 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 		return Result{}, api.Errorf(api.CodeInvalid, "the cluster now uses command version %d, but this release only supports "+
 			"versions up to %d; upgrade this peer", op.Version, t.maxVersion)
 	}
-	recorded := t.recordsEvents()
+	recorded, before := t.recordsEvents(), t.version()
 	t.meta.CommandVersion = max(t.meta.CommandVersion, op.Version)
+	if before < layout.NameChargeSince && t.version() >= layout.NameChargeSince {
+		if err := t.discountNames(); err != nil {
+			return Result{}, err
+		}
+	}
 	if !recorded && t.recordsEvents() {
 		return Result{}, t.recordExistingMembers()
 	}

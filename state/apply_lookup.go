@@ -129,6 +129,14 @@ func (t *txPins) stored(s *txPin) (pin *statepb.Pin, err error) {
 	return decodeStored(s.cidBytes(), s.value)
 }
 
+// find returns the pin of any CID, for reading. The result does not reflect later commands.
+func (t *txPins) find(c cid.Cid) *txPin {
+	if i := slices.IndexFunc(t.changes, func(changed *txPin) bool { return changed.c == c }); i >= 0 {
+		return t.changes[i]
+	}
+	return &txPin{c: c, key: layout.PinKey(c.Bytes())}
+}
+
 // markChanged adds a pin, once, to the list of pins that this log entry writes or removes.
 func (t *txPins) markChanged(s *txPin) {
 	if !s.changed {

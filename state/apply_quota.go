@@ -6,13 +6,20 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// usageOf returns what a claim, which may be nil, adds to the counters of its namespace.
-func usageOf(claim *statepb.Claim) (usage api.NamespaceUsage) {
+// usage returns what a change subtracts from and adds to the counters of its namespace.
+func (c claimChange) usage(version uint32) (removed, added api.NamespaceUsage) {
+	return usageOf(c.old, c.oldExcess, version), usageOf(c.next, c.nextExcess, version)
+}
+
+// usageOf returns what a claim, which may be nil, and the excess on its CID add to the counters of its namespace.
+func usageOf(claim *statepb.Claim, excess uint64, version uint32) (usage api.NamespaceUsage) {
+	usage.Bytes = layout.OwnCharge(claim, version) + excess
 	if claim != nil {
-		usage.Pins, usage.Bytes = 1, claim.Bytes
+		usage.Pins = 1
 	}
 	if claim.GetPending() {
 		usage.Pending = 1
@@ -33,7 +40,7 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 		if string(change.claim().Namespace) != name {
 			continue
 		}
-		removed, added := usageOf(change.old), usageOf(change.next)
+		removed, added := change.usage(t.version())
 		total, overflow := bits.Add64(next.Bytes-removed.Bytes, added.Bytes, 0)
 		if overflow != 0 {
 			return api.Errorf(api.CodeInvalid, "namespace %s cannot count %d more bytes", name, added.Bytes)
@@ -65,7 +72,7 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 // countClaim updates the claim and byte counters of the named namespace for a changed claim
 // (INV-USAGE). at is the time of the change in Unix seconds.
 func (t *tx) countClaim(name string, change claimChange, at int64) error {
-	removed, added := usageOf(change.old), usageOf(change.next)
+	removed, added := change.usage(t.version())
 	t.meta.Claims += added.Pins - removed.Pins
 	namespace := t.namespaces.edit(name)
 	if namespace == nil {

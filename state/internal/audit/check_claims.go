@@ -83,6 +83,8 @@ func (k *checker) eachClaim(verbose bool, fn func(c cid.Cid, claim *statepb.Clai
 func (k *checker) readClaims() error {
 	var lastCid cid.Cid
 	var last *statepb.Namespace
+	var onCid []*statepb.Claim // the claims of last on lastCid so far
+	version := layout.EnabledVersion(k.meta)
 	err := k.eachClaim(true, func(c cid.Cid, claim *statepb.Claim, hash uint64) error {
 		if _, err := layout.ClaimFromProto(c, claim); err != nil {
 			k.report("a claim of namespace %s is invalid: %v", claim.Namespace, err)
@@ -102,13 +104,16 @@ func (k *checker) readClaims() error {
 			k.namespaces[name] = usage
 		}
 		usage.Claims++
-		usage.Bytes += claim.Bytes
 		if claim.Pending {
 			usage.Pending++
 		}
 		if usage != last || c != lastCid {
 			usage.Cids++
+			onCid = onCid[:0]
 		}
+		usage.Bytes -= layout.NameExcess(onCid, claim.Namespace, version)
+		onCid = append(onCid, claim)
+		usage.Bytes += layout.OwnCharge(claim, version) + layout.NameExcess(onCid, claim.Namespace, version)
 		last, lastCid = usage, c
 		return nil
 	})
