@@ -231,6 +231,9 @@ func page(t *testing.T, routes []route.Route, examples map[string]response) stri
 		}
 		out.WriteString("\n" + describeResponses(s, r) + "\n")
 		got := examples[name(r)]
+		if strings.ContainsRune(got.body, 0) {
+			got.body = "(" + got.media + ")\n"
+		}
 		fmt.Fprintf(&out, "\n```console\n$ curl %s\n%s```\n", curl(r), got.body)
 	}
 	out.WriteString("\n## Shared parameters\n")
