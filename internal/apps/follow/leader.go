@@ -2,10 +2,8 @@ package follow
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -167,29 +165,17 @@ func (l *Leader) Conditions() []api.Condition {
 
 func (l *Leader) failing(subject string) []api.Condition {
 	tenants := subject == api.SubjectTenants
-	var failing []string
+	var failing alerts.Failures
 	now := l.deps.Wall()
-	since := now
 	workers, _ := l.running()
 	for _, w := range workers {
 		if tenants == (w.namespace == api.DefaultNamespace) {
 			continue
 		}
 		if _, health := w.status(); health.LastError != "" && now.Sub(health.FailingSince) >= alertAfter {
-			failing = append(failing, fmt.Sprintf("%s in namespace %s", w.name, w.namespace))
-			if health.FailingSince.Before(since) {
-				since = health.FailingSince
-			}
+			failing.Add(w.name, w.namespace, health.FailingSince)
 		}
 	}
-	if len(failing) == 0 {
-		return nil
-	}
-	slices.Sort(failing)
-	names := strings.Join(failing[:min(len(failing), maxNamedInAlert)], ", ")
-	if more := len(failing) - maxNamedInAlert; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	return alerts.Raise(api.Condition{Name: api.AlertFollow, Subject: subject, Tenant: tenants, Since: since, Count: uint64(len(failing)),
-		Detail: "following has failed for over an hour for " + names + ". The last complete versions stay pinned"})
+	return failing.Raise(api.AlertFollow, subject,
+		"following has failed for over an hour for "+failing.List(maxNamedInAlert)+". The last complete versions stay pinned")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -61,27 +60,14 @@ func (l *Leader) Conditions() []api.Condition {
 
 func (l *Leader) failing(subject string) []api.Condition {
 	tenants, now := subject == api.SubjectTenants, l.now()
-	since := now
-	var failing []string
+	var failing alerts.Failures
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, r := range l.renewers {
 		f := cmp.Or(r.putFailure, r.maintainFailure)
-		if tenants == (key.Namespace == api.DefaultNamespace) || f.message == "" || now.Before(f.alertAt) {
-			continue
-		}
-		if failing = append(failing, key.Name+" in namespace "+key.Namespace); f.since.Before(since) {
-			since = f.since
+		if tenants != (key.Namespace == api.DefaultNamespace) && f.message != "" && !now.Before(f.alertAt) {
+			failing.Add(key.Name, key.Namespace, f.since)
 		}
 	}
-	if len(failing) == 0 {
-		return nil
-	}
-	slices.Sort(failing)
-	names := strings.Join(failing[:min(len(failing), maxNamedInAlert)], ", ")
-	if more := len(failing) - maxNamedInAlert; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	return alerts.Raise(api.Condition{Name: api.AlertName, Subject: subject, Tenant: tenants, Since: since, Count: uint64(len(failing)),
-		Detail: "the leader cannot renew the record or pin the target of " + names})
+	return failing.Raise(api.AlertName, subject, "the leader cannot renew the record or keep the target of "+failing.List(maxNamedInAlert))
 }
