@@ -43,7 +43,8 @@ func pinRmCommand(p *program) *cli.Command {
 				if err != nil {
 					return err
 				}
-				return p.previewUnpins(c.Context, slices.Values([]api.BulkLine{line}), c.Bool("force"))
+				line.Force = c.Bool("force")
+				return p.previewUnpins(c.Context, slices.Values([]api.BulkLine{line}), line.Force)
 			}
 			return p.changePin(c, api.StatusUnpinned, func() (api.PinResult, error) {
 				options := client.UnpinOptions{Force: c.Bool("force")}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -127,6 +128,8 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			p.Pin, p.Protected = pins[k], pins[k].Protect
 			if key := lines[i].Claim; key != nil {
 				p.Err = api.AsError(c.restrictToClaim(p, namespace, *key))
+			} else if p.Protected && p.Pin.Claimed && !lines[i].Force {
+				p.Err = api.AsError(c.leaveNames(p, namespace))
 			}
 			if p.Err == nil && p.LastCopy == nil {
 				sought, places = append(sought, p.Cid), append(places, i)
@@ -148,6 +151,15 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 		}
 	}
 	return out
+}
+
+// leaveNames adapts a preview to an unpin that leaves the claims of IPNS names, if there are any.
+func (c *Previews) leaveNames(p *api.UnpinPreview, namespace string) error {
+	all, err := c.state.ClaimsOf(cmp.Or(namespace, api.DefaultNamespace), p.Cid.Cid)
+	if removed := claims.Removable(all); len(removed) < len(all) && !slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect }) {
+		p.Protected, p.KeptBy, p.LastCopy = false, new(p.Cid), new(false)
+	}
+	return err
 }
 
 // restrictToClaim turns the preview of unpinning a CID into that of removing one claim on it.

@@ -72,6 +72,8 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 			d.results[i].Pin = api.Pin{}
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
 			result.Warning = pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin})
+		} else if result.Err == nil {
+			result.Warning = c.namedWarning(d.by, result.Pin)
 		}
 	}
 	return d.results, nil

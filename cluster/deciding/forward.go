@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -131,7 +132,7 @@ func (c *Pins) Unpin(ctx context.Context, req api.UnpinRequest) (api.PinResult, 
 	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.Unpin, c.remote.Unpin, api.CodeNotFound)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
-		result.Warning = c.stillPinned(ctx, &req)
+		result.Warning = cmp.Or(result.Warning, c.stillPinned(ctx, &req))
 	}
 	return result, err
 }

@@ -35,6 +35,9 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return c.unchanged(ctx, req)
 	}
+	if err == nil {
+		result.Warning = c.namedWarning(req.By, result.Pin)
+	}
 	return result, err
 }
 
@@ -77,6 +80,9 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
+	if req.Claim == nil && req.After == nil && !req.Force {
+		selected = claims.Removable(selected)
+	}
 	if req.Withdraw && req.After != nil {
 		return c.planWithdrawal(req, set, selected, now)
 	}
@@ -85,7 +91,11 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 		return nil, api.Errorf(api.CodeNotFound, "pin request %s was replaced", selected[0].ID)
 	}
 	if len(selected) > 0 {
-		protected := slices.ContainsFunc(selected, isProtected) || req.AnyProtects && slices.ContainsFunc(own, isProtected)
+		if onlyNames(selected) && !req.Force {
+			return nil, api.Errorf(api.CodeProtected, "%s is protected, because %s; to unpin it anyway use 'cluster-ctl pin rm --force', "+
+				"or force=true in the REST API", req.Cid, keptByName(selected))
+		}
+		protected := slices.ContainsFunc(selected, isProtected) || req.AnyProtects && slices.ContainsFunc(claims.Removable(own), isProtected)
 		if err := c.admitUnpin(req, set.Pin.Revision, protected, len(selected) == len(own), now, counted); err != nil {
 			return nil, err
 		}
