@@ -56,6 +56,16 @@ func (n *Node) NameRecord(ctx context.Context, name string) (record []byte, err 
 // PutNameRecord stores a signed record of /ipns/KEY on this node and in the routing system, which
 // rejects an invalid or outdated one. It needs no private key.
 func (n *Node) PutNameRecord(ctx context.Context, name string, record []byte) error {
+	return n.putNameRecord(ctx, name, record, false)
+}
+
+// DistributeNameRecord is like PutNameRecord, but on a public node it also fails if no DHT node outside the
+// cluster was sent the record.
+func (n *Node) DistributeNameRecord(ctx context.Context, name string, record []byte) error {
+	return n.putNameRecord(ctx, name, record, n.config.Public && n.config.Routing != RoutingNone)
+}
+
+func (n *Node) putNameRecord(ctx context.Context, name string, record []byte, outside bool) error {
 	key, err := routingKey(name)
 	if err != nil {
 		return err
@@ -65,7 +75,11 @@ func (n *Node) PutNameRecord(ctx context.Context, name string, record []byte) er
 		return err
 	}
 	defer done()
-	if err := o.names.Put(ctx, key, record); err != nil {
+	put := o.names.Put
+	if outside {
+		put = o.names.Distribute
+	}
+	if err := put(ctx, key, record); err != nil {
 		return api.Errorf(api.CodeUnavailable, "put the IPNS record of %s: %w", name, withCause(ctx, err))
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestOwnedNameOutlivesItsPublisher(t *testing.T) {
 	root := d.Admin.Shell(`cluster-ctl name import site site.pem | grep /ipfs/bafkqaaa >&2
 		cluster-ctl name export site site.key >&2; cmp site.key kubo.key; cluster-ctl audit | grep name_export >&2
 		head -c 20000 /dev/zero | curl -sS --data-binary @- "$CLUSTER_URL/owned-names/large/import" | grep too_large >&2
-		mkdir site; echo hello >site/index; cluster-ctl add -r -Q site`)
+		mkdir site; for i in $(seq 0 999); do echo hello >site/$i; done; cluster-ctl add -r -Q site`)
 	d.Bob.Shell(`test -z "$(cluster-ctl name ls | grep k)"`)
 	publishThroughAllPeers(t, d, name, root)
 

@@ -30,6 +30,15 @@ type OwnedNames interface {
 	PrivateKey(ctx context.Context, label string) (crypto.PrivKey, error)
 }
 
+// ManagerOf returns Manager if name is that of the namespace's publication, and otherwise "".
+func (p *Publisher) ManagerOf(namespace, name string) (string, error) {
+	publication, _, err := p.load(namespace)
+	if err != nil || publication.Name != name {
+		return "", err
+	}
+	return Manager, nil
+}
+
 // newLabel returns a label that no user has taken.
 func newLabel() string { return Manager + "-" + strings.ToLower(rand.Text()[:8]) }
 
@@ -122,7 +131,7 @@ func (w *worker) announce(ctx context.Context) error {
 	switch {
 	case errors.Is(err, api.ErrNotFound):
 		return w.announceDerived(ctx, publication)
-	case err == nil && name.Manager != Manager: // an operator has imported the key after a restore
+	case err == nil && name.Manager != Manager: // the key was imported before the publication was restored
 		var key crypto.PrivKey
 		if key, err = w.owned.PrivateKey(ctx, name.Name); err == nil {
 			name, err = w.manage(ctx, name.Label, key, publication)

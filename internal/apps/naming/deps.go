@@ -35,6 +35,11 @@ type Routing interface {
 	PutNameRecord(ctx context.Context, name string, data []byte) error
 }
 
+// Content reads what the cluster stores, for any caller.
+type Content interface {
+	Stat(context.Context, api.Path) (api.Entry, error)
+}
+
 // Deps are the dependencies of a Leader or a Service.
 type Deps struct {
 	Cluster   Cluster
@@ -42,6 +47,9 @@ type Deps struct {
 	Records   records.Table
 	Directory *Directory
 	Routing   Routing // nil if the node has none
+	Content   Content
+	// ManagerOf returns the feature that waits for the key of a name in a namespace, or "".
+	ManagerOf func(namespace, name string) (string, error)
 	Watcher   *watch.Watcher
 	Wall      func() time.Time
 	Logger    *slog.Logger

@@ -112,10 +112,15 @@ func (l *Leader) importKey(ctx context.Context, managed ops.Managed[api.NameImpo
 	if err != nil {
 		return api.OwnedName{}, err
 	}
+	waiting, err := l.ManagerOf(caller.Of(ctx).In(), name)
+	if err != nil {
+		return api.OwnedName{}, err
+	}
 	found := l.search(ctx, name, importLookup)
 	first := api.NamePublish{NameTarget: req.NameTarget, Previous: api.NoPath}
 	first.Path = cmp.Or(first.Path, found.path)
-	r := l.newRecord(req.Label, managed.Manager)
+	first.NoPin = first.NoPin || waiting != "" // a manager pins its targets itself
+	r := l.newRecord(req.Label, cmp.Or(managed.Manager, waiting))
 	r.Imported = true
 	r.Sequence, r.TTL, r.Lifetime = max(req.MinSequence, found.sequence), cmp.Or(req.TTL, found.ttl, r.TTL), cmp.Or(req.Lifetime, r.Lifetime)
 	trial := r

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -97,19 +96,16 @@ func (p *publication) prepare(ctx context.Context) (err error) {
 	if err != nil || !pins(p.req.NameTarget) {
 		return err
 	}
-	root := rootOf(p.req.Path)
-	if err := p.reserve(ctx, p.before, root); err != nil {
+	if isBelowRoot(p.req.Path) { // before the pin, so that a wrong path changes nothing
+		if _, err := p.probe(ctx, p.req.Path); err != nil {
+			return err
+		}
+	}
+	if err := p.reserve(ctx, p.before, rootOf(p.req.Path)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusWait)
-	defer cancel()
-	updates, _ := p.Watcher.FreshUntil(ctx, hasCopy, root) // otherwise the renewer finds out
-	p.complete = slices.ContainsFunc(updates, hasCopy)
+	p.complete, _ = p.probe(ctx, p.req.Path) // the renewer reports a path that turns out to be wrong
 	return nil
-}
-
-func hasCopy(u watch.Update) bool {
-	return u.Pin.Mode.Covers(api.ModeRecursive) && u.Copies().HasCopy()
 }
 
 func (p *publication) apply(r *record) error {
@@ -136,7 +132,7 @@ func (p *publication) apply(r *record) error {
 		h.Until = later(h.Until, time.Unix(0, p.earlier.expires).UTC())
 	}
 	if p.complete {
-		r.completed(rootOf(r.Path))
+		r.completed(r.Path)
 	}
 	r.remember(p.requestID)
 	return nil

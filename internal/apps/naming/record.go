@@ -153,19 +153,17 @@ func (r *record) renew(now time.Time) {
 // renewAt leaves three quarters of the lifetime for an outage.
 func (r *record) renewAt() time.Time { return r.Expires.Add(-r.Lifetime / 4 * 3) }
 
-// completed notes that c has a complete copy, and reports whether that changed the record.
-func (r *record) completed(c api.Cid) bool {
-	for i, path := range slices.Backward(r.Pending) {
-		if rootOf(path) != c {
-			continue
-		}
-		if h := r.findHold(rootOf(r.Complete)); h != nil { // its successor has time to get more copies
-			h.Until = later(h.Until, r.Expires)
-		}
-		r.Complete, r.Pending = path, r.Pending[i+1:]
-		return true
+// completed notes that a target has a complete copy, and reports whether that changed the record.
+func (r *record) completed(target api.Path) bool {
+	i := slices.Index(r.Pending, target)
+	if i < 0 {
+		return false
 	}
-	return false
+	if h := r.findHold(rootOf(r.Complete)); h != nil { // its successor has time to get more copies
+		h.Until = later(h.Until, r.Expires)
+	}
+	r.Complete, r.Pending = target, r.Pending[i+1:]
+	return true
 }
 
 func (r *record) answered(requestID string) bool { return slices.Contains(r.Requests, requestID) }

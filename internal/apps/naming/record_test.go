@@ -44,7 +44,7 @@ func TestCompleteTargetAndSequenceNeverGoBack(t *testing.T) {
 		}
 	}
 	for _, step := range []struct{ completes, want int }{{0, 0}, {18, 18}, {1, 18}, {19, 19}, {18, 19}} {
-		r.completed(rootOf(longTarget(step.completes).Path))
+		r.completed(longTarget(step.completes).Path)
 		if r.Complete != longTarget(step.want).Path || !r.needs(rootOf(r.Complete)) || !r.needs(rootOf(r.Path)) {
 			t.Errorf("%+v: the complete target is %.60s", step, r.Complete)
 		}

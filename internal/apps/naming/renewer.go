@@ -64,13 +64,16 @@ func (r *renewer) load() (entry, error) { return r.store.Get(r.key.Namespace, r.
 func (r *renewer) maintainLoop(ctx context.Context) {
 	pending := r.Watcher.Subscribe(watch.Options{Partial: true})
 	defer pending.Close()
-	var watched []api.Cid
+	watched := map[api.Cid]bool{} // true for a root with a complete copy
 	for ctx.Err() == nil {
 		pause := checkInterval
 		e, err := r.load()
 		if err == nil {
-			e, err = r.maintain(ctx, e, pending.Take())
-			watched = watchPending(pending, e, watched)
+			for _, u := range pending.Take() {
+				watched[u.Pin.Cid] = hasCopy(u)
+			}
+			e, err = r.maintain(ctx, e, watched)
+			watchPending(pending, e, watched)
 		}
 		if e.Value.Path != "" {
 			pause = min(pause, max(e.Value.renewAt().Sub(r.now()), time.Second))
@@ -86,32 +89,38 @@ func (r *renewer) maintainLoop(ctx context.Context) {
 	}
 }
 
-// watchPending makes a subscription watch e's pending targets instead of before, and returns them.
-func watchPending(s *watch.Subscription, e entry, before []api.Cid) (roots []api.Cid) {
+// watchPending makes a subscription and watched cover only the roots of e's pending targets.
+func watchPending(s *watch.Subscription, e entry, watched map[api.Cid]bool) {
+	var roots []api.Cid
 	for _, path := range e.Value.Pending {
 		roots = append(roots, rootOf(path))
 	}
-	s.Remove(slices.DeleteFunc(before, func(c api.Cid) bool { return slices.Contains(roots, c) })...)
-	if len(roots) > 0 {
-		s.Add(e.Namespace, roots...)
+	for c := range watched {
+		if !slices.Contains(roots, c) {
+			s.Remove(c)
+			delete(watched, c)
+		}
 	}
-	return roots
+	for _, c := range roots {
+		if _, known := watched[c]; !known {
+			watched[c] = false
+		}
+		s.Add(e.Namespace, c)
+	}
 }
 
-func (r *renewer) maintain(ctx context.Context, e entry, updates []watch.Update) (_ entry, err error) {
-	updates = slices.DeleteFunc(updates, func(u watch.Update) bool { return !hasCopy(u) })
+func (r *renewer) maintain(ctx context.Context, e entry, completeRoots map[api.Cid]bool) (_ entry, err error) {
+	complete, pathErr := r.newestComplete(ctx, &e.Value, completeRoots)
 	due := func(stored *record) bool { return stored.Path != "" && !r.now().Before(stored.renewAt()) }
-	if due(&e.Value) || len(updates) > 0 {
+	if due(&e.Value) || complete != "" {
 		e, err = r.update(ctx, e, "", func(stored *record) error {
 			outcome := errUnchanged
 			if due(stored) {
 				stored.renew(r.now())
 				outcome = nil
 			}
-			for _, u := range updates {
-				if stored.completed(u.Pin.Cid) {
-					outcome = nil
-				}
+			if stored.completed(complete) {
+				outcome = nil
 			}
 			return outcome
 		})
@@ -119,7 +128,7 @@ func (r *renewer) maintain(ctx context.Context, e entry, updates []watch.Update)
 			return e, fmt.Errorf("cannot renew the record: %w", err)
 		}
 	}
-	return e, cmp.Or(r.repin(ctx, e), r.release(ctx, e), r.forget(ctx, e))
+	return e, cmp.Or(r.repin(ctx, e), r.release(ctx, e), r.forget(ctx, e), pathErr)
 }
 
 // putLoop distributes the record when it changes, and repeats that.

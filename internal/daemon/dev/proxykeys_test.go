@@ -194,7 +194,9 @@ func testPinsetKey(t *testing.T, customer tenant) {
 	customer.kuboMatch("key/ls", `^200 {"Keys":\[\]}`)
 	key := must(admin.ExportOwnedName(ctx, first.Name))(t)
 	must(0, admin.RemoveOwnedName(ctx, first.Name))(t)
-	must(admin.ImportOwnedName(ctx, api.NameImport{Label: "restored", Key: key.Key, NameTarget: api.NameTarget{NoPin: true}}))(t)
+	if got := must(admin.ImportOwnedName(ctx, api.NameImport{Label: "restored", Key: key.Key}))(t); got.Manager == "" || got.Pinned {
+		t.Errorf("the customer could export or publish %+v", got)
+	}
 	await(first)
 	await(must(admin.RekeyPinset(ctx))(t))
 	_, err := admin.OwnedName(ctx, first.Name)

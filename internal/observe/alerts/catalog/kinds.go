@@ -65,7 +65,7 @@ var kinds = []Kind{
 		Meaning: "A [followed name](../guides/follow.md) has been failing for over an hour. Its complete versions stay pinned.",
 		Remedy:  "See the errors in 'cluster-ctl follow ls --all-namespaces'. Contact the publisher, raise the limit, or remove the follow."},
 	{Name: "name", Summary: "an IPNS name of the cluster cannot be renewed", Leader: true, Scanned: true,
-		Meaning: "The leader cannot distribute the record of an [owned name](../guides/names.md#failures) or pin its target, or another node publishes with its key.",
+		Meaning: "The leader cannot distribute the record of an [owned name](../guides/names.md#failures) or pin its target, the target does not exist, or another node publishes with its key.",
 		Remedy:  "See the errors in 'cluster-ctl name ls --all-namespaces'. Check the leader's IPFS node and the quota, publish again, or remove the name."},
 	{Name: "last_copy", Summary: "the only copies of some pins are on lost peers", Critical: true, Leader: true, Scanned: true,
 		Meaning: "The only complete copies of some pins are on lost peers.",

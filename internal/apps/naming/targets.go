@@ -1,0 +1,85 @@
+package naming
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+)
+
+// pathTimeout bounds the lookup of a path in content that the cluster has.
+const pathTimeout = 5 * time.Second
+
+func hasCopy(u watch.Update) bool {
+	return u.Pin.Mode.Covers(api.ModeRecursive) && u.Copies().HasCopy()
+}
+
+func isBelowRoot(target api.Path) bool { return path.Dir(string(target)) != "/ipfs" }
+
+// probe reports whether a target is known to be complete. Errors: invalid, if its root is and lacks the path.
+func (d Deps) probe(ctx context.Context, target api.Path) (complete bool, _ error) {
+	bounded, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	updates, _ := d.Watcher.FreshUntil(bounded, hasCopy, rootOf(target)) // otherwise the renewer finds out
+	if !slices.ContainsFunc(updates, hasCopy) {
+		return false, nil
+	}
+	err := d.checkPath(ctx, target)
+	if api.CodeOf(err) == api.CodeInvalid {
+		return false, err
+	}
+	return err == nil, nil
+}
+
+// checkPath looks up a target whose root is complete. Errors: invalid if it does not exist; others are temporary.
+func (d Deps) checkPath(ctx context.Context, target api.Path) error {
+	ctx, cancel := context.WithTimeout(ctx, pathTimeout)
+	defer cancel()
+	var missing error
+	reached := rootOf(target)
+	for at := target; isBelowRoot(at); at = api.Path(path.Dir(string(at))) {
+		entry, err := d.Content.Stat(ctx, at)
+		if err == nil {
+			reached = entry.Cid
+			break
+		}
+		switch missing = errNoPath(target, err); api.CodeOf(err) {
+		case api.CodeNotFound:
+			return missing
+		case api.CodeInvalid: // a parent is no directory
+		default:
+			return fmt.Errorf("cannot look up the target %s: %w", target, err)
+		}
+	}
+	if reached.Type() != cid.DagProtobuf && reached.Type() != cid.Raw {
+		return nil // only a gateway follows paths in other formats
+	}
+	return missing
+}
+
+func errNoPath(target api.Path, cause error) error {
+	return api.Errorf(api.CodeInvalid, "the target %s does not exist: %s; publish a path that 'cluster-ctl ls' shows", target, cause.Error())
+}
+
+// newestComplete returns the newest pending target that exists in one of the complete roots, or "". The error is
+// about the current target.
+func (d Deps) newestComplete(ctx context.Context, r *record, roots map[api.Cid]bool) (_ api.Path, failure error) {
+	for _, target := range slices.Backward(r.Pending) {
+		if !roots[rootOf(target)] {
+			continue
+		}
+		switch err := d.checkPath(ctx, target); {
+		case err == nil:
+			return target, failure
+		case target == r.Path:
+			failure = err
+		}
+	}
+	return "", failure
+}

@@ -1,0 +1,91 @@
+package dev
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
+)
+
+// addSite uploads a directory with the file page, or only computes its CID.
+func (c tenant) addSite(text string, onlyHash bool) (root api.Cid) {
+	c.t.Helper()
+	dir := c.t.TempDir()
+	must(0, os.WriteFile(filepath.Join(dir, "page"), []byte(text), 0o600))(c.t)
+	params := api.NewAddParams()
+	params.OnlyHash = onlyHash
+	files := client.Files{Paths: []string{dir}, Recursive: true}
+	must(0, c.AddPaths(c.t.Context(), files, params, func(out api.AddedOutput) error { root = out.Cid; return nil }))(c.t)
+	return root
+}
+
+func (c tenant) publish(root api.Cid, below string) (api.OwnedName, error) {
+	return c.PublishOwnedName(c.t.Context(), api.NamePublish{Label: "site", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + root.String() + below)}})
+}
+
+func TestTargetsOfNames(t *testing.T) {
+	peers := startPeers(t, 2, freeShift(t, 2))
+	customer := func(t *testing.T, namespace string) tenant {
+		c := newTenant(t, peers[1], namespace, api.NamespaceChange{MaxBytes: new(uint64(15_000))})
+		c = c.withScopes(api.ScopeRead, api.ScopePin, api.ScopeUnpin, api.ScopeAdd, api.ScopeName)
+		eventually(t, "the cluster has names", func() bool { _, err := c.CreateOwnedName(t.Context(), "site"); return err == nil })
+		return c
+	}
+	t.Run("upload", func(t *testing.T) { testPublishedUpload(t, customer(t, "a")) })
+	t.Run("missing path", func(t *testing.T) { testMissingTarget(t, customer(t, "b")) })
+}
+
+// testPublishedUpload publishes two thirds of a quota, and then removes the upload's own pin.
+func testPublishedUpload(t *testing.T, c tenant) {
+	ctx := t.Context()
+	root := c.addSite(strings.Repeat("x", 10_000), false)
+	charged := must(c.Namespace(ctx, "a"))(t).Usage.Bytes
+	must(c.publish(root, ""))(t)
+	for force, kept := range map[bool]bool{false: true, true: false} {
+		results := must(collect(c.PreviewUnpins(ctx, slices.Values([]api.BulkLine{{Cid: root, Unpin: true, Force: force}}))))(t)
+		if p := must(results[0].Preview())(t); (p.KeptBy != nil) != kept || p.Protected == kept {
+			t.Errorf("the dry run with force=%t: %+v", force, p)
+		}
+	}
+	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "target of the IPNS name site") {
+		t.Errorf("the warning is %q", warning)
+	}
+	if usage := must(c.Namespace(ctx, "a"))(t).Usage; usage.Bytes != charged || usage.Pins != 1 {
+		t.Errorf("the usage is %+v; the upload had %d bytes", usage, charged)
+	}
+	_, err := c.Unpin(ctx, root)
+	if wantCode(t, "unpinning a name's target", err, api.CodeProtected); !strings.Contains(err.Error(), "IPNS name site") {
+		t.Errorf("the error is %q", err)
+	}
+}
+
+func testMissingTarget(t *testing.T, c tenant) {
+	ctx := t.Context()
+	first := c.addSite("first", false)
+	good := must(c.publish(first, "/page"))(t)
+	eventually(t, "the target is complete", func() bool { good = must(c.OwnedName(ctx, "site"))(t); return good.Complete == good.Path })
+	second := c.addSite("second", false)
+	for _, below := range []string{"/absent", "/page/below/it"} {
+		_, err := c.publish(second, below)
+		wantCode(t, below, err, api.CodeInvalid)
+	}
+	if got, usage := must(c.OwnedName(ctx, "site"))(t), must(c.Namespace(ctx, "b"))(t).Usage; got != good || usage.Pins != 3 {
+		t.Errorf("a refused publication left %+v and %+v", got, usage)
+	}
+
+	must(c.publish(c.addSite("late", true), "/absent"))(t)
+	late := c.addSite("late", false)
+	eventually(t, "the name has an error", func() bool { return strings.Contains(must(c.OwnedName(ctx, "site"))(t).LastError, "does not exist") })
+	if got := must(c.OwnedName(ctx, "site"))(t); got.Complete != good.Path {
+		t.Errorf("gateways serve %s", got.Complete)
+	}
+	good = must(c.publish(late, "/page"))(t)
+	eventually(t, "the name recovers", func() bool {
+		got := must(c.OwnedName(ctx, "site"))(t)
+		return got.Complete == good.Path && got.LastError == ""
+	})
+}
