@@ -46,8 +46,11 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	charged := must(c.Namespace(ctx, "a"))(t).Usage.Bytes
 	must(c.publish(root, ""))(t)
 	for force, kept := range map[bool]bool{false: true, true: false} {
-		results := must(collect(c.PreviewUnpins(ctx, slices.Values([]api.BulkLine{{Cid: root, Unpin: true, Force: force}}))))(t)
-		if p := must(results[0].Preview())(t); (p.KeptBy != nil) != kept || p.Protected == kept {
+		var p api.UnpinPreview
+		for result, err := range c.PreviewUnpins(ctx, slices.Values([]api.BulkLine{{Cid: root, Unpin: true, Force: force}})) {
+			p = must(must(result, err)(t).Preview())(t)
+		}
+		if (p.KeptBy != nil) != kept || p.Protected == kept {
 			t.Errorf("the dry run with force=%t: %+v", force, p)
 		}
 	}
