@@ -93,8 +93,14 @@ func (p *publication) prepare(ctx context.Context) (err error) {
 	if p.before.Value.Imported && p.before.Value.Path == "" {
 		p.restored, err = p.claimsOf(p.before).permanent(ctx)
 	}
-	if err != nil || !pins(p.req.NameTarget) {
+	if err != nil {
 		return err
+	}
+	if !pins(p.req.NameTarget) {
+		if p.complete = !p.willComplete(p.before, rootOf(p.req.Path)); !p.complete {
+			p.complete, _ = p.probe(ctx, p.req.Path)
+		}
+		return nil
 	}
 	if isBelowRoot(p.req.Path) { // before the pin, so that a wrong path changes nothing
 		if _, err := p.probe(ctx, p.req.Path); err != nil {

@@ -126,11 +126,9 @@ func (r *record) publish(req api.NamePublish, now time.Time) error {
 	r.Path, r.Pinned, r.Updated = req.Path, pins(req.NameTarget), now
 	r.TTL, r.Lifetime = cmp.Or(req.TTL, r.TTL), cmp.Or(req.Lifetime, r.Lifetime)
 	r.renew(now)
-	if !r.Pinned {
-		r.Complete, r.Pending = r.Path, nil
-		return nil
+	if r.Pinned {
+		r.hold(rootOf(r.Path), r.Expires).Reserved = time.Time{}
 	}
-	r.hold(rootOf(r.Path), r.Expires).Reserved = time.Time{}
 	r.Pending = slices.DeleteFunc(r.Pending, func(p api.Path) bool { return p == r.Path })
 	if len(r.Pending) == maxPending { // the oldest have had the most time to be fetched
 		r.Pending = slices.Delete(r.Pending, maxPending/2, maxPending/2+1)

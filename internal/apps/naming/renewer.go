@@ -110,7 +110,7 @@ func watchPending(s *watch.Subscription, e entry, watched map[api.Cid]bool) {
 }
 
 func (r *renewer) maintain(ctx context.Context, e entry, completeRoots map[api.Cid]bool) (_ entry, err error) {
-	complete, pathErr := r.newestComplete(ctx, &e.Value, completeRoots)
+	complete, pathErr := r.newestComplete(ctx, e, completeRoots)
 	due := func(stored *record) bool { return stored.Path != "" && !r.now().Before(stored.renewAt()) }
 	if due(&e.Value) || complete != "" {
 		e, err = r.update(ctx, e, "", func(stored *record) error {

@@ -22,6 +22,16 @@ func hasCopy(u watch.Update) bool {
 
 func isBelowRoot(target api.Path) bool { return path.Dir(string(target)) != "/ipfs" }
 
+// willComplete reports whether a name's namespace pins all of root, which may be undefined. Gateways wait only for
+// such a target; nothing tells when another is complete.
+func (d Deps) willComplete(e entry, root api.Cid) bool {
+	if !root.Defined() {
+		return false
+	}
+	claims, err := d.Pinset.ClaimsOf(e.Namespace, root.Cid)
+	return err != nil || slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.Options.Mode.Covers(api.ModeRecursive) })
+}
+
 // probe reports whether a target is known to be complete. Errors: invalid, if its root is and lacks the path.
 func (d Deps) probe(ctx context.Context, target api.Path) (complete bool, _ error) {
 	bounded, cancel := context.WithTimeout(ctx, statusWait)
@@ -69,7 +79,11 @@ func errNoPath(target api.Path, cause error) error {
 
 // newestComplete returns the newest pending target that exists in one of the complete roots, or "". The error is
 // about the current target.
-func (d Deps) newestComplete(ctx context.Context, r *record, roots map[api.Cid]bool) (_ api.Path, failure error) {
+func (d Deps) newestComplete(ctx context.Context, e entry, roots map[api.Cid]bool) (_ api.Path, failure error) {
+	r := &e.Value
+	if len(r.Pending) > 0 && !r.Pinned && !d.willComplete(e, rootOf(r.Path)) { // its pin has been removed
+		return r.Path, nil
+	}
 	for _, target := range slices.Backward(r.Pending) {
 		if !roots[rootOf(target)] {
 			continue

@@ -108,6 +108,47 @@ func TestNameKeepsItsLastCompleteTarget(t *testing.T) {
 	})
 }
 
+func TestNameWithoutAPinWaitsForTheNamespace(t *testing.T) {
+	simulateNames(t, Options{Peers: 1}, func(c nameCluster) {
+		asCustomer := func(write func(context.Context, *cluster.Cluster) (api.PinResult, error)) {
+			c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
+				_, err := write(api.WithCaller(ctx, api.Caller{Namespace: "a"}), via)
+				return err
+			}))
+		}
+		wantServed := func(number int) {
+			t.Helper()
+			time.Sleep(time.Minute)
+			if got := wantNames(c, "", "a", naming.Service.Get, "site"); got.Complete != numberedPath(number) {
+				c.t.Errorf("gateways serve %s, want number %d", got.Complete, number)
+			}
+		}
+		publish := func(number int, pinned bool) {
+			if pinned {
+				asCustomer(func(ctx context.Context, via *cluster.Cluster) (api.PinResult, error) {
+					return via.Pin(ctx, api.PinRequest{Cid: Cid(number)})
+				})
+			}
+			req := pointTo("site", number)
+			req.NoPin = true
+			wantNames(c, "", "a", naming.Service.Publish, req)
+		}
+		wantNames(c, "", "a", naming.Service.Create, "site")
+		publish(1001, false)
+		wantServed(1001)
+		publish(1002, true)
+		wantServed(1001)
+		c.Publish(1002)
+		c.Pin(c.Leader(), 1002, api.PinOptions{})
+		wantServed(1002)
+		publish(1003, true)
+		asCustomer(func(ctx context.Context, via *cluster.Cluster) (api.PinResult, error) {
+			return via.Unpin(ctx, api.UnpinRequest{Cid: Cid(1003)})
+		})
+		wantServed(1003)
+	})
+}
+
 func TestNameRequests(t *testing.T) {
 	simulateNames(t, Options{Peers: 1}, func(c nameCluster) {
 		name := wantNames(c, "", "b", naming.Service.Create, "site").Name
