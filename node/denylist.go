@@ -159,7 +159,7 @@ func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command 
 	}}
 	defer response.finish()
 	for _, arg := range r.URL.Query()["arg"] {
-		if check.path(o.contentPath(command, arg)) != nil {
+		if lists.Active() && check.path(o.contentPath(command, arg)) != nil {
 			return
 		}
 	}
@@ -170,7 +170,7 @@ func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command 
 // are resolved here, because MFS reads without the request's context and so would escape the denylists.
 func (o *openNode) contentPath(command, arg string) string {
 	switch {
-	case command == "files/read":
+	case command == "files/read" || command == "files/ls":
 		if file, err := mfs.Lookup(o.core.FilesRoot, path.Clean(arg)); err == nil {
 			if node, err := file.GetNode(); err == nil {
 				return "/ipfs/" + node.Cid().String()

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	ipfspath "github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
 )
@@ -17,10 +21,13 @@ import (
 // maxArgumentBody limits the body of a command whose arguments are checked.
 const maxArgumentBody = 1 << 20
 
+// ownCommands return no content. They are left to the node's own denylist.
+var ownCommands = []string{"name/resolve", "provide/once", "routing/provide"}
+
 // checkDenied applies Config.Denied to a command before it is forwarded. The node's own reads cannot be
 // observed, so it asks the node where the arguments lead. If that fails, so does the command.
 func (p proxy) checkDenied(r *http.Request, call kuborpc.Call) error {
-	if !kuborpc.ReadsContent(call.Name) || call.Name == "name/resolve" || !p.config.Denied.Active() {
+	if !kuborpc.ReadsContent(call.Name) || slices.Contains(ownCommands, call.Name) || !p.config.Denied.Active() {
 		return nil
 	}
 	more, err := bodyArguments(r)
@@ -38,10 +45,9 @@ func (p proxy) checkDenied(r *http.Request, call kuborpc.Call) error {
 		}
 	}
 	for _, arg := range args {
-		if strings.HasPrefix(call.Name, "files/") {
-			err = p.checkFile(r.Context(), arg, opts)
-		} else if err = p.checkPath(r.Context(), arg, opts); err == nil && (call.Name == "get" || call.Name == "dag/export") {
-			err = p.checkTree(r.Context(), arg, opts)
+		root, err := p.checkArgument(r.Context(), call.Name, arg, opts)
+		if err == nil && root.Defined() {
+			err = p.checkBelow(r.Context(), call, root, len(args) == 1, opts)
 		}
 		if err != nil {
 			return err
@@ -50,10 +56,53 @@ func (p proxy) checkDenied(r *http.Request, call kuborpc.Call) error {
 	return nil
 }
 
-// checkPath checks the root of a path, and every directory and file on it.
-func (p proxy) checkPath(ctx context.Context, arg string, opts options) error {
+// checkArgument checks an argument of a command. It returns the block that the argument names, unless the
+// command only describes or links a file in MFS.
+func (p proxy) checkArgument(ctx context.Context, command, arg string, opts options) (cid.Cid, error) {
+	if command == "files/read" || command == "files/ls" {
+		return p.checkFile(ctx, arg, opts)
+	}
+	if _, err := ipfspath.NewPathFromURI(arg); err != nil && strings.HasPrefix(command, "files/") {
+		return cid.Undef, nil
+	}
+	return p.checkPath(ctx, arg, opts)
+}
+
+// checkBelow checks the blocks below root that a command reads. A range that spans several files is ignored.
+func (p proxy) checkBelow(ctx context.Context, call kuborpc.Call, root cid.Cid, onlyRoot bool, opts options) error {
+	request := p.request("refs", []string{root.String()}, opts).Option("recursive", true).Option("unique", true)
+	switch call.Name {
+	case "get", "dag/export":
+	case "cat", "files/read":
+		if part, limited := rangeOf(call.Name, call.Options); limited && onlyRoot {
+			return p.checkRange(ctx, root, part, opts)
+		}
+	case "refs":
+		if !slices.ContainsFunc(slices.Concat(call.Options["recursive"], call.Options["r"]), isTrue) {
+			return nil
+		} else if call.Options.Has("max-depth") {
+			request.Option("max-depth", call.Options.Get("max-depth"))
+		}
+	default:
+		return nil
+	}
+	return streamRequest(ctx, request, &p.client, "refs", func(ref struct{ Ref, Err string }) error {
+		if ref.Err != "" {
+			return errors.New(ref.Err)
+		}
+		return p.config.Denied.Path("/ipfs/" + ref.Ref)
+	})
+}
+
+func isTrue(option string) bool {
+	set, _ := kuborpc.ParseBool(option)
+	return set
+}
+
+// checkPath checks the root of a path, and every directory and file on it. It returns the last block.
+func (p proxy) checkPath(ctx context.Context, arg string, opts options) (last cid.Cid, _ error) {
 	if id, err := api.ParseCid(arg); err == nil {
-		return p.config.Denied.Block(id.Cid)
+		return id.Cid, p.config.Denied.Block(id.Cid)
 	}
 	if scheme, rest, _ := strings.Cut(arg, ":"); slices.Contains([]string{"ipfs", "ipns", "ipld"}, strings.ToLower(scheme)) {
 		arg = "/" + strings.ToLower(scheme) + "/" + rest
@@ -61,41 +110,42 @@ func (p proxy) checkPath(ctx context.Context, arg string, opts options) error {
 		arg = "/ipfs/" + arg
 	}
 	if err := p.config.Denied.Path(arg); err != nil {
-		return err
+		return cid.Undef, err
 	}
 	for at := path.Clean(arg); strings.Count(at, "/") >= 2; at = path.Dir(at) {
 		var resolved struct{ Path string }
 		if err := p.call(ctx, "resolve", []string{at}, opts, &resolved); err != nil {
-			return err
+			return cid.Undef, err
 		}
-		if err := p.config.Denied.Path(resolved.Path); err != nil {
-			return err
+		block, err := p.checkResolved(resolved.Path)
+		if err != nil {
+			return cid.Undef, err
 		}
+		last = cmp.Or(last, block)
 	}
-	return nil
+	return last, nil
 }
 
-// checkFile checks the source of a files command, which is in MFS or below /ipfs.
-func (p proxy) checkFile(ctx context.Context, arg string, opts options) error {
-	if err := p.config.Denied.Path(arg); err != nil {
-		return err
-	}
+// checkFile checks a path in MFS, and returns its block.
+func (p proxy) checkFile(ctx context.Context, arg string, opts options) (cid.Cid, error) {
 	var stat struct{ Hash string }
 	if err := p.call(ctx, "files/stat", []string{arg}, opts, &stat); err != nil {
-		return err
+		return cid.Undef, err
 	}
-	return p.config.Denied.Path("/ipfs/" + stat.Hash)
+	return p.checkResolved("/ipfs/" + stat.Hash)
 }
 
-// checkTree checks all blocks below a path.
-func (p proxy) checkTree(ctx context.Context, arg string, opts options) error {
-	request := p.request("refs", []string{arg}, opts).Option("recursive", true).Option("unique", true)
-	return streamRequest(ctx, request, &p.client, "refs", func(ref struct{ Ref, Err string }) error {
-		if ref.Err != "" {
-			return errors.New(ref.Err)
-		}
-		return p.config.Denied.Path("/ipfs/" + ref.Ref)
-	})
+// checkResolved checks a path from the node, which has at most a field after its CID, and returns that CID.
+func (p proxy) checkResolved(resolved string) (cid.Cid, error) {
+	parsed, err := ipfspath.NewPath(resolved)
+	if err != nil {
+		return cid.Undef, err
+	}
+	immutable, err := ipfspath.NewImmutablePath(parsed)
+	if err != nil {
+		return cid.Undef, err
+	}
+	return immutable.RootCid(), p.config.Denied.Path(resolved)
 }
 
 // bodyArguments returns the lines of a multipart body, which Kubo takes as further arguments. The body

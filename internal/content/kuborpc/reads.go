@@ -5,6 +5,8 @@ func ReadsContent(command string) bool { return contentReaders[command] }
 
 var contentReaders = map[string]bool{
 	"block/get": true, "block/stat": true, "cat": true, "dag/export": true, "dag/get": true, "dag/resolve": true, "dag/stat": true,
-	"files/cp": true, "files/read": true, "get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
+	"files/cp": true, "files/ls": true, "files/read": true, "files/stat": true,
+	"get": true, "ls": true, "name/resolve": true, "object/diff": true, "refs": true, "resolve": true,
 	"object/patch/add-link": true, "object/patch/rm-link": true, // they copy a block's data to another CID
+	"provide/once": true, "routing/provide": true, // they announce it
 }
