@@ -58,6 +58,7 @@ func (n *Node) newMounts(o *openNode) *fusemount.Mounts {
 	return fusemount.New(fusemount.Host{
 		Core:         o.core,
 		API:          o.api,
+		Denied:       n.config.Denied,
 		AllowOther:   n.config.MountAllowOther,
 		Logger:       n.logger,
 		Changed:      func() { notify(n.mfsChanged) },

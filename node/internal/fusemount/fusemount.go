@@ -17,12 +17,11 @@ import (
 	"github.com/ipfs/kubo/core"
 	coreiface "github.com/ipfs/kubo/core/coreiface"
 	"github.com/ipfs/kubo/fuse/ipns"
-	"github.com/ipfs/kubo/fuse/mfs"
 	kubomount "github.com/ipfs/kubo/fuse/mount"
-	"github.com/ipfs/kubo/fuse/readonly"
 	kubowritable "github.com/ipfs/kubo/fuse/writable"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 )
 
@@ -43,6 +42,8 @@ type Host struct {
 	Full func() bool
 	// Changed is called after MFS has changed.
 	Changed func()
+	// Denied is the content that cannot be read. It may be nil.
+	Denied *denylist.Lists
 	// AllowOther lets all local users read the mounts, not only the user of this process.
 	AllowOther bool
 	Logger     *slog.Logger
@@ -172,10 +173,10 @@ func (m *Mounts) mount(dir string) (api.Mounts, error) {
 		files   fuse.RawFileSystem
 		options *fs.Options
 	}{
-		{at.IPFS, &guardedFS{fs.NewNodeFS(readonly.NewRoot(m.host.Core), content), m.host}, content},
+		{at.IPFS, &guardedFS{m.host.contentFS(content), m.host}, content},
 		{at.IPNS, &guardedFS{fs.NewNodeFS(&ipns.Root{Ipfs: m.host.API, IpfsRoot: at.IPFS, IpnsRoot: at.IPNS, RepoPath: m.host.Core.Repo.Path(),
 			Cfg: inodes, LocalLinks: map[string]*ipns.Link{"local": {Target: self}}}, names), m.host}, names},
-		{at.MFS, newWritableFS(&guardedFS{fs.NewNodeFS(mfs.NewFileSystem(m.host.Core, config.Mounts, config.Import), tree), m.host}), tree},
+		{at.MFS, newWritableFS(&guardedFS{m.host.treeFS(config, tree), m.host}), tree},
 	} {
 		server, err := serve(part.path, part.files, part.options.MountOptions)
 		if err != nil {
