@@ -7,10 +7,14 @@ import (
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
+	"github.com/ipfs/kubo/core"
+	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 )
@@ -36,7 +40,7 @@ func (o *openNode) announce(pins []api.Pin, what Provide) error {
 	if len(roots) == 0 {
 		return nil
 	}
-	return o.core.Provider.StartProviding(false, roots...)
+	return o.provider.StartProviding(false, roots...)
 }
 
 // noteRoots records the roots of new pins, in case their announcement does not reach the network.
@@ -51,7 +55,7 @@ func (p *peerManager) noteRoots(pins []api.Pin) {
 // announceMissed announces the roots that were pinned during an outage, once it has ended.
 func (p *peerManager) announceMissed(ctx context.Context, o *openNode, isMember func(peer.ID) bool) {
 	if roots := p.unannounced.Update(p.reach.Online(ctx, o.core, isMember)); len(roots) > 0 {
-		if err := o.core.Provider.ProvideOnce(roots...); err != nil {
+		if err := o.provider.ProvideOnce(roots...); err != nil {
 			p.logger.Warn("cannot announce the pins that were made while offline", "count", len(roots), "err", err)
 		}
 	}
@@ -69,7 +73,39 @@ func (p *peerManager) loadUnannounced(ctx context.Context, o *openNode) (save fu
 	return func() { warn(p.unannounced.Save(ctx, store)) }
 }
 
-func init() { announce.RegisterReprovider(unknownToKubo) }
+// announceAllowed withdraws the CIDs that the cluster has denied, and announces those that it has allowed again.
+func (p *peerManager) announceAllowed(ctx context.Context, o *openNode) {
+	if !p.config.Public {
+		return
+	}
+	if err := p.takedowns.Update(ctx, o.provider, o.core.Blockstore); err != nil && ctx.Err() == nil {
+		p.logger.Warn("cannot apply the deny rules to the announcements", "err", err)
+	}
+}
+
+// filterWrites keeps Kubo from announcing a denied block as it is written, which it does with ProvideAll.
+func filterWrites(r repo.Repo, provider kubonode.DHTProvider) kubonode.DHTProvider {
+	if own, _ := r.(extendedRepo); own.denied != nil && own.provide == ProvideAll {
+		return announce.Filter{DHTProvider: provider, Denied: own.denied}
+	}
+	return provider
+}
+
+// filterProvider returns the provider for the node's own announcements. It restores the one that filterWrites
+// replaced, because Kubo's commands inspect its type. Call it before building the node's APIs.
+func filterProvider(kubo *core.IpfsNode, denied *denylist.Lists) announce.Filter {
+	if filter, replaced := kubo.Provider.(announce.Filter); replaced {
+		kubo.Provider = filter.DHTProvider
+	}
+	return announce.Filter{DHTProvider: kubo.Provider, Denied: denied}
+}
+
+func init() {
+	announce.RegisterReprovider(unknownToKubo, func(r repo.Repo) *denylist.Lists {
+		own, _ := r.(extendedRepo)
+		return own.denied
+	})
+}
 
 // unknownToKubo lists the CIDs to announce for which Kubo has no pin.
 func unknownToKubo(ctx context.Context, store ds.Datastore) ([]cid.Cid, error) {

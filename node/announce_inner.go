@@ -44,7 +44,7 @@ func (p *peerManager) announceInner(o *openNode, inner []multihash.Multihash) {
 	for _, hash := range inner {
 		p.unannounced.Add(hash)
 	}
-	if err := o.core.Provider.StartProviding(false, inner...); err != nil {
+	if err := o.provider.StartProviding(false, inner...); err != nil {
 		p.logger.Warn("cannot announce the CIDs within a new pin", "count", len(inner), "err", err)
 	}
 }

@@ -119,8 +119,8 @@ type Config struct {
 	GatewayTrustless bool
 	// GatewayRouting, if set, serves /routing/v1 on the gateway, except on the hosts of sites.
 	GatewayRouting http.Handler
-	// Denied, if set, lists content that the gateway and the RPC handler refuse to serve. Bitswap
-	// serves it only to the nodes passed to Node.Peer.
+	// Denied, if set, lists content that the gateway, the RPC handler and the mounts refuse to serve, and
+	// that is not announced. Bitswap serves it only to the nodes passed to Node.Peer.
 	Denied *denylist.Lists
 	// Wall, if set, returns the time from which the lifetime of IPNS records is counted.
 	Wall func() time.Time

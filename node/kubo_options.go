@@ -9,6 +9,7 @@ import (
 	"go.uber.org/fx"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 )
 
@@ -17,6 +18,8 @@ import (
 type extendedRepo struct {
 	repo.Repo
 	names   *ipnssync.Names
+	provide Provide
+	denied  *denylist.Lists             // may be nil
 	serves  func(peer.ID, cid.Cid) bool // bitswap's denylist filter; nil without denylists
 	members *peerread.Members           // nil if only bitswap supplies missing blocks
 }
@@ -25,7 +28,7 @@ func init() {
 	core.RegisterFXOptionFunc(func(info core.FXNodeInfo) ([]fx.Option, error) {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
-			fx.Decorate(renewNewest, decorateBlocks, readFromMembers)), nil
+			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites)), nil
 	})
 }
 

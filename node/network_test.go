@@ -17,12 +17,12 @@ import (
 	"github.com/ipfs/boxo/autoconf"
 	blocks "github.com/ipfs/go-block-format"
 	kubo "github.com/ipfs/kubo/config"
-	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/inlinecid"
 )
 
@@ -228,7 +228,7 @@ func TestMFSPinIsNotAnnounced(t *testing.T) {
 		t.Fatal(err)
 	}
 	provider := &recordingProvider{}
-	o := &openNode{core: &core.IpfsNode{Provider: provider}}
+	o := &openNode{provider: announce.Filter{DHTProvider: provider}}
 	if err := o.announce([]api.Pin{dataPin(files), dataPin(file)}, ProvideRoots); err != nil || len(provider.keys) != 1 || !bytes.Equal(provider.keys[0], file.Hash()) {
 		t.Errorf("announced %v, %v", provider.keys, err)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 	"github.com/holdfast-ipfs/holdfast/node/internal/dhtsearch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/fusemount"
@@ -76,6 +77,7 @@ type Node struct {
 type openNode struct {
 	core            *core.IpfsNode
 	api             coreiface.CoreAPI
+	provider        announce.Filter
 	gcLock          *gclock.Lock
 	space           *blockrepo.Space
 	store           *blockrepo.Store
@@ -234,7 +236,8 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	// Cancel this context if NewNode fails, because NewNode leaves a goroutine waiting for it.
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	names := ipnssync.NewNames(n.ipnsCluster())
-	extended := extendedRepo{Repo: repo, names: names, serves: n.denylistFilter(), members: n.membersOf(repo.store)}
+	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
+		serves: n.denylistFilter(), members: n.membersOf(repo.store)}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: true, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
@@ -250,7 +253,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 		checkPaths(kubo)
 	}
 	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
-		repoID: id, marker: marker, missingRoot: missing, names: names}
+		repoID: id, marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself

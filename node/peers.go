@@ -44,7 +44,8 @@ type peerManager struct {
 	introduced   introductions
 	unannounced  announce.Backlog
 	innerLimiter announce.InnerLimiter
-	reach        announce.Reach // only run uses it
+	reach        announce.Reach     // only run uses it
+	takedowns    announce.Takedowns // likewise
 
 	mu         sync.Mutex
 	self       peer.ID                   // "" until the repository exists
@@ -163,6 +164,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 	}
 	links.configured = idsOf(configured)
 	links.update()
+	p.announceAllowed(ctx, o)
 	var recheck <-chan time.Time
 	for {
 		links.dialMissing(ctx)
@@ -176,6 +178,7 @@ func (p *peerManager) run(ctx context.Context, o *openNode) {
 			links.closeIdle()
 			links.dialIfIsolated(ctx)
 			p.dialIntroduced(ctx, o, &links.dials)
+			p.announceAllowed(ctx, o)
 			p.announceMissed(ctx, o, links.isMember)
 			if links.noteWants() {
 				recheck = time.After(searchDelay)

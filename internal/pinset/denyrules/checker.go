@@ -1,10 +1,12 @@
 package denyrules
 
 import (
+	"context"
 	"sync/atomic"
 
 	"github.com/multiformats/go-multihash"
 
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -43,6 +45,20 @@ func (c *Checker) HasRules() bool {
 	}
 	c.cached.Store(next)
 	return next.hasRules
+}
+
+var _ denylist.ListedRules = (*Checker)(nil)
+
+// Revision returns a number that grows with each change to the rules.
+func (c *Checker) Revision() (uint64, error) { return c.pinset.RecordRevision(Kind.Name) }
+
+// Hashes returns the multihashes that the rules name.
+func (c *Checker) Hashes() (hashes []multihash.Multihash, _ error) {
+	entries, err := Kind.In(records.NewTable(nil, c.pinset)).List(context.Background(), records.ClusterWide)
+	for _, entry := range entries {
+		hashes = append(hashes, entry.Value.Cid.Hash())
+	}
+	return hashes, err
 }
 
 // Denies reports whether a rule names a multihash.

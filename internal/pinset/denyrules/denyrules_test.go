@@ -77,6 +77,26 @@ func TestRuleCoversEveryFormDespiteFiles(t *testing.T) {
 	}
 }
 
+func TestChangesAreFollowed(t *testing.T) {
+	log, first, second := recordtest.NewLog(t), cidOf("first"), cidOf("second")
+	lists := (*denylist.Lists)(nil).With(NewChecker(log.Pinset))
+	var changes denylist.Changes
+	expect := func(want string, hashes ...any) {
+		t.Helper()
+		denied, allowed, err := changes.Next(lists)
+		if got, want := fmt.Sprint(denied, allowed), fmt.Sprintf(want, hashes...); got != want || err != nil {
+			t.Errorf("denied and allowed %s, want %s; error %v", got, want, err)
+		}
+	}
+	expect("[] []")
+	deny(t, log, first)
+	expect("[%s] []", first.Hash())
+	expect("[] []")
+	deny(t, log, second)
+	ok(t, NewStore(log.Table()).Remove(t.Context(), first))
+	expect("[%s] [%s]", second.Hash(), first.Hash())
+}
+
 // Without a leader, a peer cannot replay its log, so the pinset itself must have the rule.
 func TestRuleSurvivesCrash(t *testing.T) {
 	open := func(fs vfs.FS) *state.Pinset {

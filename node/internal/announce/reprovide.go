@@ -10,6 +10,8 @@ import (
 	"github.com/ipfs/kubo/repo"
 	"github.com/multiformats/go-multihash"
 	"go.uber.org/fx"
+
+	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 )
 
 // A Finder lists, from a repository's datastore, CIDs to announce in addition to Kubo's own.
@@ -17,14 +19,14 @@ type Finder func(context.Context, ds.Datastore) ([]cid.Cid, error)
 
 // RegisterReprovider adds the CIDs from find to every reprovide cycle. Without it, Kubo announces
 // only its own pins or blocks after a restart or in a new cycle. Call it from an init function; it
-// applies to all nodes in the process.
-func RegisterReprovider(find Finder) {
+// applies to all nodes in the process. denied returns what the node of a repository omits, or nil.
+func RegisterReprovider(find Finder, denied func(repo.Repo) *denylist.Lists) {
 	core.RegisterFXOptionFunc(func(node core.FXNodeInfo) ([]fx.Option, error) {
 		return append(node.FXOptions, fx.Decorate(func(n providerDeps) provider.KeyChanFunc {
 			if n.Known == nil {
 				return nil
 			}
-			return concatKeys(find, n.Repo.Datastore(), n.Known)
+			return concatKeys(find, n.Repo.Datastore(), n.Known, denied(n.Repo))
 		})), nil
 	})
 }
@@ -36,7 +38,7 @@ type providerDeps struct {
 }
 
 // concatKeys lists the CIDs from find and then Kubo's. If find fails, its CIDs wait for the next cycle.
-func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc) provider.KeyChanFunc {
+func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc, denied *denylist.Lists) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		found, err := find(ctx, store)
 		if err != nil && ctx.Err() != nil {
@@ -50,12 +52,12 @@ func concatKeys(find Finder, store ds.Datastore, known provider.KeyChanFunc) pro
 		go func() {
 			defer close(all)
 			for _, c := range found {
-				if !send(ctx, all, c) {
+				if !isDenied(denied, c) && !send(ctx, all, c) {
 					return
 				}
 			}
 			for c := range rest { // closed when ctx ends
-				if !send(ctx, all, c) {
+				if !isDenied(denied, c) && !send(ctx, all, c) {
 					return
 				}
 			}

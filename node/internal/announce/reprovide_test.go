@@ -16,7 +16,7 @@ func TestRoundsLeaveOutIdentityCIDs(t *testing.T) {
 	known <- hashed
 	close(known)
 	round, err := concatKeys(func(context.Context, ds.Datastore) ([]cid.Cid, error) { return nil, nil }, nil,
-		func(context.Context) (<-chan cid.Cid, error) { return known, nil })(t.Context())
+		func(context.Context) (<-chan cid.Cid, error) { return known, nil }, nil)(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
