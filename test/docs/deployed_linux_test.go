@@ -17,7 +17,7 @@ import (
 // TestCommandsOfPages runs the sh blocks of each page in one shell, as an administrator of public
 // peers behind nginx. Each request reaches another peer.
 func TestCommandsOfPages(t *testing.T) {
-	d := fixture.Start(t, fixture.Options{Bin: build(t)})
+	d := fixture.Start(t, fixture.Options{Bin: build(t), Env: []string{"CLUSTER_IPFS_GATEWAY_ROUTING=true"}})
 	d.Admin.Env = append(d.Admin.Env, goEnvironment(t)...)
 	pages := slices.DeleteFunc(pagesWithCommands(t), func(page string) bool { return slices.Contains(devPages, page) })
 	if len(pages) < 10 {
