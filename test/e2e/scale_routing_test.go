@@ -15,8 +15,9 @@ import (
 )
 
 // BenchmarkRouting compares provider lookups with 'pin/ls?arg=' on the leader of three peers with
-// LARGE_PINS pins (default a million), as the medians of alternating rounds. It reports the peers' mean
-// growth in resident memory per pin, with and without the routing API.
+// LARGE_PINS pins (default a million), as the medians of rounds. Each measures 'pin/ls' before and after,
+// because the trackers' load falls over time. It also reports the peers' mean growth in resident memory per pin,
+// with and without the routing API.
 func BenchmarkRouting(b *testing.B) {
 	const rounds = 5
 	pins := envNumber(b, "LARGE_PINS", 1_000_000)
@@ -38,12 +39,16 @@ func BenchmarkRouting(b *testing.B) {
 				second, unit = func(client *http.Client) error { return findHolders(client, leader, next()) }, "routing"
 			}
 			for _, clients := range []int{1, 16} {
-				var base, compared []float64
-				for range rounds {
-					base, compared = append(base, lookupRate(b, clients, pinLs)), append(compared, lookupRate(b, clients, second))
+				var base, compared, ratios []float64
+				for i := range rounds {
+					before, rate, after := lookupRate(b, clients, pinLs), lookupRate(b, clients, second), lookupRate(b, clients, pinLs)
+					base, compared = append(base, (before+after)/2), append(compared, rate)
+					ratios = append(ratios, rate/base[i])
 				}
 				slices.Sort(base)
 				slices.Sort(compared)
+				slices.Sort(ratios)
+				b.ReportMetric(ratios[rounds/2], fmt.Sprint("ratio-", clients))
 				b.ReportMetric(base[rounds/2], fmt.Sprintf("pinls-%d/s", clients))
 				b.ReportMetric(compared[rounds/2], fmt.Sprintf("%s-%d/s", unit, clients))
 			}
