@@ -6,18 +6,21 @@ import (
 	"crypto/x509"
 	"encoding/asn1"
 	"encoding/pem"
+	"io"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
 // Parse reads an Ed25519, RSA, secp256k1 or ECDSA key, as a libp2p protobuf or as PKCS #8 in PEM. Errors have
 // code invalid, and quote nothing of data.
 func Parse(data []byte) (crypto.PrivKey, error) {
 	key, err := crypto.UnmarshalPrivateKey(data)
-	if block, rest := pem.Decode(bytes.TrimPrefix(data, []byte("\uFEFF"))); err != nil && block != nil {
+	text, _ := io.ReadAll(io.LimitReader(textfile.NewReader(bytes.NewReader(data)), api.MaxNameKeyBytes)) // other formats have no PEM block
+	if block, rest := pem.Decode(text); err != nil && block != nil {
 		if block.Type != "PRIVATE KEY" || bytes.Contains(rest, []byte("-----BEGIN")) {
 			return nil, api.Errorf(api.CodeInvalid, "the PEM file must have one unencrypted PRIVATE KEY; convert it with 'openssl pkey'")
 		}

@@ -11,6 +11,7 @@ import (
 	"testing/cryptotest"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -40,7 +41,8 @@ func TestParse(t *testing.T) {
 	for _, keyType := range crypto.KeyTypes {
 		want, protobuf, text := generate(t, keyType)
 		windows := append([]byte("\uFEFF"), bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))...)
-		for i, data := range [][]byte{protobuf, text, windows} {
+		utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text) // from PowerShell's >
+		for i, data := range [][]byte{protobuf, text, windows, utf16, bytes.ReplaceAll(text, []byte("\n"), []byte("\r"))} {
 			if got, err := Parse(data); err != nil || !got.Equals(want) {
 				t.Errorf("type %d, form %d: %v", keyType, i, err)
 			}
