@@ -44,13 +44,13 @@ func (a *Authenticator) AuthenticateLink(r *http.Request) (api.StoredToken, api.
 }
 
 // RecheckLink returns an error if a download link, or the token that created it, is no longer accepted.
-// The link's holder is not told why, such as that the namespace is suspended.
+// The link's holder learns nothing about that token, nor the reason for a suspension.
 func (a *Authenticator) RecheckLink(token api.StoredToken) *api.Error {
 	err := a.Recheck(token.ID)
 	if err == nil && token.Upload.Parent != "" {
 		err = a.Recheck(token.Upload.Parent)
 	}
-	if err != nil && err.Code != api.CodeUnavailable {
+	if err != nil && err != ErrOwnerSuspended && err.Code != api.CodeUnavailable {
 		return errNoLink
 	}
 	return err

@@ -26,6 +26,7 @@ type replica struct {
 	mu             sync.Mutex
 	tokens, behind map[string]api.StoredToken
 	rate           uint32
+	suspension     api.Suspension
 	staleness      time.Duration
 	catchUps       int
 	catchUpErr     error
@@ -43,7 +44,7 @@ func (d *replica) APIToken(id string) (token api.StoredToken, found bool, err er
 }
 
 func (d *replica) Namespace(name string) (api.Namespace, bool) {
-	return api.Namespace{Name: name, Quota: api.Quota{MaxRate: d.rate}}, name == "acme" || name == "other"
+	return api.Namespace{Name: name, Quota: api.Quota{MaxRate: d.rate}, Suspension: d.suspension}, name == "acme" || name == "other"
 }
 
 func (d *replica) CatchUp(context.Context) (err error) {

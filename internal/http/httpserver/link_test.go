@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,17 @@ func TestLinkIsOnlyALink(t *testing.T) {
 			t.Errorf("above the namespace's rate: %d", w.Code)
 		}
 	})
+}
+
+func TestLinkOfSuspendedNamespace(t *testing.T) {
+	authenticator, d := withReplica(withAnn)
+	h := protect(authenticator, API{Deny: DenyREST, Links: true}, showCaller)
+	_, secret, _ := d.issueLink()
+	d.suspension.Reason = "unpaid"
+	w := serveOne(h, bearerRequest("GET", "/download/f?key="+secret, ""))
+	if text := w.Body.String(); w.Code != http.StatusForbidden || !strings.Contains(text, "suspended") || strings.Contains(text, "unpaid") {
+		t.Errorf("%d %s", w.Code, text)
+	}
 }
 
 func TestRunningDownloadEndsWithItsLink(t *testing.T) {
