@@ -10,9 +10,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// maxDownloadLinks is the number of tokens of any kind at which a namespace gets no more download links.
-// It is below the limit of upload URLs, so that a token that can only read cannot prevent uploads.
-const maxDownloadLinks = api.MaxUploadURLs / 2
+// maxDownloadLinks limits the download links of a namespace. A creator may have only as many as remain
+// free, so a token that can only read cannot take them all.
+const maxDownloadLinks = 10_000
 
 // PutDownloadLink stores the token of a download link that the caller has created. Errors: over_quota, unsupported.
 func (c *Cluster) PutDownloadLink(ctx context.Context, token api.StoredToken) error {
@@ -30,19 +30,34 @@ func (l Leader) putLink(ctx context.Context, token api.StoredToken) error {
 	if !token.IsDownloadLink() || token.Namespace != by.In() || token.Upload.Parent != by.Token || token.ExpiresAt.IsZero() {
 		return api.Errorf(api.CodeInvalid, "a download link needs an expiry, and the namespace and token of its creator")
 	}
-	count, err := l.deps.State.CountAPITokens(token.Namespace)
-	if err != nil {
+	if err := l.checkLinkCount(token); err != nil {
 		return err
-	}
-	_, retried, err := l.deps.State.APIToken(token.ID)
-	if err != nil {
-		return err
-	}
-	if count >= maxDownloadLinks && !retried {
-		return api.Errorf(api.CodeOverQuota, "namespace %s has reached the limit of %d download links, upload URLs and tokens; "+
-			"revoke some links or wait until they expire, and use a shorter expiry", token.Namespace, maxDownloadLinks)
 	}
 	return l.commit(ctx, state.PutAPITokenCommand{Token: token, By: by, RequestID: operation.RequestID(ctx), At: l.deps.Wall()})
+}
+
+// checkLinkCount applies maxDownloadLinks. Links that are being committed do not count yet.
+func (l Leader) checkLinkCount(link api.StoredToken) error {
+	if count, err := l.deps.State.CountAPITokens(link.Namespace); err != nil || count < maxDownloadLinks/2 {
+		return err
+	}
+	own, free := 0, maxDownloadLinks
+	for other, err := range l.deps.State.APITokens(link.Namespace) {
+		if err != nil || other.ID == link.ID { // a retry
+			return err
+		}
+		if other.IsDownloadLink() {
+			free--
+			if other.Upload.Parent == link.Upload.Parent {
+				own++
+			}
+		}
+	}
+	if own < free {
+		return nil
+	}
+	return api.Errorf(api.CodeOverQuota, "you have %d download links, and may have only as many as remain of the %d of namespace %s; "+
+		"revoke some or wait until they expire, and use a shorter expiry", own, maxDownloadLinks, link.Namespace)
 }
 
 // removeLink proposes the removal even if the link is gone, because the request may be a retry.

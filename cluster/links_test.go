@@ -39,7 +39,37 @@ func TestDownloadLinksOnTheLeader(t *testing.T) {
 		}
 		link.ID = "last"
 		wantCode(t, "above the limit", c.PutDownloadLink(owner, link), api.CodeOverQuota)
+		link.Upload = &api.UploadGrant{Query: link.Upload.Query, Parent: "colleague"}
+		wantCode(t, "another token at that limit", c.PutDownloadLink(colleague, link), "")
 		upload.Upload = &api.UploadGrant{Parent: "of-a"}
 		wantCode(t, "an upload URL at the limit of links", c.PutAPIToken(w.as("a"), upload), "")
 	})
+}
+
+// Nobody can list or use such links, so they must not keep their share of the limit.
+func TestLinksOfRevokedTokenAreRemoved(t *testing.T) {
+	tenants(t, 1, nil, func(t *testing.T, w *tenantWorld) {
+		for _, id := range []string{"revoked", "kept"} {
+			wantCode(t, id, w.cluster.PutAPIToken(t.Context(), storedToken(id, "a")), "")
+			w.putLink("of-"+id, id)
+		}
+		wantCode(t, "revoke", w.cluster.RemoveAPIToken(t.Context(), "revoked"), "")
+		defer w.lead()()
+		time.Sleep(2 * time.Minute)
+		if w.hasToken("of-revoked") || !w.hasToken("of-kept") {
+			t.Errorf("the revoked token has its link: %t, the other: %t", w.hasToken("of-revoked"), w.hasToken("of-kept"))
+		}
+	})
+}
+
+// putLink creates a download link in the namespace a.
+func (w *tenantWorld) putLink(id, parent string) {
+	w.t.Helper()
+	link := storedToken(id, "a")
+	link.Scopes, link.ExpiresAt = api.NewScopes(api.ScopeRead), time.Now().Add(time.Hour)
+	link.Upload = &api.UploadGrant{Query: "file/ipfs/bafkqaaa", Parent: parent}
+	by := api.Caller{Namespace: "a", Token: parent, Scopes: link.Scopes}
+	if err := w.cluster.PutDownloadLink(api.WithCaller(w.t.Context(), by), link); err != nil {
+		w.t.Fatal(err)
+	}
 }

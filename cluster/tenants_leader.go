@@ -83,7 +83,8 @@ func (l Leader) putToken(ctx context.Context, token api.StoredToken) error {
 	return l.commit(ctx, state.PutAPITokenCommand{Token: token, By: by, RequestID: operation.RequestID(ctx), At: l.deps.Wall()})
 }
 
-// checkURLCount rejects a new upload URL beyond api.MaxUploadURLs. URLs that are being committed do not count yet.
+// checkURLCount rejects a new upload URL beyond api.MaxUploadURLs. Download links do not count, nor
+// do URLs that are being committed.
 func (l Leader) checkURLCount(token api.StoredToken) error {
 	if token.Upload == nil || token.Namespace == api.DefaultNamespace {
 		return nil
@@ -91,8 +92,17 @@ func (l Leader) checkURLCount(token api.StoredToken) error {
 	if count, err := l.deps.State.CountAPITokens(token.Namespace); err != nil || count < api.MaxUploadURLs {
 		return err
 	}
-	if _, retried, err := l.deps.State.APIToken(token.ID); err != nil || retried {
-		return err
+	count := 0
+	for other, err := range l.deps.State.APITokens(token.Namespace) {
+		if err != nil || other.ID == token.ID { // a retry
+			return err
+		}
+		if !other.IsDownloadLink() {
+			count++
+		}
+	}
+	if count < api.MaxUploadURLs {
+		return nil
 	}
 	return api.Errorf(api.CodeOverQuota, "namespace %s has reached the limit of %d unused upload URLs and tokens; "+
 		"use some or wait until they expire, and create URLs with a shorter expiry", token.Namespace, api.MaxUploadURLs)

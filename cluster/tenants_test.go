@@ -129,6 +129,7 @@ func TestUploadURLsAreLimited(t *testing.T) {
 			_, err := w.cluster.agreement.Propose(t.Context(), state.PutAPITokenCommand{Token: url("a", strconv.Itoa(n))})
 			wantCode(t, "below the limit", err, "")
 		}
+		w.putLink("link", "") // links have their own limit
 		wantCode(t, "the last one", create("a", "last"), "")
 		wantCode(t, "its retry", create("a", "last"), "")
 		wantCode(t, "one more", create("a", "more"), api.CodeOverQuota)

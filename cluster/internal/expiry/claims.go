@@ -77,7 +77,7 @@ func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
 		if err != nil || ctx.Err() != nil {
 			break
 		}
-		if token.ExpiresAt.IsZero() || now.Before(token.ExpiresAt) {
+		if (token.ExpiresAt.IsZero() || now.Before(token.ExpiresAt)) && !e.orphaned(token) {
 			continue
 		}
 		cmd := state.RemoveAPITokenCommand{ID: token.ID, Action: "token_expire", By: api.Caller{Namespace: token.Namespace}, At: now}
@@ -94,6 +94,15 @@ func (e *Expirer) expireTokens(ctx context.Context, now time.Time) error {
 		})
 	}
 	return group.Wait()
+}
+
+// orphaned reports whether token is a download link whose creating token is gone.
+func (e *Expirer) orphaned(token api.StoredToken) bool {
+	if !token.IsDownloadLink() || token.Upload.Parent == "" {
+		return false
+	}
+	_, exists, err := e.State.APIToken(token.Upload.Parent)
+	return err == nil && !exists
 }
 
 // trimAudit deletes the audit records older than AuditRetention. It writes to the Raft log only if
