@@ -48,9 +48,9 @@ type keyring struct {
 	keys   []ipnsKey // the node's come first, so a new owned name never takes over their labels
 }
 
-// load reads the owned names of the caller's namespace and, with the scope node, the node's keys. A key that
+// load reads the owned names of the caller's namespace and, if withNode is set, the node's keys. A key that
 // both have is published by the cluster, and removed from the node first.
-func (k *keyring) load(ctx context.Context) error {
+func (k *keyring) load(ctx context.Context, withNode bool) error {
 	names, err := k.deps.Names.List(ctx)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (k *keyring) load(ctx context.Context) error {
 			owned = append(owned, ipnsKey{name.Label, decodeKeyID(name.Name), &name})
 		}
 	}
-	if k.caller.May(api.ScopeNode) {
+	if withNode {
 		local, err := k.nodeKeys(ctx)
 		if err != nil {
 			return fmt.Errorf("list the keys of the IPFS node: %w", err)

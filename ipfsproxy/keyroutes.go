@@ -73,6 +73,19 @@ func resolvesOwned(k *keyring, call kuborpc.Call) bool {
 	return len(call.Args) == 1 && k.target(call.Args[0]) != ""
 }
 
+// nodeKeysHeader has the value off if a load balancer sends a command to this peer in place of the one that
+// has the client's node keys. A key of this node with the same label would be another key.
+const nodeKeysHeader = "X-Cluster-Node-Keys"
+
+var errNoNodeKeys = api.Errorf(api.CodeUnavailable, "the load balancer cannot use the peer that has the node keys, and "+
+	"other peers serve only owned names; try again later, and consider 'cluster-ctl name adopt'")
+
+// withoutNodeKeys reports whether a call must not use the keys of this peer's node.
+func withoutNodeKeys(r *http.Request, call kuborpc.Call) bool {
+	_, listed := keyRoutes[call.Name]
+	return listed && r.Header.Get(nodeKeysHeader) == "off"
+}
+
 // usesKeyring reports whether a call runs under the scope name. A token with only the scope node keeps
 // to the node's keys.
 func (p *proxy) usesKeyring(by api.Caller, call kuborpc.Call) bool {
@@ -86,15 +99,14 @@ func (p *proxy) serveKeyCommand(w *responseWriter, r *http.Request, command kubo
 	var err error
 	enabled := p.deps.Names.Enabled(r.Context())
 	if enabled {
-		err = k.load(r.Context())
+		err = k.load(r.Context(), k.caller.May(api.ScopeNode) && !withoutNodeKeys(r, command))
 	}
 	if err == nil && k.caller.May(api.ScopeNode) && (!enabled || !found.inCluster(k, command)) {
 		if slices.Contains(found.options, localOption) { // Kubo would log that it is deprecated
 			command.Options.Del(localOption.name)
 			command.Options.Del(localOption.short)
 		}
-		w.expect(command, p.deps.Spools)
-		p.deps.Node.ServeHTTP(w, command.Request(r))
+		p.serveNodeCommand(w, r, command)
 		return
 	}
 	found.route.run = func(_ *proxy, ctx context.Context, c *call, a *response) error {

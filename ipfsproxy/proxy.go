@@ -217,14 +217,23 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case usesKeyring:
 		p.serveKeyCommand(out, r, call)
 	case ok && call.By == kuborpc.Node:
-		out.expect(call, p.deps.Spools)
-		p.deps.Node.ServeHTTP(out, call.Request(r))
+		p.serveNodeCommand(out, r, call)
 	case ok && call.By == kuborpc.Cluster && routed:
 		p.serveCommand(out, call.Request(r), call.Name, found)
 	default:
 		out.refuse(call, ok)
 	}
 	out.end()
+}
+
+// serveNodeCommand forwards a command to the node.
+func (p *proxy) serveNodeCommand(w *responseWriter, r *http.Request, call kuborpc.Call) {
+	if withoutNodeKeys(r, call) {
+		deny(w, errNoNodeKeys)
+		return
+	}
+	w.expect(call, p.deps.Spools)
+	p.deps.Node.ServeHTTP(w, call.Request(r))
 }
 
 // serveCommand runs a command that the cluster handles.

@@ -29,6 +29,11 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 
 	prepared := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "--local=false", "dist-prepared")
 
+	for _, peer := range d.Peers {
+		d.Admin.Run("curl", "-fsS", "-X", "POST", "http://"+peer.IP+":9095/api/v0/key/gen?arg=twin")
+	}
+	d.Admin.Shell(`[ $(for _ in 1 2 3; do echo text | ipfs key sign --key twin; done | grep -o 'k51[0-9a-z]*' | sort -u | wc -l) = 1 ]`)
+
 	first.Kill()
 	page := carol.Shell("echo hello | ipfs add -Q")
 	carol.Run("ipfs", "name", "publish", "--key", "blog", page)
@@ -43,5 +48,7 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 		d.Outside.Shell(`until ipfs cat "$(ipfs name resolve --nocache ` + path + `)" | grep ` + want + `; do sleep 0.5; done`)
 	}
 	// Another peer would publish its own name instead.
-	d.Admin.Shell(`for key in "" --key=self; do (! ipfs name publish $key ` + page + ` 2>&1) | grep 'no response from a peer'; done`)
+	d.Admin.Shell(`for key in "" --key=self; do (! ipfs name publish $key ` + page + ` 2>&1) | grep 'no response from a peer'; done
+		(! ipfs name publish --key twin ` + page + ` 2>&1) | grep 'node keys'
+		echo text | ipfs key sign --key dist-prepared`)
 }

@@ -71,7 +71,7 @@ func TestDownloadLinks(t *testing.T) {
 	d.Alice.Shell(sh + `answers 200 "$url"; answers 403 "$(cat brief)"
 		cluster-ctl pin rm $root; answers 404 "$url"
 		cluster-ctl download-link revoke $id; answers 403 "$url"`)
-	if strings.Contains(d.AccessLog()+d.Peers[0].Log()+d.Peers[1].Log()+d.Peers[2].Log()+d.Alice.Shell(`cluster-ctl audit`), secret) {
+	if strings.Contains(d.AccessLog()+d.Balancer.Log()+d.Peers[0].Log()+d.Peers[1].Log()+d.Peers[2].Log()+d.Alice.Shell(`cluster-ctl audit`), secret) {
 		t.Error("a log has the secret of a link")
 	}
 }

@@ -55,6 +55,9 @@ func TestKeysThroughTheProxy(t *testing.T) {
 	t.Run("adoption", func(t *testing.T) {
 		testKeyAdoption(t, as(t, peers[0], "default", api.ScopeNode), connectAs(t, peers[1], api.Token{}), root)
 	})
+	t.Run("substitute peer", func(t *testing.T) {
+		testKeysOfSubstitute(t, as(t, peers[1], "default", api.ScopeNode), connectAs(t, peers[1], api.Token{}), path)
+	})
 	t.Run("pinset", func(t *testing.T) { testPinsetKey(t, as(t, peers[1], "b", api.ScopeName)) })
 }
 
@@ -176,6 +179,28 @@ func testKeyAdoption(t *testing.T, node, admin tenant, root api.Cid) {
 	must(admin.PublishName(ctx, "site", api.NameUpdate{Cid: root, Previous: name.Path}))(t)
 	if name = must(admin.OwnedName(ctx, "site"))(t); !name.Pinned {
 		t.Errorf("POST /names/site ended the pinning of %+v", name)
+	}
+}
+
+// testKeysOfSubstitute sends commands as a load balancer does while the peer with the node keys is down.
+func testKeysOfSubstitute(t *testing.T, node, admin tenant, path string) {
+	node.kuboMatch("key/gen?arg=twin", keyIDPattern)
+	owned := admin.kuboMatch("key/gen?arg=owned&local=false", keyIDPattern)
+	call := func(c tenant, command string) (int, string) {
+		return c.call(c.peer.Proxy, "POST", "/api/v0/"+command, "", "X-Cluster-Node-Keys", "off")
+	}
+	publish := "name/publish?resolve=false&arg=" + path
+	for _, c := range []tenant{node, admin} {
+		for _, command := range []string{publish, publish + "&key=self", publish + "&key=twin", "key/gen?arg=new"} {
+			if status, text := call(c, command); status == 200 || !strings.Contains(text, "node keys") {
+				t.Errorf("%s: %d %s", command, status, text)
+			}
+		}
+	}
+	for _, command := range []string{publish + "&key=owned", "key/ls"} {
+		if _, text := call(admin, command); !strings.Contains(text, owned) || strings.Contains(text, "twin") {
+			t.Errorf("%s: %s", command, text)
+		}
 	}
 }
 
