@@ -380,6 +380,10 @@ func (d dashboardTest) managePeers() {
 	d.inspect("peers")
 	d.follow("#rebalance", 200)
 	d.inspect("rebalance")
+	for _, page := range []string{"names", "adopt-key", "pinsets", "follows", "denylist"} {
+		d.open("/ui/"+page, 200)
+		d.inspect(page)
+	}
 
 	d.open("/ui/peers/"+target.id.String(), 200)
 	d.follow("#begin-maintenance", 200)

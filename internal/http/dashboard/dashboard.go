@@ -152,6 +152,10 @@ func managementRoutes() map[string]handler {
 		"GET /ui/names/{name}":          v.ownedName,
 		"POST /ui/names/{name}/publish": form(v.publishOwnedName, v.ownedName),
 		"POST /ui/names/{name}/remove":  form(v.removeOwnedName, v.ownedName),
+		"GET /ui/adopt-key":             v.adoptKeyPage,
+		"POST /ui/adopt-key":            form(v.adoptKey, v.adoptKeyPage),
+		"GET /ui/pinsets":               v.pinsets,
+		"POST /ui/pinsets/rekey":        form(v.rekeyPinset, v.pinsets),
 
 		"GET /ui/webhooks":              v.webhooks,
 		"POST /ui/webhooks":             form(v.createWebhook, v.webhooks),

@@ -149,6 +149,10 @@ func TestPagesOfferOnlyWhatScopesAllow(t *testing.T) {
 		{api.ScopeAdd, "/ui/", []string{"/ui/upload", "cannot list pins"}, []string{"/ui/pins", "/ui/usage"}},
 		{api.ScopeMetrics, "/ui/", []string{`id="health"`}, []string{"/ui/pins", "/ui/peers"}},
 		{api.ScopeRead, "/ui/upload", []string{"needs the scope add"}, []string{"dropzone"}},
+		{api.ScopeRead, "/ui/names", []string{"/ui/pinsets"}, []string{"/ui/adopt-key"}},
+		{api.ScopeRead, "/ui/pinsets", []string{"join token"}, []string{"/rekey"}},
+		{api.ScopeAdmin, "/ui/names", []string{"/ui/adopt-key"}, nil},
+		{api.ScopeAdmin, "/ui/pinsets", []string{"/rekey"}, nil},
 		{api.ScopeAdmin, pin, []string{"/retry", "/unpin", "/ui/peers/"}, nil},
 	} {
 		f.caller = tokenWith(test.scope)
@@ -207,6 +211,8 @@ func TestFormsCallTheAPI(t *testing.T) {
 		{"/ui/names", "label=site&namespace=acme", "POST /owned-names/site?namespace=acme"},
 		{"/ui/names/site/publish?namespace=acme", "previous=none&path=" + c, "POST /owned-names/site/publish?namespace=acme&path=" + c + "&previous=none"},
 		{"/ui/names/site/remove?namespace=acme", "", "DELETE /owned-names/site?namespace=acme"},
+		{"/ui/adopt-key", "peer=" + id + "&key=site&namespace=acme", "POST /owned-names/site/adopt?key=site&namespace=acme&peer=" + id},
+		{"/ui/pinsets/rekey?namespace=acme", "", "POST /publications/rekey?namespace=acme"},
 		{"/ui/tokens/abc/revoke", "", "DELETE /tokens/abc"},
 		{"/ui/webhooks/" + hookID + "/retry", "", "POST /webhooks/" + hookID + "/retry"},
 	} {

@@ -192,7 +192,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 			return api.Entry{Name: name, Cid: testCid(n), Type: []api.EntryType{api.EntryDirectory, api.EntryFile}[n%2]}
 		})...),
 		"GET /namespaces":              respondAll(fullPage(func(n int) api.Namespace { return api.Namespace{Name: fmt.Sprint("customer-", n), Quota: quota} })...),
-		"GET /namespaces/{name}":       respond(api.Namespace{Name: "acme", Quota: quota, Usage: api.NamespaceUsage{Pins: 9}}),
+		"GET /namespaces/{name}":       respond(api.Namespace{Name: "acme", Quota: quota, Usage: api.NamespaceUsage{Pins: 9}, Suspension: api.Suspension{Since: now, Reason: name}}),
 		"GET /namespaces/{name}/usage": respond(report),
 		"GET /usage/namespaces":        respondAll(fullPage(func(int) api.UsageReport { return report })...),
 		"GET /usage":                   respond(api.Usage{Peers: []api.PeerUsage{{Peer: testPeer(0), PeerName: name, Error: name}}}),
@@ -208,6 +208,7 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		})...),
 		"GET /owned-names":            respondAll(fullPage(func(int) api.OwnedName { return owned })...),
 		"GET /owned-names/{label}":    respond(owned),
+		"GET /publications":           respondAll(api.Publication{Namespace: "acme", Name: owned.Name, Updated: now, LastError: name}),
 		"GET /webhooks":               respondAll(fullPage(func(int) api.Webhook { return hook })...),
 		"POST /webhooks":              respond(hook),
 		"GET /webhooks/{id}":          respond(hook),

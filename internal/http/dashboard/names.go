@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/url"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -81,4 +83,38 @@ func (v *request) removeOwnedName() error {
 		return err
 	}
 	return v.redirect("/ui/names", "name-remove")
+}
+
+type adoptKeyData struct {
+	Peers  []peerRow
+	Target namespaceChoice
+}
+
+func (v *request) adoptKeyPage() error {
+	if err := v.permit(api.ScopeAdmin); err != nil {
+		return err
+	}
+	ctx, cancel := v.context()
+	defer cancel()
+	peers, err := v.listPeers(ctx)
+	if err != nil {
+		return err
+	}
+	return render(v, view{Template: "adopt-key", Title: "Adopt a node key", Section: "names", Address: "/ui/adopt-key"},
+		adoptKeyData{peers, v.chooseNamespace(ctx, cmp.Or(v.field("namespace"), v.namespace()), false)})
+}
+
+func (v *request) adoptKey() error {
+	ctx, cancel := v.context()
+	defer cancel()
+	id, err := peer.Decode(v.field("peer"))
+	if err != nil {
+		return api.Errorf(api.CodeInvalid, "choose the peer whose IPFS node has the key")
+	}
+	name, err := v.client.In(cmp.Or(v.field("namespace"), v.caller.In())).AdoptName(ctx,
+		api.NameAdoption{Peer: id, Key: v.field("key"), Label: cmp.Or(v.field("label"), v.field("key"))})
+	if err != nil {
+		return err
+	}
+	return v.redirect(nameURL(name), "name-adopt")
 }

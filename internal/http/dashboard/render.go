@@ -164,6 +164,8 @@ func noticeText(key string) string {
 		"name-create":       "The name was created.",
 		"name-publish":      "The name was published.",
 		"name-remove":       "The name was removed. Its targets stay pinned until their records expire.",
+		"name-adopt":        "The cluster now owns the name, and the node has deleted its key.",
+		"pinset-rekey":      "The pinset has a new name. Give it to the followers.",
 		"webhook-retry":     "The failed messages will be sent again now.",
 		"webhook-remove":    "The webhook was removed.",
 		"webhook-delivered": "The endpoint accepted the test event.",
