@@ -85,6 +85,8 @@ func (m *Meter) plan(b *batch, o *observation) error {
 			}
 		case m.isOversized(b, o, set, claim, size), exceedsOwnMaxSize(set, claim, size):
 			// It stays pending and uncharged, as if its fetch had stopped (INV-ISOLATED).
+		case claim.ID.IsName() && slices.ContainsFunc(claims.WithoutNames(set.Of(claim.Namespace)), isRecursive):
+			put = append(put, claims.Completed(claim, size)) // the other claim pays for the content
 		default:
 			put = append(put, m.charge(b, claim, size))
 		}
@@ -107,6 +109,8 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	}
 	return nil
 }
+
+func isRecursive(claim api.Claim) bool { return claim.Options.Mode == api.ModeRecursive }
 
 // isOversized reports whether a claim got past its limits only because another namespace's claim let the
 // fetch go on. The holders drop such content when that claim goes. Content that was fetched for the
