@@ -56,7 +56,7 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 	claim := api.RequestKey(pinTarget(r))
 	if dry {
 		s.refresh(w, r)
-		s.previewUnpin(w, r, api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true})
+		s.previewUnpin(w, r, api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true, Force: req.Force})
 		return
 	}
 	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, AnyProtects: claim != nil,

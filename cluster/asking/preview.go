@@ -156,10 +156,14 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 // leaveNames adapts a preview to an unpin that leaves the claims of IPNS names, if there are any.
 func (c *Previews) leaveNames(p *api.UnpinPreview, namespace string) error {
 	all, err := c.state.ClaimsOf(cmp.Or(namespace, api.DefaultNamespace), p.Cid.Cid)
-	if removed := claims.Removable(all); len(removed) < len(all) && !slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect }) {
-		p.Protected, p.KeptBy, p.LastCopy = false, new(p.Cid), new(false)
+	removed := claims.WithoutNames(all)
+	if len(removed) == 0 || slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect }) {
+		return err
 	}
-	return err
+	if p.Protected = false; len(claims.Lasting(all)) > len(removed) {
+		p.KeptBy, p.LastCopy = new(p.Cid), new(false)
+	}
+	return nil
 }
 
 // restrictToClaim turns the preview of unpinning a CID into that of removing one claim on it.

@@ -2,11 +2,11 @@ package deciding
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 )
 
 // namedWarning says why a pin that the caller has just removed stays, if only its IPNS names keep it.
@@ -14,15 +14,32 @@ func (c *Decider) namedWarning(by api.Caller, pin api.Pin) string {
 	if !pin.Claimed || !pin.Protect { // the claim of a name is protected
 		return ""
 	}
-	left, err := c.deps.State.ClaimsOf(by.In(), pin.Cid.Cid)
-	if err != nil || !onlyNames(left) {
-		return ""
+	if named := c.onlyNames(by, pin.Cid); len(named) > 0 {
+		return fmt.Sprintf("%s stays pinned, because %s", pin.Cid, keptByName(named))
 	}
-	return fmt.Sprintf("%s stays pinned, because %s", pin.Cid, keptByName(left))
+	return ""
 }
 
-func onlyNames(own []api.Claim) bool {
-	return len(own) > 0 && !slices.ContainsFunc(own, func(claim api.Claim) bool { return !claim.ID.IsName() })
+// explainNamed replaces the error of an unforced unpin that found nothing but the claims of IPNS names. The
+// request is not refused before the log has seen it, because it may be the retry of one that succeeded.
+func (c *Decider) explainNamed(by api.Caller, id api.Cid, err error) error {
+	if api.CodeOf(err) != api.CodeNotFound {
+		return err
+	}
+	if named := c.onlyNames(by, id); len(named) > 0 {
+		return api.Errorf(api.CodeProtected, "%s is protected, because %s; to unpin it anyway use 'cluster-ctl pin rm --force', "+
+			"or force=true in the REST API", id, keptByName(named))
+	}
+	return err
+}
+
+// onlyNames returns the caller's claims on a CID if all are those of IPNS names.
+func (c *Decider) onlyNames(by api.Caller, id api.Cid) []api.Claim {
+	own, err := c.deps.State.ClaimsOf(by.In(), id.Cid)
+	if err != nil || len(claims.WithoutNames(own)) > 0 {
+		return nil
+	}
+	return own
 }
 
 // keptByName describes the one of the claims of IPNS names that lasts longest.

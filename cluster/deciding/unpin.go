@@ -37,6 +37,8 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	}
 	if err == nil {
 		result.Warning = c.namedWarning(req.By, result.Pin)
+	} else if req.Claim == nil && req.After == nil && !req.Force {
+		err = c.explainNamed(req.By, req.Cid, err)
 	}
 	return result, err
 }
@@ -81,7 +83,7 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
 	if req.Claim == nil && req.After == nil && !req.Force {
-		selected = claims.Removable(selected)
+		selected = claims.WithoutNames(selected)
 	}
 	if req.Withdraw && req.After != nil {
 		return c.planWithdrawal(req, set, selected, now)
@@ -91,12 +93,9 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 		return nil, api.Errorf(api.CodeNotFound, "pin request %s was replaced", selected[0].ID)
 	}
 	if len(selected) > 0 {
-		if onlyNames(selected) && !req.Force {
-			return nil, api.Errorf(api.CodeProtected, "%s is protected, because %s; to unpin it anyway use 'cluster-ctl pin rm --force', "+
-				"or force=true in the REST API", req.Cid, keptByName(selected))
-		}
-		protected := slices.ContainsFunc(selected, isProtected) || req.AnyProtects && slices.ContainsFunc(claims.Removable(own), isProtected)
-		if err := c.admitUnpin(req, set.Pin.Revision, protected, len(selected) == len(own), now, counted); err != nil {
+		protected := slices.ContainsFunc(selected, isProtected) || req.AnyProtects && slices.ContainsFunc(claims.WithoutNames(own), isProtected)
+		last := len(claims.Lasting(selected)) == len(claims.Lasting(own))
+		if err := c.admitUnpin(req, set.Pin.Revision, protected, last, now, counted); err != nil {
 			return nil, err
 		}
 	}

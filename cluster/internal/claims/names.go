@@ -6,15 +6,13 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// Removable returns those of a namespace's claims on a CID that an unforced unpin of the CID addresses. It leaves
-// the claims of IPNS names, unless there are no others.
-func Removable(own []api.Claim) []api.Claim {
-	isName := func(claim api.Claim) bool { return claim.ID.IsName() }
-	if !slices.ContainsFunc(own, isName) {
-		return own
-	}
-	if others := slices.DeleteFunc(slices.Clone(own), isName); len(others) > 0 {
-		return others
-	}
-	return own
+// WithoutNames returns the claims that are not those of IPNS names. An unforced unpin of a CID removes only these.
+func WithoutNames(all []api.Claim) []api.Claim {
+	return slices.DeleteFunc(slices.Clone(all), func(claim api.Claim) bool { return claim.ID.IsName() })
+}
+
+// Lasting returns the claims without those of names' earlier targets, which expire by themselves and so do not
+// make an unpin harmless.
+func Lasting(all []api.Claim) []api.Claim {
+	return slices.DeleteFunc(slices.Clone(all), func(claim api.Claim) bool { return claim.ID.IsName() && !claim.Options.ExpireAt.IsZero() })
 }
