@@ -17,6 +17,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// ErrNoEntry is wrapped by the error for a path that does not exist. A missing block has the same code.
+var ErrNoEntry = errors.New("no entry")
+
 func (o object) sharded() bool { return o.info != nil && o.info.Type() == unixfs.THAMTShard }
 
 // child returns an entry of a directory by name.
@@ -26,7 +29,7 @@ func (s *store) child(ctx context.Context, dir object, name string) (object, err
 	}
 	link, err := s.findLink(ctx, dir, name)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, merkledag.ErrLinkNotFound) {
-		return object{}, api.Errorf(api.CodeNotFound, "the directory %q has no entry %q", dir.Name, name)
+		return object{}, api.Errorf(api.CodeNotFound, "the directory %q has %w %q", dir.Name, ErrNoEntry, name)
 	}
 	if err != nil {
 		return object{}, malformed(dir.Cid.Cid, err)

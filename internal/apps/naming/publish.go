@@ -97,20 +97,19 @@ func (p *publication) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	if !pins(p.req.NameTarget) {
-		if p.complete = !p.willComplete(p.before, rootOf(p.req.Path)); !p.complete {
-			p.complete, _ = p.probe(ctx, p.req.Path)
-		}
+		p.complete = !p.willComplete(p.before, rootOf(p.req.Path)) || p.isComplete(ctx, p.req.Path)
 		return nil
 	}
-	if isBelowRoot(p.req.Path) { // before the pin, so that a wrong path changes nothing
-		if _, err := p.probe(ctx, p.req.Path); err != nil {
+	// Before the pin, so that a wrong path changes nothing. Not for others' content, which that would reveal.
+	if isBelowRoot(p.req.Path) && p.willComplete(p.before, rootOf(p.req.Path)) {
+		if err := p.checkPath(ctx, p.req.Path); api.CodeOf(err) == api.CodeInvalid {
 			return err
 		}
 	}
 	if err := p.reserve(ctx, p.before, rootOf(p.req.Path)); err != nil {
 		return err
 	}
-	p.complete, _ = p.probe(ctx, p.req.Path) // the renewer reports a path that turns out to be wrong
+	p.complete = p.isComplete(ctx, p.req.Path)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package naming
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	stored "github.com/holdfast-ipfs/holdfast/internal/content"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
@@ -32,22 +34,15 @@ func (d Deps) willComplete(e entry, root api.Cid) bool {
 	return err != nil || slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.Options.Mode.Covers(api.ModeRecursive) })
 }
 
-// probe reports whether a target is known to be complete. Errors: invalid, if its root is and lacks the path.
-func (d Deps) probe(ctx context.Context, target api.Path) (complete bool, _ error) {
+// isComplete reports whether a target is known to have a copy. Otherwise the renewer finds out, or reports why not.
+func (d Deps) isComplete(ctx context.Context, target api.Path) bool {
 	bounded, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	updates, _ := d.Watcher.FreshUntil(bounded, hasCopy, rootOf(target)) // otherwise the renewer finds out
-	if !slices.ContainsFunc(updates, hasCopy) {
-		return false, nil
-	}
-	err := d.checkPath(ctx, target)
-	if api.CodeOf(err) == api.CodeInvalid {
-		return false, err
-	}
-	return err == nil, nil
+	updates, _ := d.Watcher.FreshUntil(bounded, hasCopy, rootOf(target))
+	return slices.ContainsFunc(updates, hasCopy) && d.checkPath(ctx, target) == nil
 }
 
-// checkPath looks up a target whose root is complete. Errors: invalid if it does not exist; others are temporary.
+// checkPath looks up a target in the blocks that the cluster has. Errors: invalid if it does not exist; others are temporary.
 func (d Deps) checkPath(ctx context.Context, target api.Path) error {
 	ctx, cancel := context.WithTimeout(ctx, pathTimeout)
 	defer cancel()
@@ -59,12 +54,12 @@ func (d Deps) checkPath(ctx context.Context, target api.Path) error {
 			reached = entry.Cid
 			break
 		}
-		switch missing = errNoPath(target, err); api.CodeOf(err) {
-		case api.CodeNotFound:
+		switch missing = errNoPath(target, err); {
+		case errors.Is(err, stored.ErrNoEntry):
 			return missing
-		case api.CodeInvalid: // a parent is no directory
+		case api.CodeOf(err) == api.CodeInvalid: // a parent is no directory
 		default:
-			return fmt.Errorf("cannot look up the target %s: %w", target, err)
+			return fmt.Errorf("cannot look up the target %s: %s", target, err.Error()) // without its code: not_found would mean the name
 		}
 	}
 	if reached.Type() != cid.DagProtobuf && reached.Type() != cid.Raw {

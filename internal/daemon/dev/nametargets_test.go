@@ -1,6 +1,8 @@
 package dev
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +29,13 @@ func (c tenant) publish(root api.Cid, below string) (api.OwnedName, error) {
 	return c.PublishOwnedName(c.t.Context(), api.NamePublish{Label: "site", NameTarget: api.NameTarget{Path: api.Path("/ipfs/" + root.String() + below)}})
 }
 
+func (c tenant) previewUnpin(root api.Cid, force bool) (p api.UnpinPreview) {
+	c.t.Helper()
+	_, text := c.call(c.peer.REST, "DELETE", fmt.Sprintf("/pins/%s?dry-run=true&force=%t", root, force), "")
+	must(0, json.Unmarshal([]byte(text), &p))(c.t)
+	return p
+}
+
 func TestTargetsOfNames(t *testing.T) {
 	peers := startPeers(t, 2, freeShift(t, 2))
 	customer := func(t *testing.T, namespace string) tenant {
@@ -46,16 +55,19 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	charged := must(c.Namespace(ctx, "a"))(t).Usage.Bytes
 	must(c.publish(root, ""))(t)
 	for force, kept := range map[bool]bool{false: true, true: false} {
-		var p api.UnpinPreview
-		for result, err := range c.PreviewUnpins(ctx, slices.Values([]api.BulkLine{{Cid: root, Unpin: true, Force: force}})) {
-			p = must(must(result, err)(t).Preview())(t)
-		}
-		if (p.KeptBy != nil) != kept || p.Protected == kept {
+		if p := c.previewUnpin(root, force); (p.KeptBy != nil) != kept || p.Protected == kept {
 			t.Errorf("the dry run with force=%t: %+v", force, p)
 		}
 	}
-	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "target of the IPNS name site") {
-		t.Errorf("the warning is %q", warning)
+	unpin := slices.Values([]api.BulkLine{{Cid: root, Unpin: true}})
+	for _, key := range []string{"first", "first", "second"} { // a retry, and another request
+		for result, err := range c.Bulk(ctx, unpin, key) {
+			if must(0, err)(t); key == "second" {
+				wantCode(t, "unpinning a name's target in bulk", result.Err, api.CodeProtected)
+			} else if !strings.Contains(result.Warning(), "target of the IPNS name site") {
+				t.Errorf("the result is %s", result.JSON)
+			}
+		}
 	}
 	if usage := must(c.Namespace(ctx, "a"))(t).Usage; usage.Bytes != charged || usage.Pins != 1 {
 		t.Errorf("the usage is %+v; the upload had %d bytes", usage, charged)
@@ -63,6 +75,13 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	_, err := c.Unpin(ctx, root)
 	if wantCode(t, "unpinning a name's target", err, api.CodeProtected); !strings.Contains(err.Error(), "IPNS name site") {
 		t.Errorf("the error is %q", err)
+	}
+
+	c.pinAndWait(root, api.PinOptions{})
+	must(c.publish(c.addSite("next", false), ""))(t)
+	eventually(t, "the earlier target expires", func() bool { return c.previewUnpin(root, false).KeptBy == nil })
+	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "may point to it until") {
+		t.Errorf("the warning is %q", warning)
 	}
 }
 
@@ -80,9 +99,13 @@ func testMissingTarget(t *testing.T, c tenant) {
 		t.Errorf("a refused publication left %+v and %+v", got, usage)
 	}
 
+	foreign := newTenant(t, c.peer, "other", api.NamespaceChange{}).addSite("foreign", false)
+	must(c.publish(foreign, "/absent"))(t) // a refusal would reveal, for free, that another namespace has it
 	must(c.publish(c.addSite("late", true), "/absent"))(t)
 	late := c.addSite("late", false)
-	eventually(t, "the name has an error", func() bool { return strings.Contains(must(c.OwnedName(ctx, "site"))(t).LastError, "does not exist") })
+	eventually(t, "the name has an error", func() bool {
+		return strings.Contains(must(c.OwnedName(ctx, "site"))(t).LastError, "/absent does not exist")
+	})
 	if got := must(c.OwnedName(ctx, "site"))(t); got.Complete != good.Path {
 		t.Errorf("gateways serve %s", got.Complete)
 	}

@@ -109,7 +109,7 @@ var layers = []layer{
 	{pkg: "internal/apps/follow", may: []string{"internal/content/site", "internal/replica/replace", "internal/replica/watch", "internal/pinset/records", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/replica/gc", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/apps/mirror", may: []string{"internal/pinset/records", "internal/apps/follow", "internal/apps/pinindex", "internal/replica/replace", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
-	{pkg: "internal/apps/naming", may: []string{"state", "internal/http/httpx/route", "internal/parse/ipnskey", "internal/pinset/records", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
+	{pkg: "internal/apps/naming", may: []string{"state", "internal/content", "internal/http/httpx/route", "internal/parse/ipnskey", "internal/pinset/records", "internal/replica/watch", "node/ipnsrecord"}, why: whyFeature},
 	{pkg: "internal/content/names", why: whyFeature},
 	{pkg: "internal/apps/orbitdb", may: []string{"internal/content/dag", "internal/replica/replace", "internal/replica/watch"}, why: whyFeature},
 	{pkg: "internal/replica/tenantfault", why: whyFeature},
