@@ -101,7 +101,9 @@ func (p *proxy) serveKeyCommand(w *responseWriter, r *http.Request, command kubo
 	if enabled {
 		err = k.load(r.Context(), k.caller.May(api.ScopeNode) && !withoutNodeKeys(r, command))
 	}
-	if err == nil && k.caller.May(api.ScopeNode) && (!enabled || !found.inCluster(k, command)) {
+	// The label may be meant for a node key of the absent peer.
+	ambiguous := withoutNodeKeys(r, command) && (command.Name == "key/rm" || command.Name == "key/rename")
+	if err == nil && k.caller.May(api.ScopeNode) && (!enabled || ambiguous || !found.inCluster(k, command)) {
 		if slices.Contains(found.options, localOption) { // Kubo would log that it is deprecated
 			command.Options.Del(localOption.name)
 			command.Options.Del(localOption.short)

@@ -35,6 +35,7 @@ func TestKuboNamesOutliveTheirPeer(t *testing.T) {
 	d.Admin.Shell(`[ $(for _ in 1 2 3; do echo text | ipfs key sign --key twin; done | grep -o 'k51[0-9a-z]*' | sort -u | wc -l) = 1 ]`)
 
 	first.Kill()
+	carol.Shell(`ipfs key gen draft; ipfs key rename draft final; ipfs key rm final`)
 	page := carol.Shell("echo hello | ipfs add -Q")
 	carol.Run("ipfs", "name", "publish", "--key", "blog", page)
 	carol.Shell(`for _ in 1 2; do ipfs name resolve ` + blog + ` | grep ` + page + `; done`)

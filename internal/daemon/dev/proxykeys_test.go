@@ -191,7 +191,8 @@ func testKeysOfSubstitute(t *testing.T, node, admin tenant, path string) {
 	}
 	publish := "name/publish?resolve=false&arg=" + path
 	for _, c := range []tenant{node, admin} {
-		for _, command := range []string{publish, publish + "&key=self", publish + "&key=twin", "key/gen?arg=new"} {
+		for _, command := range []string{publish, publish + "&key=self", publish + "&key=twin", "key/gen?arg=new",
+			"key/rm?arg=owned", "key/rename?arg=owned&arg=other"} {
 			if status, text := call(c, command); status == 200 || !strings.Contains(text, "node keys") {
 				t.Errorf("%s: %d %s", command, status, text)
 			}
