@@ -128,7 +128,7 @@ func (t NameTarget) validate() (err error) {
 	case t.TTL < 0 || t.TTL > MaxNameLifetime || t.TTL%time.Second != 0:
 		return Errorf(CodeInvalid, "invalid TTL %s; use whole seconds, from 1s to 366 days", t.TTL)
 	case t.Lifetime != 0 && (t.Lifetime < MinNameLifetime || t.Lifetime > MaxNameLifetime || t.Lifetime%time.Second != 0):
-		return Errorf(CodeInvalid, "invalid lifetime %s; use whole seconds, from %s to 366 days", t.Lifetime, MinNameLifetime)
+		return Errorf(CodeInvalid, "invalid lifetime %s; use whole seconds, from 5m (administrators: %s) to 366 days", t.Lifetime, MinNameLifetime)
 	case t.Path != "":
 		_, err = ParseNamePath(string(t.Path))
 	}

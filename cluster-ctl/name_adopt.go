@@ -28,6 +28,9 @@ func nameAdoptCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			if key == "self" {
+				return usagef("the key self is the node's identity and cannot move; create a name with 'cluster-ctl name create'")
+			}
 			request := api.NameAdoption{Key: key, Label: cmp.Or(c.String("label"), key)}
 			if err := api.ValidateNameLabel(request.Label); err != nil {
 				return usagef("%v; --label sets another", err)

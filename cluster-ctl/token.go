@@ -59,7 +59,7 @@ func tokenCreateCommand(p *program) *cli.Command {
 func parseNewToken(c *cli.Context, now time.Time) (token api.Token, err error) {
 	token = api.Token{Namespace: c.String("namespace"), Name: c.String("name")}
 	if token.Namespace == "" {
-		return token, usagef("--namespace is required; use '--namespace %s' for the default namespace, "+
+		return token, usagef("--namespace is required; name your own namespace, or use '--namespace %s' as an administrator, "+
 			"or 'cluster-service token create' for a join token", api.DefaultNamespace)
 	}
 	if token.Scopes, err = api.ParseScopes(strings.Join(c.StringSlice("scope"), ",")); err != nil {

@@ -69,5 +69,5 @@ func (l *Leader) failing(subject string) []api.Condition {
 			failing.Add(key.Name, key.Namespace, f.since)
 		}
 	}
-	return failing.Raise(api.AlertName, subject, "the leader cannot renew the record or keep the target of "+failing.List(maxNamedInAlert))
+	return failing.Raise(api.AlertName, subject, "the leader cannot renew or distribute the record, or keep the target, of "+failing.List(maxNamedInAlert))
 }
