@@ -9,12 +9,17 @@ import (
 )
 
 // MergeClaims returns the options of a pin that satisfies all claims, which must be on one CID, not
-// empty, and sorted oldest first. The name and metadata are those of the newest claim. An option
-// counts as inherited only if every claim inherited it.
+// empty, and sorted oldest first. The name and metadata are those of the newest claim, and those of an
+// IPNS name's claim only if there is no other. An option counts as inherited only if every claim inherited it.
 func MergeClaims(claims []Claim) (PinOptions, Inherited) {
 	out, inherited := claims[0].Options, claims[0].Inherited
+	chosen := !claims[0].ID.IsName() // a user chose the name and metadata of out
 	for _, claim := range claims[1:] {
-		out = mergeOptions(out, claim.Options)
+		name, metadata := out.Name, out.Metadata
+		if out = mergeOptions(out, claim.Options); chosen && claim.ID.IsName() {
+			out.Name, out.Metadata = name, metadata
+		}
+		chosen = chosen || !claim.ID.IsName()
 		inherited = Inherited{
 			Replication: inherited.Replication && claim.Inherited.Replication,
 			Require:     inherited.Require && claim.Inherited.Require,

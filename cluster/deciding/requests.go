@@ -70,7 +70,7 @@ func (c *Decider) supersededWarning(req *api.PinRequest, result *api.PinResult) 
 		return ""
 	}
 	earlier, err := c.deps.State.ClaimsOf(claim.Namespace, req.Cid.Cid)
-	if earlier = slices.DeleteFunc(earlier, func(other api.Claim) bool { return other.ID == claim.ID }); err != nil || len(earlier) == 0 {
+	if earlier = slices.DeleteFunc(earlier, func(other api.Claim) bool { return other.ID == claim.ID || other.ID.IsName() }); err != nil || len(earlier) == 0 {
 		return ""
 	}
 	before, _ := api.MergeClaims(earlier)
