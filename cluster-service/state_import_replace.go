@@ -32,7 +32,7 @@ func (i *importer) compare(ctx context.Context) error {
 			if stored, ok := records.FromClaim(claim); ok && i.keepsRecord(stored.RecordKey) {
 				continue
 			}
-			if i.compareClaim(claim.Namespace, claim.ID) {
+			if i.compareClaim(claim.Namespace, claim.ID) && !claim.ID.IsName() { // names stay, and release their own pins
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)
 			}

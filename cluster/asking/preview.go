@@ -128,8 +128,8 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			p.Pin, p.Protected = pins[k], pins[k].Protect
 			if key := lines[i].Claim; key != nil {
 				p.Err = api.AsError(c.restrictToClaim(p, namespace, *key))
-			} else if p.Protected && p.Pin.Claimed && !lines[i].Force {
-				p.Err = api.AsError(c.leaveNames(p, namespace))
+			} else if p.Protected && p.Pin.Claimed {
+				p.Err = api.AsError(c.leaveNames(p, namespace, lines[i].Force))
 			}
 			if p.Err == nil && p.LastCopy == nil {
 				sought, places = append(sought, p.Cid), append(places, i)
@@ -154,13 +154,17 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 }
 
 // leaveNames adapts a preview to an unpin that leaves the claims of IPNS names, if there are any.
-func (c *Previews) leaveNames(p *api.UnpinPreview, namespace string) error {
+func (c *Previews) leaveNames(p *api.UnpinPreview, namespace string, force bool) error {
 	all, err := c.state.ClaimsOf(cmp.Or(namespace, api.DefaultNamespace), p.Cid.Cid)
-	removed := claims.WithoutNames(all)
-	if len(removed) == 0 || slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect }) {
+	removed := claims.Removable(c.state, all, force)
+	protected := slices.ContainsFunc(removed, func(claim api.Claim) bool { return claim.Options.Protect })
+	switch {
+	case len(removed) == len(all), !force && (len(removed) == 0 || protected):
 		return err
+	case len(removed) == 0:
+		return claims.NamedError(c.state, all)
 	}
-	if p.Protected = false; len(claims.Lasting(all)) > len(removed) {
+	if p.Protected = protected; len(claims.Lasting(all)) > len(claims.Lasting(removed)) {
 		p.KeptBy, p.LastCopy = new(p.Cid), new(false)
 	}
 	return nil

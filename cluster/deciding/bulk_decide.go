@@ -74,7 +74,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 			result.Warning = pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin})
 		} else if result.Err == nil {
 			result.Warning = c.namedWarning(d.by, result.Pin)
-		} else if lines[i].Unpin && lines[i].Claim == nil && !lines[i].Force {
+		} else if lines[i].Unpin && lines[i].Claim == nil {
 			result.Err = api.AsError(c.explainNamed(d.by, lines[i].Cid, result.Err))
 		}
 	}

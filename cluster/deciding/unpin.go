@@ -37,7 +37,7 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	}
 	if err == nil {
 		result.Warning = c.namedWarning(req.By, result.Pin)
-	} else if req.Claim == nil && req.After == nil && !req.Force {
+	} else if req.Claim == nil && req.After == nil {
 		err = c.explainNamed(req.By, req.Cid, err)
 	}
 	return result, err
@@ -82,8 +82,8 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
-	if req.Claim == nil && req.After == nil && !req.Force {
-		selected = claims.WithoutNames(selected)
+	if req.Claim == nil && req.After == nil {
+		selected = claims.Removable(c.deps.State, selected, req.Force)
 	}
 	if req.Withdraw && req.After != nil {
 		return c.planWithdrawal(req, set, selected, now)

@@ -22,12 +22,15 @@ func TestOwnedNameOutlivesItsPublisher(t *testing.T) {
 	name := "/ipns/" + former.Shell(`ipfs key gen --type secp256k1 site; ipfs key export site -f pem-pkcs8-cleartext -o ../admin/site.pem
 		ipfs key export site -o ../admin/kubo.key; ipfs name publish --key site --ttl 1s /ipfs/bafkqaaa >&2`)
 	former.Kill()
+	d.Peers[0].Shell(`cluster-ctl pin add bafkqaaa; cluster-service state export >earlier.ndjson`)
 	root := d.Admin.Shell(`cluster-ctl name import site site.pem | grep /ipfs/bafkqaaa >&2
 		cluster-ctl name export site site.key >&2; cmp site.key kubo.key; cluster-ctl audit | grep name_export >&2
 		head -c 20000 /dev/zero | curl -sS --data-binary @- "$CLUSTER_URL/owned-names/large/import" | grep too_large >&2
 		mkdir site; for i in $(seq 0 999); do echo hello >site/$i; done; cluster-ctl add -r -Q site`)
 	d.Bob.Shell(`test -z "$(cluster-ctl name ls | grep k)"`)
 	publishThroughAllPeers(t, d, name, root)
+
+	d.Peers[0].Shell(`cluster-service state import --replace --yes earlier.ndjson; cluster-ctl pin ls ` + root + ` | grep 'name site'`)
 
 	const lifetime = api.MinNameLifetime
 	leader, followers := leaderAndFollowers(t, d)

@@ -19,7 +19,7 @@ func (c tenant) addSite(text string, onlyHash bool) (root api.Cid) {
 	dir := c.t.TempDir()
 	must(0, os.WriteFile(filepath.Join(dir, "page"), []byte(text), 0o600))(c.t)
 	params := api.NewAddParams()
-	params.OnlyHash = onlyHash
+	params.OnlyHash, params.Name = onlyHash, "upload"
 	files := client.Files{Paths: []string{dir}, Recursive: true}
 	must(0, c.AddPaths(c.t.Context(), files, params, func(out api.AddedOutput) error { root = out.Cid; return nil }))(c.t)
 	return root
@@ -54,8 +54,11 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	root := c.addSite(strings.Repeat("x", 10_000), false)
 	charged := must(c.Namespace(ctx, "a"))(t).Usage.Bytes
 	must(c.publish(root, ""))(t)
-	for force, kept := range map[bool]bool{false: true, true: false} {
-		if p := c.previewUnpin(root, force); (p.KeptBy != nil) != kept || p.Protected == kept {
+	if pin := must(c.Allocation(ctx, root))(t); pin.Name != "upload" {
+		t.Errorf("the pin is listed as %q", pin.Name)
+	}
+	for _, force := range []bool{false, true} {
+		if p := c.previewUnpin(root, force); p.KeptBy == nil || p.Protected {
 			t.Errorf("the dry run with force=%t: %+v", force, p)
 		}
 	}
@@ -72,9 +75,11 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	if usage := must(c.Namespace(ctx, "a"))(t).Usage; usage.Bytes != charged || usage.Pins != 1 {
 		t.Errorf("the usage is %+v; the upload had %d bytes", usage, charged)
 	}
-	_, err := c.Unpin(ctx, root)
-	if wantCode(t, "unpinning a name's target", err, api.CodeProtected); !strings.Contains(err.Error(), "IPNS name site") {
-		t.Errorf("the error is %q", err)
+	for _, force := range []bool{false, true} {
+		_, err := c.UnpinPath(ctx, root.String(), client.UnpinOptions{Force: force})
+		if wantCode(t, "unpinning a name's target", err, api.CodeProtected); !strings.Contains(fmt.Sprint(err), "IPNS name site; first publish") {
+			t.Errorf("the error is %q", err)
+		}
 	}
 
 	c.pinAndWait(root, api.PinOptions{})
@@ -83,6 +88,11 @@ func testPublishedUpload(t *testing.T, c tenant) {
 	if warning := must(c.Unpin(ctx, root))(t).Warning; !strings.Contains(warning, "may point to it until") {
 		t.Errorf("the warning is %q", warning)
 	}
+	must(c.UnpinPath(ctx, root.String(), client.UnpinOptions{Force: true}))(t)
+	if c.hasPin(root) {
+		t.Error("force left an earlier target")
+	}
+	must(0, connectAs(t, c.peer, api.Token{}).RemoveNamespace(ctx, "a", true))(t)
 }
 
 func testMissingTarget(t *testing.T, c tenant) {

@@ -88,7 +88,10 @@ func TestNameKeepsItsLastCompleteTarget(t *testing.T) {
 		wantNames(c, "", "a", naming.Service.Publish, pointTo("site", 1002))
 		last := wantNames(c, "", "a", naming.Service.Publish, pointTo("site", 1003))
 		c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
-			_, err := via.Unpin(api.WithCaller(ctx, api.Caller{Namespace: "a"}), api.UnpinRequest{Cid: Cid(1003), Force: true})
+			claims, err := c.Leader().proc.Load().daemon.Pinset().ClaimsOf("a", Cid(1003).Cid)
+			if err == nil { // as an earlier release could
+				_, err = via.Unpin(api.WithCaller(ctx, api.Caller{Namespace: "a"}), api.UnpinRequest{Cid: Cid(1003), Claim: &claims[0].ID.Key, Force: true})
+			}
 			return err
 		}))
 		time.Sleep(2 * nameLifetime)
