@@ -131,6 +131,7 @@ var layers = []layer{
 	{pkg: "internal/replica/watch", why: whyFeature},
 	{pkg: "internal/replica/writeack", may: []string{"internal/replica/watch"}, why: whyFeature},
 
+	{pkg: "internal/archive/target", may: storage, why: whySupport},
 	{pkg: "internal/content/dag", may: storage, why: whySupport},
 	{pkg: "internal/denylist", may: []string{"internal/parse"}, why: whySupport},
 	{pkg: "internal/http/httpx", why: whySupport},
