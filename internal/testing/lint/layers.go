@@ -98,6 +98,7 @@ var layers = []layer{
 	{pkg: "internal/observe/alertlog", may: storage, why: whyFeature},
 	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
+	{pkg: "internal/archive/secrets", may: []string{"state", "internal/parse/textfile"}, why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/pinset/records"}, why: whyFeature},
