@@ -105,7 +105,7 @@ func (d *directory) write(ctx context.Context, path string, body io.ReaderAt, si
 		done += n
 	}
 	if done != size {
-		return fmt.Errorf("the content has %d of %d bytes: %w", done, size, io.ErrUnexpectedEOF)
+		return errShort(done, size)
 	}
 	return file.Sync()
 }
@@ -253,5 +253,3 @@ func (d *directory) explain(action, name string, err error) error {
 	}
 	return failure(d, action, name, err, remedy)
 }
-
-const remedyFull = "the target is full: add space, or remove snapshots with 'cluster-ctl backup prune'"

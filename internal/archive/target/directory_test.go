@@ -1,4 +1,4 @@
-package target
+package target_test
 
 import (
 	"errors"
@@ -14,11 +14,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target/targettest"
 )
 
-func mustOpen(t *testing.T, c Config) Target {
+func mustOpen(t *testing.T, c target.Config) target.Target {
 	t.Helper()
-	to, err := Open(c)
+	to, err := target.Open(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,16 +29,18 @@ func mustOpen(t *testing.T, c Config) Target {
 }
 
 func TestDirectory(t *testing.T) {
-	conform(t, func(t *testing.T) Target { return mustOpen(t, Config{Location: t.TempDir() + "/archive/"}) })
+	targettest.Conform(t, func(t *testing.T) target.Target {
+		return mustOpen(t, target.Config{Location: t.TempDir() + "/archive/"})
+	})
 }
 
 func TestDirectoryInMemory(t *testing.T) {
-	conform(t, func(*testing.T) Target { return Directory(vfs.NewMem(), "/archive") })
+	targettest.Conform(t, func(*testing.T) target.Target { return target.Directory(vfs.NewMem(), "/archive") })
 }
 
 func TestDirectoryIsPrivate(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "archive")
-	put(t, mustOpen(t, Config{Location: root}), "a/b", nil)
+	targettest.Put(t, mustOpen(t, target.Config{Location: root}), "a/b", nil)
 	for name, want := range map[string]fs.FileMode{".": 0o700, "a": 0o700, "a/b": 0o600} {
 		if info, err := os.Stat(filepath.Join(root, name)); err != nil || info.Mode().Perm() != want {
 			t.Errorf("%s: %v, %v", name, info, err)
@@ -46,13 +51,13 @@ func TestDirectoryIsPrivate(t *testing.T) {
 // Nothing is written in place of a file system that is not mounted, or no longer.
 func TestDirectoryNotMounted(t *testing.T) {
 	mem := vfs.NewMem()
-	vanished := Directory(mem, "/archive")
-	put(t, vanished, "a", nil)
+	vanished := target.Directory(mem, "/archive")
+	targettest.Put(t, vanished, "a", nil)
 	if err := mem.RemoveAll("/archive"); err != nil {
 		t.Fatal(err)
 	}
-	for _, to := range []Target{vanished, Directory(mem, "/mnt/archive")} {
-		wantError(t, to.Put(t.Context(), "new/b", strings.NewReader(""), 0), to.String(), "mount the file system")
+	for _, to := range []target.Target{vanished, target.Directory(mem, "/mnt/archive")} {
+		targettest.WantError(t, to.Put(t.Context(), "new/b", strings.NewReader(""), 0), to.String(), "mount the file system")
 	}
 	if names, err := mem.List("/"); err != nil || len(names) != 0 {
 		t.Errorf("created %q, %v", names, err)
@@ -72,19 +77,19 @@ func TestDirectoryPowerCut(t *testing.T) {
 			}
 			return nil
 		}))
-		err := Directory(full, "/archive").Put(t.Context(), "packs/ab/1", strings.NewReader("one"), 3)
+		err := target.Directory(full, "/archive").Put(t.Context(), "packs/ab/1", strings.NewReader("one"), 3)
 		if done = err == nil; done {
-			wantContent(t, Directory(mem.CrashClone(vfs.CrashCloneCfg{}), "/archive"), "packs/ab/1", []byte("one"))
+			targettest.WantContent(t, target.Directory(mem.CrashClone(vfs.CrashCloneCfg{}), "/archive"), "packs/ab/1", []byte("one"))
 		} else {
-			wantError(t, err, "/archive", "packs/ab/1", "the target is full")
+			targettest.WantError(t, err, "/archive", "packs/ab/1", "the target is full")
 		}
-		put(t, Directory(mem, "/archive"), "packs/ab/2", []byte("two"))
-		after := Directory(mem.CrashClone(vfs.CrashCloneCfg{}), "/archive")
-		wantContent(t, after, "packs/ab/2", []byte("two"))
-		if got, err := get(t.Context(), after, "packs/ab/1", 0, -1); string(got) != "one" && !errors.Is(err, fs.ErrNotExist) {
+		targettest.Put(t, target.Directory(mem, "/archive"), "packs/ab/2", []byte("two"))
+		after := target.Directory(mem.CrashClone(vfs.CrashCloneCfg{}), "/archive")
+		targettest.WantContent(t, after, "packs/ab/2", []byte("two"))
+		if got, err := targettest.Get(t.Context(), after, "packs/ab/1", 0, -1); string(got) != "one" && !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("write %d failed: got %q, %v", at, got, err)
 		}
-		if err := Directory(mem, "/archive").Delete(t.Context(), "packs/ab/2"); err != nil {
+		if err := target.Directory(mem, "/archive").Delete(t.Context(), "packs/ab/2"); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := mem.CrashClone(vfs.CrashCloneCfg{}).Stat("/archive/packs/ab/2"); err == nil {
@@ -95,12 +100,12 @@ func TestDirectoryPowerCut(t *testing.T) {
 
 func TestLimitIsSharedByBothDirections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mem, data := vfs.NewMem(), random(50_000)
-		put(t, Directory(mem, "/archive"), "old", data)
-		to, start := newDirectory(mem, "/archive", newLimiter(10_000)), time.Now()
+		mem, data := vfs.NewMem(), targettest.Random(50_000)
+		targettest.Put(t, target.Directory(mem, "/archive"), "old", data)
+		to, start := target.LimitedDirectory(mem, "/archive", 10_000), time.Now()
 		var reader sync.WaitGroup
-		reader.Go(func() { wantContent(t, to, "old", data) })
-		put(t, to, "new", data)
+		reader.Go(func() { targettest.WantContent(t, to, "old", data) })
+		targettest.Put(t, to, "new", data)
 		reader.Wait()
 		if took := time.Since(start); took < 9800*time.Millisecond || took > 10*time.Second {
 			t.Errorf("100 kB at 10 kB/s took %s", took)

@@ -69,6 +69,8 @@ func Open(c Config) (Target, error) {
 		return nil, errors.New("the backup target is empty; give a directory or " + s3Form)
 	case strings.TrimSpace(c.Location) != c.Location:
 		return nil, errors.New("the backup target begins or ends with white space; remove it")
+	case IsS3(c.Location):
+		return openBucket(c)
 	case schemeLike.MatchString(c.Location):
 		// The location is not quoted, because it may contain a password.
 		return nil, errors.New("the backup target is neither a directory nor " + s3Form + "; begin a directory that has a colon in its name with ./")
@@ -106,4 +108,10 @@ func failure(t Target, action, name string, cause error, remedy string) error {
 		remedy = "; " + remedy
 	}
 	return fmt.Errorf("backup target %s: %s: %w%s", t, strings.TrimSpace(action+" "+name), cause, remedy)
+}
+
+const remedyFull = "the target is full: add space, or remove snapshots with 'cluster-ctl backup prune'"
+
+func errShort(got, size int64) error {
+	return fmt.Errorf("the content has %d of %d bytes: %w", got, size, io.ErrUnexpectedEOF)
 }

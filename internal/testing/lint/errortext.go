@@ -20,6 +20,8 @@ var textReaders = []string{
 	// Kubo's RPC API and these libraries have no error codes.
 	"node/remote/audit.go", "node/remote/check.go", "node/remote/pins.go",
 	"config/file.go", "internal/util/cliutil/usage.go", "node/internal/blockrepo/pebblestore.go",
+	"internal/archive/target/s3_errors.go",          // S3 has no code for a missing checksum
+	"internal/archive/target/targettest/conform.go", // only tests import it
 	// These omit a first word that they have already displayed, and decide nothing.
 	"cluster-ctl/errors.go", "internal/http/dashboard/render.go",
 }

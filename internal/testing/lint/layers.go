@@ -206,6 +206,7 @@ var confinements = []confinement{
 	{path: "github.com/urfave/cli/v2", why: "only programs have flags",
 		to: []string{"cluster-service", "cluster-ctl", "internal/util/cliutil", "internal/testing/refdoc"}},
 	{path: "github.com/tus/tusd", to: []string{"internal/content/upload"}, why: "clients should not depend on the server"},
+	{path: "github.com/minio/minio-go", to: []string{"internal/archive/target"}, why: "one package speaks S3"},
 	{path: "go.opentelemetry.io", to: []string{"internal/observe/tracing", "internal/testing/collector"}, why: "one package exports the traces"},
 	{path: "github.com/gorilla/mux", to: []string{"restapi", "ipfsproxy"}, why: "only handlers have routes"},
 	{path: "github.com/prometheus/client_golang", to: []string{"internal/observe/telemetry", "internal/daemon"}, why: "one package exports the metrics"},

@@ -1,4 +1,4 @@
-package target
+package targettest
 
 import (
 	"bytes"
@@ -15,22 +15,27 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
 )
 
-func random(size int) []byte {
+// Random returns bytes that depend only on their number.
+func Random(size int) []byte {
 	data := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(size)}).Read(data)
 	return data
 }
 
-func put(t *testing.T, to Target, name string, data []byte) {
+// Put stores an object or ends the test.
+func Put(t *testing.T, to target.Target, name string, data []byte) {
 	t.Helper()
 	if err := to.Put(t.Context(), name, bytes.NewReader(data), int64(len(data))); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func get(ctx context.Context, from Target, name string, offset, length int64) ([]byte, error) {
+// Get reads a range of an object.
+func Get(ctx context.Context, from target.Target, name string, offset, length int64) ([]byte, error) {
 	r, err := from.Get(ctx, name, offset, length)
 	if err != nil {
 		return nil, err
@@ -39,14 +44,16 @@ func get(ctx context.Context, from Target, name string, offset, length int64) ([
 	return data, errors.Join(err, r.Close())
 }
 
-func wantContent(t *testing.T, from Target, name string, want []byte) {
+// WantContent checks the content of an object.
+func WantContent(t *testing.T, from target.Target, name string, want []byte) {
 	t.Helper()
-	if got, err := get(t.Context(), from, name, 0, -1); err != nil || !bytes.Equal(got, want) {
+	if got, err := Get(t.Context(), from, name, 0, -1); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%s has %d bytes that are not the %d expected: %v", name, len(got), len(want), err)
 	}
 }
 
-func wantNames(t *testing.T, in Target, prefix string, want ...string) {
+// WantNames checks the sorted names below a prefix.
+func WantNames(t *testing.T, in target.Target, prefix string, want ...string) {
 	t.Helper()
 	var got []string
 	for object, err := range in.List(t.Context(), prefix) {
@@ -60,7 +67,8 @@ func wantNames(t *testing.T, in Target, prefix string, want ...string) {
 	}
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
+// WantError checks that the text of an error has all parts.
+func WantError(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if err == nil || !strings.Contains(err.Error(), part) {
@@ -69,9 +77,9 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-// conform checks the contract of Target. open returns an empty target.
-func conform(t *testing.T, open func(*testing.T) Target) {
-	for name, check := range map[string]func(*testing.T, Target){
+// Conform checks the contract of Target. open returns an empty target.
+func Conform(t *testing.T, open func(*testing.T) target.Target) {
+	for name, check := range map[string]func(*testing.T, target.Target){
 		"ranges": conformRanges, "replace": conformReplace, "list": conformList, "missing": conformMissing,
 		"file": conformFile, "concurrent": conformConcurrent, "names": conformNames,
 	} {
@@ -79,9 +87,9 @@ func conform(t *testing.T, open func(*testing.T) Target) {
 	}
 }
 
-func conformRanges(t *testing.T, to Target) {
-	put(t, to, "a/digits", []byte("0123456789"))
-	put(t, to, "empty", nil)
+func conformRanges(t *testing.T, to target.Target) {
+	Put(t, to, "a/digits", []byte("0123456789"))
+	Put(t, to, "empty", nil)
 	for _, c := range []struct {
 		name           string
 		offset, length int64
@@ -91,36 +99,36 @@ func conformRanges(t *testing.T, to Target) {
 		{"a/digits", 7, 100, "789"}, {"a/digits", 10, -1, ""}, {"a/digits", 50, 5, ""}, {"a/digits", 0, 0, ""},
 		{"a/digits", 4, 0, ""}, {"empty", 0, -1, ""}, {"empty", 0, 5, ""},
 	} {
-		if got, err := get(t.Context(), to, c.name, c.offset, c.length); err != nil || string(got) != c.want {
+		if got, err := Get(t.Context(), to, c.name, c.offset, c.length); err != nil || string(got) != c.want {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
 	}
 	_, err := to.Get(t.Context(), "a/digits", -1, 1)
-	wantError(t, err, "not a valid range")
+	WantError(t, err, "not a valid range")
 }
 
-func conformReplace(t *testing.T, to Target) {
-	put(t, to, "a", []byte("the first"))
-	put(t, to, "a", []byte("second"))
-	wantError(t, to.Put(t.Context(), "a", strings.NewReader("short"), 6), "5 of 6 bytes")
+func conformReplace(t *testing.T, to target.Target) {
+	Put(t, to, "a", []byte("the first"))
+	Put(t, to, "a", []byte("second"))
+	WantError(t, to.Put(t.Context(), "a", strings.NewReader("short"), 6), "5 of 6 bytes")
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := to.Put(cancelled, "a", strings.NewReader("third"), 5); !errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled Put: %v", err)
 	}
-	wantContent(t, to, "a", []byte("second"))
-	wantNames(t, to, "", "a")
+	WantContent(t, to, "a", []byte("second"))
+	WantNames(t, to, "", "a")
 }
 
-func conformList(t *testing.T, to Target) {
-	wantNames(t, to, "")
+func conformList(t *testing.T, to target.Target) {
+	WantNames(t, to, "")
 	for _, name := range []string{"top", "packs/ab/1", "packs/cd/2", "packs2/a b+c%"} {
-		put(t, to, name, []byte(name))
+		Put(t, to, name, []byte(name))
 	}
-	wantNames(t, to, "", "packs/ab/1", "packs/cd/2", "packs2/a b+c%", "top")
-	wantNames(t, to, "packs/", "packs/ab/1", "packs/cd/2")
-	wantNames(t, to, "packs", "packs/ab/1", "packs/cd/2")
-	wantNames(t, to, "absent/")
+	WantNames(t, to, "", "packs/ab/1", "packs/cd/2", "packs2/a b+c%", "top")
+	WantNames(t, to, "packs/", "packs/ab/1", "packs/cd/2")
+	WantNames(t, to, "packs", "packs/ab/1", "packs/cd/2")
+	WantNames(t, to, "absent/")
 	for object, err := range to.List(t.Context(), "packs/") {
 		if err != nil || object.Size != 10 || time.Since(object.Modified).Abs() > time.Hour {
 			t.Errorf("got %+v, %v", object, err)
@@ -129,25 +137,25 @@ func conformList(t *testing.T, to Target) {
 	}
 }
 
-func conformMissing(t *testing.T, to Target) {
-	put(t, to, "dir/a", []byte("a"))
+func conformMissing(t *testing.T, to target.Target) {
+	Put(t, to, "dir/a", []byte("a"))
 	for _, name := range []string{"dir/a", "dir/a", "other/b"} {
 		if err := to.Delete(t.Context(), name); err != nil {
 			t.Error(err)
 		}
 		for _, length := range []int64{-1, 0, 1} {
 			_, err := to.Get(t.Context(), name, 0, length)
-			if wantError(t, err, to.String(), name); !errors.Is(err, fs.ErrNotExist) {
+			if WantError(t, err, to.String(), name); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
 	}
-	wantNames(t, to, "")
+	WantNames(t, to, "")
 }
 
 // Only size bytes of a file are stored, whatever its position.
-func conformFile(t *testing.T, to Target) {
-	data := random(5<<20 + 17)
+func conformFile(t *testing.T, to target.Target) {
+	data := Random(5<<20 + 17)
 	file, err := os.Create(filepath.Join(t.TempDir(), "pack"))
 	if err != nil {
 		t.Fatal(err)
@@ -159,29 +167,29 @@ func conformFile(t *testing.T, to Target) {
 	if err := to.Put(t.Context(), "pack", file, int64(len(data)-1)); err != nil {
 		t.Fatal(err)
 	}
-	wantError(t, to.Put(t.Context(), "pack", file, int64(len(data)+1)), "the content has")
-	wantContent(t, to, "pack", data[:len(data)-1])
+	WantError(t, to.Put(t.Context(), "pack", file, int64(len(data)+1)), "the content has")
+	WantContent(t, to, "pack", data[:len(data)-1])
 }
 
-func conformConcurrent(t *testing.T, to Target) {
+func conformConcurrent(t *testing.T, to target.Target) {
 	var writers sync.WaitGroup
 	for i := range 8 {
 		writers.Go(func() {
-			name, data := fmt.Sprintf("packs/ab/%d", i), random(1000+i)
+			name, data := fmt.Sprintf("packs/ab/%d", i), Random(1000+i)
 			if err := to.Put(t.Context(), name, bytes.NewReader(data), int64(len(data))); err != nil {
 				t.Error(err)
 			}
-			wantContent(t, to, name, data)
+			WantContent(t, to, name, data)
 		})
 	}
 	writers.Wait()
 }
 
-func conformNames(t *testing.T, to Target) {
+func conformNames(t *testing.T, to target.Target) {
 	for _, name := range []string{"", ".", "../a", "/a", "a//b", "a/"} {
 		_, err := to.Get(t.Context(), name, 0, -1)
 		for _, err := range []error{err, to.Put(t.Context(), name, strings.NewReader(""), 0), to.Delete(t.Context(), name)} {
-			wantError(t, err, "not a valid file name")
+			WantError(t, err, "not a valid file name")
 		}
 	}
 }
