@@ -1,27 +1,21 @@
 package main
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/util/cliutil"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 func stateImportCommand(p program) *cli.Command {
@@ -67,49 +61,50 @@ func (p program) stateImport(c *cli.Context) (err error) {
 		return err
 	}
 	defer p.tuneGC(1)()
-	i := importer{streams: p.streams, replaces: c.Bool("replace"), skipFile: c.String("skip-bad"),
-		restoreTokens: c.Bool("restore-tokens"), skipTokens: c.Bool("skip-tokens")}
-	if i.rules, err = importRules(c); err != nil {
+	options := importer.Options{From: c.String("from-namespace"), Into: c.String("namespace"), Replace: c.Bool("replace"),
+		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"),
+		Kinds: daemon.RecordKinds(), Log: p.err, Progress: p.progress("imported")}
+	if options.Rules, err = importRules(c); err != nil {
 		return err
 	}
-	if i.scope, err = parseImportScope(c); err != nil {
+	if err := checkImportScope(c); err != nil {
 		return err
 	}
-	var remove func()
-	if i.in, remove, err = p.importFile(c.Args().First()); err != nil {
+	in, remove, err := p.importFile(c.Args().First())
+	if err != nil {
 		return err
 	}
 	defer remove()
-	if err := i.checkAndSkip(); err != nil {
+	i := importer.New(in, options)
+	if err := checkAndSkip(i, in, c.String("skip-bad")); err != nil {
 		return fmt.Errorf("%s: %w", inputName(c.Args().First()), err)
 	}
-	if i.pinset, err = p.openPinset(c); err != nil {
+	pinset, err := p.openPinset(c)
+	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, i.pinset.Close()) }()
-	if err := i.planTenants(c.Context); err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
+	defer func() { err = errors.Join(err, pinset.Close()) }()
+	if err := i.Plan(c.Context, pinset); err != nil {
+		return err
 	}
-	if i.replaces || len(i.listed) > 0 {
-		if err := i.compare(c.Context); err != nil {
+	if question := i.RemovalQuestion(); question != "" && !c.Bool("yes") {
+		if err := p.confirm(question, c.Args().First() == "-"); err != nil {
 			return err
 		}
 	}
-	if len(i.others)+len(i.otherRecords) > 0 && !c.Bool("yes") {
-		if err := p.confirm(i.removalQuestion(), c.Args().First() == "-"); err != nil {
-			return err
+	return i.Apply(c.Context)
+}
+
+func checkImportScope(c *cli.Context) error {
+	for _, flag := range []string{"namespace", "from-namespace"} {
+		if err := api.ValidateNamespace(c.String(flag)); err != nil && c.IsSet(flag) {
+			return fmt.Errorf("--%s: %w", flag, err)
 		}
 	}
-	if err := i.storeTenants(c.Context); err != nil {
-		return err
+	if c.IsSet("from-namespace") && !c.IsSet("namespace") {
+		return errors.New("--from-namespace needs --namespace, which names the namespace to import into")
 	}
-	if err := i.store(c.Context); err != nil {
-		return err
-	}
-	if err := i.storeRecords(c.Context); err != nil {
-		return err
-	}
-	return i.removeOthers(c.Context)
+	return nil
 }
 
 func checkImportArgs(c *cli.Context) error {
@@ -128,13 +123,6 @@ func checkImportArgs(c *cli.Context) error {
 
 // importRules parses the flags that modify imported pins.
 func importRules(c *cli.Context) (backup.Rules, error) {
-	lo, hi := c.Int("replication-min"), c.Int("replication-max")
-	if err := api.ValidateFactors(lo, hi); err != nil {
-		return backup.Rules{}, err
-	}
-	if lo == api.Everywhere || hi == api.Everywhere {
-		lo, hi = api.Everywhere, api.Everywhere
-	}
 	var peers []peer.ID
 	for _, text := range syntax.List(c.String("allocations")) {
 		id, err := api.DecodePeer(text)
@@ -143,22 +131,8 @@ func importRules(c *cli.Context) (backup.Rules, error) {
 		}
 		peers = append(peers, id)
 	}
-	rules := backup.Rules{Memory: backup.NewMemory(), Now: time.Now(), Unshard: c.Bool("unshard"), Part: c.Bool("part")}
-	if lo == 0 && hi == 0 && len(peers) == 0 {
-		return rules, nil
-	}
-	rules.Change = func(pin *api.Pin) {
-		if lo != 0 {
-			pin.ReplicationFactorMin = lo
-		}
-		if hi != 0 {
-			pin.ReplicationFactorMax = hi
-		}
-		if len(peers) > 0 {
-			pin.Allocations = slices.Clone(peers)
-		}
-	}
-	return rules, nil
+	change, err := importer.Override(c.Int("replication-min"), c.Int("replication-max"), peers)
+	return backup.Rules{Memory: backup.NewMemory(), Now: time.Now(), Unshard: c.Bool("unshard"), Part: c.Bool("part"), Change: change}, err
 }
 
 // inputName returns the name of the input for error messages.
@@ -194,214 +168,17 @@ func (s streams) importFile(path string) (file *os.File, remove func(), err erro
 	return file, remove, nil
 }
 
-// importer is one run of 'state import'.
-type importer struct {
-	streams
-	in            *os.File
-	rules         backup.Rules
-	scope         importScope
-	replaces      bool
-	restoreTokens bool
-	skipTokens    bool
-	skipFile      string // file for invalid entries; "": they fail the import
-	pinset        admin.Pinset
-
-	// The following fields are set by check, the first pass over the input.
-	lineOf       map[entryKey]int         // line of each pin and claim
-	listed       map[entryKey]bool        // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
-	depthLimited map[string]int           // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
-	tenants      backup.Tenants           // the namespaces and tokens to store
-	records      []backup.Record          // the replicated records to store
-	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
-	hasClaims    bool                     // the input has claim records
-	total        uint64                   // pins and claims in the input, including those outside the scope
-
-	// The following fields are set by planTenants and compare, which read the cluster's state.
-	created, updated []string        // names of the namespaces that the import creates or updates
-	others           []backup.Record // the pins and claims that --replace removes, without their options
-	otherRecords     []backup.Record // the replicated records that --replace removes
-	protected        int             // how many of others are protected
-}
-
-// checkAndSkip runs check and, with --skip-bad, writes the skipped entries to that file atomically.
-func (i *importer) checkAndSkip() error {
-	if i.skipFile == "" {
-		return i.check()
+// checkAndSkip validates the input and, with --skip-bad, writes the skipped entries to that file atomically.
+func checkAndSkip(i *importer.Importer, in *os.File, skipFile string) error {
+	if skipFile == "" {
+		return i.Check()
 	}
-	have, err := i.in.Stat()
+	have, err := in.Stat()
 	if err != nil {
 		return err
 	}
-	if info, err := os.Stat(i.skipFile); err == nil && os.SameFile(info, have) {
+	if info, err := os.Stat(skipFile); err == nil && os.SameFile(info, have) {
 		return errors.New("--skip-bad names the file being imported; choose another file")
 	}
-	err = writeOutput(i.skipFile, func(out io.Writer) error {
-		i.rules.Skip = func(text []byte) error {
-			_, err := fmt.Fprintf(out, "%s\n", text)
-			return err
-		}
-		return i.check()
-	})
-	i.rules.Skip = func([]byte) error { return nil } // the second pass skips the same entries without writing them again
-	return err
-}
-
-// check validates the entire input before anything is changed.
-func (i *importer) check() error {
-	summary, err := i.scan()
-	for _, warning := range summary.Warnings {
-		fmt.Fprintln(i.err, "warning:", warning)
-	}
-	if err != nil && summary.Skipped > 0 && i.skipFile == "" && !i.replaces {
-		err = fmt.Errorf("%w\n%d entries are not valid pins; use --skip-bad FILE to skip them and write them to FILE", err, summary.Skipped)
-	}
-	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
-	}
-	if i.skipFile != "" {
-		fmt.Fprintf(i.err, "skipped %d invalid entries; they were written to %s\n", summary.Skipped, i.skipFile)
-	}
-	if summary.Expired > 0 {
-		fmt.Fprintf(i.err, "skipped %d expired pins\n", summary.Expired)
-	}
-	if summary.Shards > 0 {
-		fmt.Fprintf(i.err, "skipped %d shards: the pins of their roots cover them\n", summary.Shards)
-	}
-	if other := summary.Pins - i.scope.total(); other > 0 {
-		fmt.Fprintf(i.err, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
-	}
-	i.total, i.tenants = summary.Pins, i.scope.tenants(summary.Tenants)
-	i.selectRecords(summary.Tenants.Records)
-	if i.scope.total() == 0 && len(i.records) == 0 && i.replaces {
-		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
-	}
-	return nil
-}
-
-// scan is the first pass over the input. It indexes each entry, rejects duplicates, and determines
-// which namespaces are imported.
-func (i *importer) scan() (backup.Summary, error) {
-	const maxProblems = 20
-	var problems []string
-	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
-	i.depthLimited, i.hasRecord = map[string]int{}, map[state.RecordKey]bool{}
-	summary, err := i.read(func(e backup.Entry) error {
-		if err := i.note(e); err != nil && len(problems) < maxProblems {
-			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
-		}
-		return nil
-	})
-	if err != nil {
-		return summary, err
-	}
-	for _, saved := range summary.Tenants.Records {
-		if err := i.noteRecord(saved); err != nil && len(problems) < maxProblems {
-			problems = append(problems, err.Error())
-		}
-	}
-	if len(problems) > 0 {
-		return summary, api.Errorf(api.CodeInvalid, "%s", strings.Join(problems, "\n"))
-	}
-	for _, namespace := range summary.Tenants.Namespaces {
-		i.scope.pinsIn[namespace.Name] += 0 // add the key, so that a namespace without pins also counts as imported
-	}
-	if err := i.scope.resolve(summary.Export); err != nil {
-		return summary, err
-	}
-	for _, namespace := range slices.Sorted(maps.Keys(i.depthLimited)) {
-		if i.scope.selects(namespace) {
-			return summary, fmt.Errorf("line %d: only the default namespace can have depth-limited pins", i.depthLimited[namespace])
-		}
-	}
-	return summary, nil
-}
-
-// note indexes an entry during the first pass. It returns an error if the entry is a duplicate.
-func (i *importer) note(e backup.Entry) error {
-	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
-	i.scope.pinsIn[namespace]++
-	key := pinKey(namespace, id.Cid)
-	first := i.lineOf[key]
-	if e.Claim != nil {
-		if id = e.Claim.ID; id.Key != "" {
-			first = 0 // a claim with a key (a Pinning Service request) does not duplicate a plain pin of its CID
-		}
-		key, i.hasClaims = claimKey(namespace, id), true
-		if saved, ok := records.FromClaim(*e.Claim); ok {
-			if err := i.noteRecord(saved); err != nil {
-				return err
-			}
-		}
-	}
-	if i.hasClaims {
-		first = max(first, i.lineOf[claimKey(namespace, id)])
-	}
-	i.lineOf[key] = e.Line
-	if e.Listed {
-		i.listed[key] = false
-	}
-	if first != 0 {
-		return fmt.Errorf("%s is a duplicate of line %d", id, first)
-	}
-	if into := cmp.Or(i.scope.into, namespace); e.Pin.MaxDepth > 0 && into != api.DefaultNamespace {
-		i.depthLimited[namespace] = e.Line
-	}
-	return nil
-}
-
-// read reads the input from its start.
-func (i *importer) read(each func(backup.Entry) error) (backup.Summary, error) {
-	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
-		return backup.Summary{}, fmt.Errorf("rewind the import file: %w", err)
-	}
-	return backup.Read(i.in, i.rules, each)
-}
-
-// store sends the pins and claims in concurrent batches while it reads the file.
-func (i *importer) store(ctx context.Context) error {
-	out := newSender(ctx, i.pinset.Import, importConcurrency, i.progress("imported"))
-	var present uint64
-	var replaced []backup.Record
-	summary, err := i.read(func(e backup.Entry) error {
-		switch {
-		case !i.scope.selects(namespaceOf(e)):
-			return nil
-		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // the file has no options for this pin, so storing it would erase the existing ones
-			present++
-			return nil
-		case e.Known && !i.scope.moves():
-			return out.addText(e.Text)
-		case e.Known:
-			if err := e.Pin.UnmarshalJSON(e.Text); err != nil {
-				return err
-			}
-		}
-		record := i.scope.record(e)
-		if len(record.Claims) > 0 && record.Claims[0].ReplacedBy.Defined() {
-			replaced = append(replaced, record)
-			return nil
-		}
-		return out.add(record)
-	})
-	sum, err := out.finish(err)
-	if err == nil && summary.Pins != i.total {
-		err = fmt.Errorf("the file changed during the import: it had %d pins and now has %d", i.total, summary.Pins)
-	}
-	var last admin.ImportResult
-	if err == nil {
-		// The leader removes a claim that is marked as replaced if its replacement does not exist, so such
-		// claims are sent last, newest first.
-		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
-		last, err = sendInOrder(ctx, i.pinset.Import, replaced)
-	}
-	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
-	fmt.Fprintf(i.err, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
-	if err != nil {
-		return errIncomplete(err)
-	}
-	return nil
-}
-
-func errIncomplete(cause error) error {
-	return fmt.Errorf("the import is incomplete; run it again to continue: %w", cause)
+	return writeOutput(skipFile, func(out io.Writer) error { return i.CheckAndSkip(skipFile, out) })
 }

@@ -1,10 +1,9 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
@@ -59,7 +57,7 @@ func (p stoppedPeer) wantNames(want string, flags ...string) {
 	p.t.Helper()
 	var names []string
 	_, err := backup.Read(strings.NewReader(p.export(flags...)), backup.Rules{}, func(e backup.Entry) error {
-		names = append(names, namespaceOf(e)+"/"+e.Pin.Name)
+		names = append(names, cmp.Or(e.Pin.Namespace, "default")+"/"+e.Pin.Name)
 		return nil
 	})
 	if slices.Sort(names); err != nil || strings.Join(names, " ") != want {
@@ -226,66 +224,5 @@ func TestImportRefusesAReusedNamespaceName(t *testing.T) {
 	}
 	if after := p.export(); strings.Count(after, "\n") != strings.Count(before, "\n") {
 		t.Errorf("the import added lines:\n%s", after)
-	}
-}
-
-// tokenHolder is a running cluster with the token "kept". Its other methods are not called.
-type tokenHolder struct{ admin.Pinset }
-
-func defaultToken(id string, hash byte) api.StoredToken {
-	return api.StoredToken{Token: api.Token{ID: id, Namespace: api.DefaultNamespace}, Hash: [32]byte{hash}}
-}
-
-func (tokenHolder) Tenants(context.Context) (admin.TenantsResult, error) {
-	return admin.TenantsResult{Supported: true, Tenants: backup.Tenants{Tokens: []api.StoredToken{defaultToken("kept", 1)}}}, nil
-}
-
-func TestRevokedTokensNeedConsent(t *testing.T) {
-	kept, revoked := defaultToken("kept", 1), defaultToken("revoked", 2)
-	for name, test := range map[string]struct {
-		importer
-		tokens  []api.StoredToken
-		added   int
-		problem string
-	}{
-		"nothing new": {tokens: []api.StoredToken{kept}},
-		"no flag":     {tokens: []api.StoredToken{kept, revoked}, problem: "use --restore-tokens"},
-		"restore":     {importer: importer{restoreTokens: true}, tokens: []api.StoredToken{kept, revoked}, added: 1},
-		"skip":        {importer: importer{skipTokens: true}, tokens: []api.StoredToken{kept, revoked}},
-		"same ID":     {importer: importer{restoreTokens: true}, tokens: []api.StoredToken{defaultToken("kept", 3)}, problem: "another token"},
-	} {
-		var out strings.Builder
-		i := test.importer
-		i.streams, i.pinset, i.tenants.Tokens = streams{out: io.Discard, err: &out}, tokenHolder{}, test.tokens
-		err := i.planTenants(t.Context())
-		if (err != nil) != (test.problem != "") || !strings.Contains(fmt.Sprint(err), test.problem) || err == nil && len(i.tenants.Tokens) != test.added {
-			t.Errorf("%s: adds %v, %v", name, i.tenants.Tokens, err)
-		}
-		if listed := strings.Contains(out.String(), "  revoked "); listed != (name == "no flag" || name == "restore") || strings.Contains(out.String(), "kept") {
-			t.Errorf("%s: printed %s", name, &out)
-		}
-	}
-}
-
-// A replaced claim is sent after its replacement, or the leader would remove it at once.
-func TestReplacedClaimsAreImportedLast(t *testing.T) {
-	var next struct{ Cid string }
-	if err := json.Unmarshal([]byte(plainLine(t, 2)), &next); err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "pins")
-	writeFile(t, path, strings.Replace(claimLine(t, "a", 1, "k"), `"creator"`, `"replaced_by":"`+next.Cid+`.k","creator"`, 1)+claimLine(t, "a", 2, "k"))
-	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	pinset := &storedPins{}
-	i := importer{streams: streams{err: io.Discard}, in: file, pinset: pinset}
-	if err := i.check(); err != nil {
-		t.Fatal(err)
-	}
-	if err := i.store(t.Context()); err != nil || pinset.calls != 2 || strings.Join(pinset.names, " ") != "2k 1k" {
-		t.Errorf("stored %v in %d calls, %v", pinset.names, pinset.calls, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -27,16 +28,16 @@ type changer struct {
 	before  uint64 // log index at the start; a result with a higher one counts as changed
 
 	mu     sync.Mutex
-	result ImportResult
+	result importer.ImportResult
 }
 
 // change is a method of changer that applies a batch.
-type change func(*changer, context.Context, *Lines) error
+type change func(*changer, context.Context, *importer.Lines) error
 
 // apply runs the change for lines and returns its counts. pinset must have applied the log up to
 // the index before.
 func (do change) apply(ctx context.Context, via *cluster.Cluster, pinset *state.Pinset, kinds records.Restorers,
-	before uint64, lines *Lines) (ImportResult, error) {
+	before uint64, lines *importer.Lines) (importer.ImportResult, error) {
 	c := &changer{cluster: via, pinset: pinset, kinds: kinds, before: before}
 	err := do(c, ctx, lines)
 	return c.result, errors.Join(err, context.Cause(ctx)) // Bulk skips lines after cancellation
@@ -44,7 +45,7 @@ func (do change) apply(ctx context.Context, via *cluster.Cluster, pinset *state.
 
 // count records one pin or claim as failed, changed or unchanged. subject names it, and index is
 // the log index of its last change.
-func (c *changer) count(subject ImportFailure, index uint64, err *api.Error) {
+func (c *changer) count(subject importer.ImportFailure, index uint64, err *api.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -58,20 +59,12 @@ func (c *changer) count(subject ImportFailure, index uint64, err *api.Error) {
 	}
 }
 
-// failureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.
-func failureOf(record backup.Record) ImportFailure {
-	if len(record.Claims) == 0 {
-		return ImportFailure{Cid: record.Pin.Cid}
-	}
-	return ImportFailure{Cid: record.Pin.Cid, Namespace: record.Claims[0].Namespace, Key: record.Claims[0].ID.Key}
-}
-
 func errUnreadable(err error) error {
 	return api.Errorf(api.CodeInvalid, "read the records to import or remove: %w", err)
 }
 
 // importPins stores pins and claims in one bulk write, and then the replicated records.
-func (c *changer) importPins(ctx context.Context, pins *Lines) error {
+func (c *changer) importPins(ctx context.Context, pins *importer.Lines) error {
 	// A bulk write starts a new chunk whenever a CID repeats. So claims (a namespace's pin requests)
 	// are sent in rounds, each with at most one claim per CID.
 	var rounds [][]backup.Record
@@ -130,7 +123,7 @@ func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) boo
 			line.Line = number
 			line.Err = api.AsError(line.Options.Validate())
 			if len(record.Claims) > 0 {
-				claims.Store(number, failureOf(record))
+				claims.Store(number, importer.FailureOf(record))
 			}
 			if !yield(line) {
 				return
@@ -138,9 +131,9 @@ func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) boo
 		}
 	}
 	for result := range c.cluster.Bulk(ctx, lines) {
-		subject := ImportFailure{Cid: result.Cid}
+		subject := importer.ImportFailure{Cid: result.Cid}
 		if claim, ok := claims.Load(result.Line); ok {
-			subject = claim.(ImportFailure)
+			subject = claim.(importer.ImportFailure)
 		} else if result.Err != nil && result.Err.Code == api.CodeNotFound {
 			result.Err, result.Index = nil, 0 // already unpinned
 		}
@@ -150,7 +143,7 @@ func (c *changer) bulk(ctx context.Context, records func(func(backup.Record) boo
 
 // removePins removes records, pins and claims, even protected ones: the command has already told the user
 // how many of them are protected.
-func (c *changer) removePins(ctx context.Context, pins *Lines) error {
+func (c *changer) removePins(ctx context.Context, pins *importer.Lines) error {
 	var plain []backup.Record
 	var stored []state.Record
 	claimed := map[api.Cid][]backup.Record{}
@@ -185,7 +178,7 @@ func (c *changer) removePins(ctx context.Context, pins *Lines) error {
 		removing.Go(func() error {
 			for _, record := range records {
 				index, err := c.removeClaim(ctx, record)
-				c.count(failureOf(record), index, api.AsError(err))
+				c.count(importer.FailureOf(record), index, api.AsError(err))
 			}
 			return nil
 		})
@@ -222,7 +215,7 @@ func (c *changer) removeClaim(ctx context.Context, record backup.Record) (index 
 }
 
 // importTenants stores namespaces and tokens.
-func (c *changer) importTenants(ctx context.Context, records *Lines) error {
+func (c *changer) importTenants(ctx context.Context, records *importer.Lines) error {
 	storing, ctx := errgroup.WithContext(ctx)
 	storing.SetLimit(maxSingleWrites)
 	for record, err := range records.All() {

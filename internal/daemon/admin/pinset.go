@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -14,48 +14,14 @@ import (
 
 // Pinset gives local commands access to the pinset of a running or stopped peer.
 type Pinset interface {
+	importer.Pinset
 	Running() bool
-	// Dump calls begin with a log index, and each with every record as of that index, or with those of one
-	// namespace if that is not empty. Plain pins have their revision. notes are caveats for the user.
-	Dump(ctx context.Context, namespace string, begin func(index uint64) error, each func(backup.Record) error) (notes []string, err error)
-	// Tenants returns the namespaces and tokens.
-	Tenants(ctx context.Context) (TenantsResult, error)
-	// ImportTenants stores exported namespaces and API tokens. A token's namespace must exist before the call.
-	ImportTenants(ctx context.Context, records *Lines) (ImportResult, error)
-	// Import stores exported pins, claims and records. Identical ones are left unchanged.
-	Import(ctx context.Context, pins *Lines) (ImportResult, error)
-	// Remove removes the dumped pins and claims that have not been pinned again since, and records.
-	Remove(ctx context.Context, pins *Lines) (ImportResult, error)
 	// Hash returns a hash that is comparable between peers at the same index.
 	Hash(ctx context.Context) (HashResult, error)
 	// Check verifies the pinset's indexes and counters against its pins and, on a stopped peer,
 	// inspects the Raft log and snapshots.
 	Check(ctx context.Context) (CheckResult, error)
 	Close() error
-}
-
-// ImportResult counts the records that an import or removal changed or left unchanged, and lists
-// those that failed.
-type ImportResult struct {
-	Changed   uint64          `json:"changed"`
-	Unchanged uint64          `json:"unchanged"`
-	Failed    []ImportFailure `json:"failed,omitempty"`
-}
-
-// ImportFailure names a pin, or one namespace's claim on a CID, that could not be imported or removed.
-type ImportFailure struct {
-	Cid       api.Cid    `json:"cid"`
-	Namespace string     `json:"namespace,omitempty"` // empty unless the record is a claim
-	Key       string     `json:"key,omitempty"`
-	Error     *api.Error `json:"error"`
-}
-
-// TenantsResult holds a cluster's namespaces and API tokens, and what an import of them must know.
-type TenantsResult struct {
-	backup.Tenants
-	Supported      bool   // the cluster's command version allows namespaces, tokens and claims
-	CommandVersion uint32 // 0 from a peer of a release without records
-	NeverRan       bool   // the peer has never been started, so it has not revoked any token
 }
 
 // HashResult is a hash of the pinset at a log index.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 )
 
@@ -32,9 +33,9 @@ func importedPins(t *testing.T, n int) []api.Pin {
 	return out
 }
 
-func linesOf(t *testing.T, pins ...api.Pin) *Lines {
+func linesOf(t *testing.T, pins ...api.Pin) *importer.Lines {
 	t.Helper()
-	lines := &Lines{}
+	lines := &importer.Lines{}
 	for _, pin := range pins {
 		if err := lines.Add(pin); err != nil {
 			t.Fatal(err)

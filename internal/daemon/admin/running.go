@@ -1,20 +1,16 @@
 package admin
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 )
 
 // HTTP headers and trailers of a pinset dump. trailerPins is the number of records, and is sent
@@ -57,7 +53,7 @@ func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(ui
 		return nil, err
 	}
 	pins := 0
-	for record, err := range readRecords(response.Body) {
+	for record, err := range importer.ReadRecords(response.Body) {
 		if err != nil {
 			return nil, fmt.Errorf("the peer's response was cut off: %w", err)
 		}
@@ -72,59 +68,30 @@ func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(ui
 	return response.Header.Values(headerNote), nil
 }
 
-func (p runningPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
+func (p runningPinset) Import(ctx context.Context, pins *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, "/pinset/import", pins)
 }
 
-func (p runningPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
+func (p runningPinset) Remove(ctx context.Context, pins *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, "/pinset/remove", pins)
 }
 
-func (p runningPinset) Tenants(ctx context.Context) (TenantsResult, error) {
-	var out TenantsResult
+func (p runningPinset) Tenants(ctx context.Context) (importer.TenantsResult, error) {
+	var out importer.TenantsResult
 	return out, call(ctx, p.dir, http.MethodGet, "/pinset/tenants", "", &out)
 }
 
-func (p runningPinset) ImportTenants(ctx context.Context, records *Lines) (ImportResult, error) {
+func (p runningPinset) ImportTenants(ctx context.Context, records *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, "/pinset/tenants", records)
 }
 
-func (p runningPinset) change(ctx context.Context, path string, pins *Lines) (ImportResult, error) {
-	var out ImportResult
-	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.text))
+func (p runningPinset) change(ctx context.Context, path string, pins *importer.Lines) (importer.ImportResult, error) {
+	var out importer.ImportResult
+	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.Text()))
 	if err != nil {
 		return out, err
 	}
 	return out, decodeResponse(response, &out)
-}
-
-// readRecords yields one record per line until EOF or an error.
-func readRecords(body io.Reader) iter.Seq2[backup.Record, error] {
-	return func(yield func(backup.Record, error) bool) {
-		in := bufio.NewReaderSize(body, 64<<10)
-		var reader api.PinReader
-		var record backup.Record // declared once, because decoding moves it to the heap
-		for {
-			line, err := in.ReadSlice('\n')
-			if errors.Is(err, bufio.ErrBufferFull) {
-				var rest []byte
-				line = bytes.Clone(line)
-				rest, err = in.ReadBytes('\n')
-				line = append(line, rest...)
-			}
-			if line = bytes.TrimSpace(line); len(line) == 0 && err == nil {
-				continue
-			} else if len(line) == 0 && errors.Is(err, io.EOF) {
-				return
-			}
-			if err == nil || errors.Is(err, io.EOF) {
-				err = decodeRecord(line, &reader, &record)
-			}
-			if !yield(record, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 func (p runningPinset) Hash(ctx context.Context) (HashResult, error) {

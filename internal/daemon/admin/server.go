@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
 	"github.com/holdfast-ipfs/holdfast/restapi"
@@ -154,7 +155,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 		return nil
 	}, func(record backup.Record) (err error) {
 		pins++
-		if line, err = appendRecord(line[:0], lines, record); err != nil {
+		if line, err = importer.AppendRecord(line[:0], lines, record); err != nil {
 			return err
 		}
 		if _, err := out.Write(line); err != nil {
@@ -176,7 +177,7 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 // serveTenants sends the namespaces and API tokens. It fails without a leader, because a stale
 // answer could hide that a token was revoked.
 func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
-	var out TenantsResult
+	var out importer.TenantsResult
 	err := s.barrier(r.Context())
 	if err == nil {
 		out.CommandVersion = s.Pinset().Version()
@@ -200,7 +201,7 @@ func (s server) serveChange(do change) http.HandlerFunc {
 			httpserver.DenyREST(w, api.AsError(err))
 			return
 		}
-		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), s.RecordKinds(), before, &Lines{text: body.Bytes()})
+		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), s.RecordKinds(), before, importer.LinesOf(body.Bytes()))
 		respond(w, out, err)
 	}
 }

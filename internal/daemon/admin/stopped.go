@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -64,7 +65,7 @@ func (p *stoppedPinset) Dump(ctx context.Context, namespace string, begin func(u
 
 // Tenants returns the namespaces and API tokens, for use before an import. If the peer has run
 // before, it first applies the log entries that the pinset may still lack.
-func (p *stoppedPinset) Tenants(ctx context.Context) (out TenantsResult, err error) {
+func (p *stoppedPinset) Tenants(ctx context.Context) (out importer.TenantsResult, err error) {
 	if _, err := vfs.Default.Stat(filepath.Join(p.peer.Dir, "raft")); err == nil {
 		if err := p.lead(ctx); err != nil {
 			return out, err
@@ -117,21 +118,21 @@ func (p *stoppedPinset) Check(ctx context.Context) (CheckResult, error) {
 	return out, err
 }
 
-func (p *stoppedPinset) ImportTenants(ctx context.Context, records *Lines) (ImportResult, error) {
+func (p *stoppedPinset) ImportTenants(ctx context.Context, records *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, (*changer).importTenants, records)
 }
 
-func (p *stoppedPinset) Import(ctx context.Context, pins *Lines) (ImportResult, error) {
+func (p *stoppedPinset) Import(ctx context.Context, pins *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, (*changer).importPins, pins)
 }
 
-func (p *stoppedPinset) Remove(ctx context.Context, pins *Lines) (ImportResult, error) {
+func (p *stoppedPinset) Remove(ctx context.Context, pins *importer.Lines) (importer.ImportResult, error) {
 	return p.change(ctx, (*changer).removePins, pins)
 }
 
-func (p *stoppedPinset) change(ctx context.Context, do change, lines *Lines) (ImportResult, error) {
+func (p *stoppedPinset) change(ctx context.Context, do change, lines *importer.Lines) (importer.ImportResult, error) {
 	if err := p.lead(ctx); err != nil {
-		return ImportResult{}, err
+		return importer.ImportResult{}, err
 	}
 	return do.apply(ctx, p.solo.cluster, p.state, p.defaults.RecordKinds, p.state.Applied(), lines)
 }

@@ -102,6 +102,7 @@ var layers = []layer{
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/pinset/records"}, why: whyFeature},
+	{pkg: "internal/pinset/importer", may: []string{"restapi", "state", "internal/pinset/backup", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/pinset/records", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/content", may: []string{"node/contract", "internal/content/dag", "internal/denylist", "internal/content/peerread", "internal/content/readahead"}, why: whyFeature},
 	{pkg: "internal/pinset/divergence", may: with(storage, "internal/pinset/backup", "state", "internal/pinset/records"), why: whyFeature},
@@ -158,7 +159,7 @@ var layers = []layer{
 	{pkg: "internal/daemon/join", why: "it runs before the peer's components exist",
 		may: []string{"config", "rpc", "state", "internal/p2p/swarm", "internal/storage/datadir"}},
 	{pkg: "internal/daemon/admin", why: "it also works on a stopped peer", may: []string{
-		"cluster", "config", "consensus", "restapi", "state", "internal/pinset/backup", "internal/pinset/records", "internal/http/httpserver", "internal/daemon/join",
+		"cluster", "config", "consensus", "restapi", "state", "internal/pinset/backup", "internal/pinset/importer", "internal/pinset/records", "internal/http/httpserver", "internal/daemon/join",
 		"internal/reserve", "internal/storage", "internal/util"}},
 	{pkg: "internal/daemon/reload", why: whyFeature,
 		may: []string{"config", "internal/daemon/admin", "internal/http/auth", "internal/http/httpserver", "internal/util"}},
@@ -173,7 +174,7 @@ var layers = []layer{
 	{pkg: "test", may: []string{"client", "config", "internal/version"}, why: "it uses the programs as users do"},
 
 	{pkg: "cluster-service", main: true, why: "a program only parses its arguments and starts things", may: []string{
-		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "internal/pinset/denyrules", "state", "internal/pinset/records", "internal/daemon", "internal/daemon/dev",
+		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "internal/pinset/importer", "internal/daemon", "internal/daemon/dev",
 		"internal/daemon/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
 		"allocator", "client", "cluster-ctl", "internal/parse", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},

@@ -1,15 +1,12 @@
-package main
+package importer
 
 import (
 	"cmp"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -21,18 +18,6 @@ type importScope struct {
 	from, into string
 	// pinsIn counts the pins and claims of each namespace that appears in the file, even an empty one.
 	pinsIn map[string]uint64
-}
-
-func parseImportScope(c *cli.Context) (importScope, error) {
-	for _, flag := range []string{"namespace", "from-namespace"} {
-		if err := api.ValidateNamespace(c.String(flag)); err != nil && c.IsSet(flag) {
-			return importScope{}, fmt.Errorf("--%s: %w", flag, err)
-		}
-	}
-	if c.IsSet("from-namespace") && !c.IsSet("namespace") {
-		return importScope{}, errors.New("--from-namespace needs --namespace, which names the namespace to import into")
-	}
-	return importScope{from: c.String("from-namespace"), into: c.String("namespace")}, nil
 }
 
 // resolve chooses the namespace to import from, once pinsIn is complete. It never moves pins out of

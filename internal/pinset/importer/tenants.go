@@ -1,4 +1,4 @@
-package main
+package importer
 
 import (
 	"context"
@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
 // planTenants checks that the cluster can accept the file's namespaces and API tokens, and reduces
 // i.tenants to those that are missing or differ.
-func (i *importer) planTenants(ctx context.Context) error {
+func (i *Importer) planTenants(ctx context.Context) error {
 	needed := slices.DeleteFunc(i.scope.targets(), func(name string) bool { return name == api.DefaultNamespace })
-	if i.skipTokens {
+	if i.SkipTokens {
 		i.tenants.Tokens = nil
 	}
 	if len(needed) == 0 && len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims {
@@ -54,7 +53,7 @@ func needsAdministration(tenants backup.Tenants) bool {
 
 // planNamespaces reduces i.tenants.Namespaces to those that are new or differ from current. It
 // fails if one may belong to another customer, or if a namespace in needed would not exist.
-func (i *importer) planNamespaces(current []backup.Namespace, needed []string) error {
+func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) error {
 	existing := map[string]backup.Namespace{}
 	known := map[string]bool{api.DefaultNamespace: true}
 	for _, namespace := range current {
@@ -102,7 +101,7 @@ func coversUsage(have, saved []api.DailyUsage) bool {
 // planTokens reduces i.tenants.Tokens to those that the cluster lacks. A revocation leaves no
 // trace, so they may have been revoked: unless the peer has never run, adding them needs
 // --restore-tokens.
-func (i *importer) planTokens(current admin.TenantsResult) error {
+func (i *Importer) planTokens(current TenantsResult) error {
 	existing := map[string]api.StoredToken{}
 	for _, token := range current.Tokens {
 		existing[token.ID] = token
@@ -118,12 +117,12 @@ func (i *importer) planTokens(current admin.TenantsResult) error {
 	if i.tenants.Tokens = added; len(added) == 0 || current.NeverRan {
 		return nil
 	}
-	fmt.Fprintln(i.err, "The file has tokens that the cluster lacks:")
+	fmt.Fprintln(i.Log, "The file has tokens that the cluster lacks:")
 	for _, token := range added {
-		fmt.Fprintf(i.err, "  %s  namespace %s, scopes %s, name %q, created %s\n",
+		fmt.Fprintf(i.Log, "  %s  namespace %s, scopes %s, name %q, created %s\n",
 			token.ID, token.Namespace, token.Scopes, token.Name, token.Created.UTC().Format(time.RFC3339))
 	}
-	if !i.restoreTokens {
+	if !i.RestoreTokens {
 		return errors.New("these tokens may have been revoked since the export; " +
 			"use --restore-tokens to make them valid again, or --skip-tokens to import without them")
 	}
@@ -131,7 +130,7 @@ func (i *importer) planTokens(current admin.TenantsResult) error {
 }
 
 // storeTenants stores the imported namespaces, and then the API tokens, which belong to them.
-func (i *importer) storeTenants(ctx context.Context) error {
+func (i *Importer) storeTenants(ctx context.Context) error {
 	for _, step := range []backup.Tenants{{Namespaces: i.tenants.Namespaces}, {Tokens: i.tenants.Tokens}} {
 		out := newSender(ctx, i.pinset.ImportTenants, 1, noProgress)
 		if _, err := out.finish(step.Each(out.add)); err != nil {
@@ -139,18 +138,18 @@ func (i *importer) storeTenants(ctx context.Context) error {
 		}
 	}
 	if len(i.created) > 0 {
-		fmt.Fprintf(i.err, "created %d namespaces: %s\n", len(i.created), listNames(i.created))
+		fmt.Fprintf(i.Log, "created %d namespaces: %s\n", len(i.created), listNames(i.created))
 	}
 	if len(i.updated) > 0 {
-		fmt.Fprintf(i.err, "restored the settings and usage of %d namespaces: %s\n", len(i.updated), listNames(i.updated))
+		fmt.Fprintf(i.Log, "restored the settings and usage of %d namespaces: %s\n", len(i.updated), listNames(i.updated))
 	}
 	for _, namespace := range i.tenants.Namespaces {
 		if namespace.Suspended() {
-			fmt.Fprintf(i.err, "namespace %s is suspended, as in the file; 'cluster-ctl namespace resume' ends that\n", namespace.Name)
+			fmt.Fprintf(i.Log, "namespace %s is suspended, as in the file; 'cluster-ctl namespace resume' ends that\n", namespace.Name)
 		}
 	}
 	if len(i.tenants.Tokens) > 0 {
-		fmt.Fprintf(i.err, "added %d tokens; revoke again any that were revoked after the export\n", len(i.tenants.Tokens))
+		fmt.Fprintf(i.Log, "added %d tokens; revoke again any that were revoked after the export\n", len(i.tenants.Tokens))
 	}
 	return nil
 }

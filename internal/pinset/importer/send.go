@@ -1,4 +1,4 @@
-package main
+package importer
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -23,25 +22,25 @@ const (
 )
 
 // sendFunc applies a batch. It must be idempotent.
-type sendFunc func(context.Context, *admin.Lines) (admin.ImportResult, error)
+type sendFunc func(context.Context, *Lines) (ImportResult, error)
 
 // sender collects records into batches and sends those concurrently.
 type sender struct {
-	send    func(*admin.Lines) (admin.ImportResult, error)
+	send    func(*Lines) (ImportResult, error)
 	failure func() error // returns a non-nil error once a batch has failed or the context is cancelled
 	show    func(n uint64, last bool)
 	sending *errgroup.Group
-	batch   *admin.Lines
+	batch   *Lines
 
 	mu  sync.Mutex
-	sum admin.ImportResult
+	sum ImportResult
 }
 
 func newSender(ctx context.Context, do sendFunc, concurrency int, show func(n uint64, last bool)) *sender {
 	sending, ctx := errgroup.WithContext(ctx)
 	sending.SetLimit(concurrency)
-	return &sender{show: show, sending: sending, batch: &admin.Lines{},
-		send:    func(batch *admin.Lines) (admin.ImportResult, error) { return sendWithRetry(ctx, batch, do) },
+	return &sender{show: show, sending: sending, batch: &Lines{},
+		send:    func(batch *Lines) (ImportResult, error) { return sendWithRetry(ctx, batch, do) },
 		failure: func() error { return context.Cause(ctx) }}
 }
 
@@ -76,11 +75,11 @@ func (s *sender) flush() {
 		s.show(s.sum.Changed+s.sum.Unchanged, false)
 		return err
 	})
-	s.batch = admin.NewLines(full.Bytes() + full.Bytes()/8) // probably about the size of the previous batch
+	s.batch = NewLines(full.Bytes() + full.Bytes()/8) // probably about the size of the previous batch
 }
 
 // finish sends the last batch unless err is set, and waits for all batches.
-func (s *sender) finish(err error) (admin.ImportResult, error) {
+func (s *sender) finish(err error) (ImportResult, error) {
 	if err == nil && s.batch.Pins() > 0 {
 		s.flush()
 	}
@@ -92,7 +91,7 @@ func (s *sender) finish(err error) (admin.ImportResult, error) {
 }
 
 // sendInOrder sends records one batch at a time.
-func sendInOrder(ctx context.Context, do sendFunc, records []backup.Record) (admin.ImportResult, error) {
+func sendInOrder(ctx context.Context, do sendFunc, records []backup.Record) (ImportResult, error) {
 	out := newSender(ctx, do, 1, noProgress)
 	for _, record := range records {
 		if err := out.add(record); err != nil {
@@ -106,8 +105,8 @@ func noProgress(uint64, bool) {}
 
 // sendWithRetry calls do with the batch and retries the pins that failed transiently, such as for
 // lack of a leader.
-func sendWithRetry(ctx context.Context, batch *admin.Lines, do sendFunc) (admin.ImportResult, error) {
-	var sum admin.ImportResult
+func sendWithRetry(ctx context.Context, batch *Lines, do sendFunc) (ImportResult, error) {
+	var sum ImportResult
 	for try := 1; ; try++ {
 		answer, err := do(ctx, batch)
 		if err != nil && !isTransient(err) {
@@ -121,7 +120,7 @@ func sendWithRetry(ctx context.Context, batch *admin.Lines, do sendFunc) (admin.
 			}
 			first := answer.Failed[0]
 			err = fmt.Errorf("%d pins failed; the first is %s: %w", len(answer.Failed), first.Cid, first.Error)
-			if !slices.ContainsFunc(answer.Failed, func(f admin.ImportFailure) bool { return isTransient(f.Error) }) {
+			if !slices.ContainsFunc(answer.Failed, func(f ImportFailure) bool { return isTransient(f.Error) }) {
 				return sum, err
 			}
 			var filterErr error

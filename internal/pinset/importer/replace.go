@@ -1,4 +1,4 @@
-package main
+package importer
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 
 // compare reads the cluster's pinset. It marks which of the file's bare CIDs are already pinned
 // and, with --replace, collects the pins and claims of the imported namespaces that the file lacks.
-func (i *importer) compare(ctx context.Context) error {
+func (i *Importer) compare(ctx context.Context) error {
 	only := i.scope.into
 	if only == api.DefaultNamespace {
 		only = "" // dump all namespaces: that is as fast, and peers of earlier releases support it
@@ -44,7 +44,7 @@ func (i *importer) compare(ctx context.Context) error {
 
 // compareClaim records that the cluster has a pin in a namespace, and reports whether --replace
 // removes it. A plain pin in the file keeps all of that namespace's claims (pin requests) on its CID.
-func (i *importer) compareClaim(namespace string, id api.ClaimID) (remove bool) {
+func (i *Importer) compareClaim(namespace string, id api.ClaimID) (remove bool) {
 	source, covered := i.scope.sourceOf(namespace)
 	if !covered {
 		return false
@@ -53,19 +53,22 @@ func (i *importer) compareClaim(namespace string, id api.ClaimID) (remove bool) 
 	if _, listed := i.listed[key]; listed {
 		i.listed[key] = true
 	}
-	return i.replaces && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0
+	return i.Replace && i.lineOf[key] == 0 && i.lineOf[claimKey(source, id)] == 0
 }
 
 // remove adds a pin or a claim to those that --replace removes after the import.
-func (i *importer) remove(record backup.Record, protected bool) {
+func (i *Importer) remove(record backup.Record, protected bool) {
 	i.others = append(i.others, record)
 	if protected {
 		i.protected++
 	}
 }
 
-// removalQuestion returns the prompt for --replace.
-func (i *importer) removalQuestion() string {
+// RemovalQuestion returns the prompt for --replace, or "" if Apply removes nothing.
+func (i *Importer) RemovalQuestion() string {
+	if len(i.others)+len(i.otherRecords) == 0 {
+		return ""
+	}
 	namespaces := map[string]bool{}
 	for _, record := range i.others {
 		if len(record.Claims) == 0 {
@@ -86,7 +89,7 @@ func (i *importer) removalQuestion() string {
 		len(i.others), where, i.protected, also)
 }
 
-func (i *importer) removeOthers(ctx context.Context) error {
+func (i *Importer) removeOthers(ctx context.Context) error {
 	if len(i.others) == 0 {
 		return nil
 	}
@@ -94,6 +97,6 @@ func (i *importer) removeOthers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("removed %d of %d pins that are not in the file; run the import again to continue: %w", removed.Changed, len(i.others), err)
 	}
-	fmt.Fprintf(i.err, "removed %d pins that are not in the file\n", removed.Changed)
+	fmt.Fprintf(i.Log, "removed %d pins that are not in the file\n", removed.Changed)
 	return nil
 }

@@ -1,4 +1,4 @@
-package admin
+package importer
 
 import (
 	"io"
@@ -24,7 +24,7 @@ func TestReadPins(t *testing.T) {
 		}
 	}
 	read := func(in io.Reader) (got []string, failed error) {
-		for record, err := range readRecords(in) {
+		for record, err := range ReadRecords(in) {
 			if failed = err; err == nil {
 				got = append(got, record.Pin.Name)
 			}

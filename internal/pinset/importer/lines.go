@@ -1,9 +1,12 @@
-package admin
+package importer
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"iter"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -26,6 +29,12 @@ type Lines struct {
 // NewLines returns an empty batch with room for the given number of bytes.
 func NewLines(bytes int) *Lines { return &Lines{text: make([]byte, 0, bytes)} }
 
+// LinesOf returns the batch that Text encoded. Its Pins is 0.
+func LinesOf(text []byte) *Lines { return &Lines{text: text} }
+
+// Text returns the encoded batch.
+func (l *Lines) Text() []byte { return l.text }
+
 // Pins returns the number of records in the batch, including those that are not pins.
 func (l *Lines) Pins() int { return l.pins }
 
@@ -40,7 +49,7 @@ func (l *Lines) AddRecord(record backup.Record) error {
 	if l.encoder == nil {
 		l.encoder = restapi.NewPinLines()
 	}
-	text, err := appendRecord(l.text, l.encoder, record)
+	text, err := AppendRecord(l.text, l.encoder, record)
 	if err != nil {
 		return fmt.Errorf("encode pin %s: %w", record.Pin.Cid, err)
 	}
@@ -48,7 +57,8 @@ func (l *Lines) AddRecord(record backup.Record) error {
 	return nil
 }
 
-func appendRecord(to []byte, pins *restapi.PinLines, record backup.Record) ([]byte, error) {
+// AppendRecord appends the line of a record, which ReadRecords decodes.
+func AppendRecord(to []byte, pins *restapi.PinLines, record backup.Record) ([]byte, error) {
 	if record.IsPin() && len(record.Claims) == 0 {
 		return pins.Append(to, record.Pin)
 	}
@@ -82,7 +92,7 @@ func (l *Lines) Only(failed []ImportFailure) (*Lines, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !wanted[failureOf(record)] {
+		if !wanted[FailureOf(record)] {
 			continue
 		}
 		if err := some.AddRecord(record); err != nil {
@@ -93,4 +103,33 @@ func (l *Lines) Only(failed []ImportFailure) (*Lines, error) {
 }
 
 // All yields the decoded records, ending at the first error.
-func (l *Lines) All() iter.Seq2[backup.Record, error] { return readRecords(bytes.NewReader(l.text)) }
+func (l *Lines) All() iter.Seq2[backup.Record, error] { return ReadRecords(bytes.NewReader(l.text)) }
+
+// ReadRecords yields one record per line until EOF or an error.
+func ReadRecords(body io.Reader) iter.Seq2[backup.Record, error] {
+	return func(yield func(backup.Record, error) bool) {
+		in := bufio.NewReaderSize(body, 64<<10)
+		var reader api.PinReader
+		var record backup.Record // declared once, because decoding moves it to the heap
+		for {
+			line, err := in.ReadSlice('\n')
+			if errors.Is(err, bufio.ErrBufferFull) {
+				var rest []byte
+				line = bytes.Clone(line)
+				rest, err = in.ReadBytes('\n')
+				line = append(line, rest...)
+			}
+			if line = bytes.TrimSpace(line); len(line) == 0 && err == nil {
+				continue
+			} else if len(line) == 0 && errors.Is(err, io.EOF) {
+				return
+			}
+			if err == nil || errors.Is(err, io.EOF) {
+				err = decodeRecord(line, &reader, &record)
+			}
+			if !yield(record, err) || err != nil {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,290 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Options controls an import.
+type Options struct {
+	Rules backup.Rules
+	// Into, if set, is the only namespace to import into. From is the namespace of the file whose pins go there.
+	From, Into    string
+	Replace       bool // remove what the file lacks from the namespaces that it covers
+	RestoreTokens bool // add tokens that may have been revoked
+	SkipTokens    bool
+	Kinds         records.Restorers // check the file's records
+	Log           io.Writer         // receives notes and counts for the user
+	// Progress, if not nil, receives the number of pins imported so far.
+	Progress func(n uint64, last bool)
+}
+
+// Importer is one import. Call Check or CheckAndSkip, then Plan, then Apply.
+type Importer struct {
+	Options
+	in       io.ReadSeeker
+	scope    importScope
+	skipFile string // file for invalid entries; "": they fail the import
+	pinset   Pinset
+
+	// The following fields are set by Check, the first pass over the input.
+	lineOf       map[entryKey]int         // line of each pin and claim
+	listed       map[entryKey]bool        // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
+	depthLimited map[string]int           // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
+	tenants      backup.Tenants           // the namespaces and tokens to store
+	records      []backup.Record          // the replicated records to store
+	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
+	hasClaims    bool                     // the input has claim records
+	total        uint64                   // pins and claims in the input, including those outside the scope
+
+	// The following fields are set by planTenants and compare, which read the cluster's state.
+	created, updated []string        // names of the namespaces that the import creates or updates
+	others           []backup.Record // the pins and claims that --replace removes, without their options
+	otherRecords     []backup.Record // the replicated records that --replace removes
+	protected        int             // how many of others are protected
+}
+
+// New returns an import of in, which it reads twice.
+func New(in io.ReadSeeker, options Options) *Importer {
+	if options.Progress == nil {
+		options.Progress = noProgress
+	}
+	return &Importer{Options: options, in: in, scope: importScope{from: options.From, into: options.Into}}
+}
+
+// Override returns a backup.Rules.Change that sets the replication factors that are not 0 and, if there are
+// peers, the allocations. It returns nil if that changes nothing.
+func Override(lo, hi int, peers []peer.ID) (func(*api.Pin), error) {
+	if err := api.ValidateFactors(lo, hi); err != nil {
+		return nil, err
+	}
+	if lo == api.Everywhere || hi == api.Everywhere {
+		lo, hi = api.Everywhere, api.Everywhere
+	}
+	if lo == 0 && hi == 0 && len(peers) == 0 {
+		return nil, nil
+	}
+	return func(pin *api.Pin) {
+		if lo != 0 {
+			pin.ReplicationFactorMin = lo
+		}
+		if hi != 0 {
+			pin.ReplicationFactorMax = hi
+		}
+		if len(peers) > 0 {
+			pin.Allocations = slices.Clone(peers)
+		}
+	}, nil
+}
+
+// Plan compares the input with the pinset to import into, and changes nothing.
+func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
+	i.pinset = pinset
+	if err := i.planTenants(ctx); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if i.Replace || len(i.listed) > 0 {
+		return i.compare(ctx)
+	}
+	return nil
+}
+
+// Apply changes the pinset. After an error, another import of the same input continues.
+func (i *Importer) Apply(ctx context.Context) error {
+	if err := i.storeTenants(ctx); err != nil {
+		return err
+	}
+	if err := i.store(ctx); err != nil {
+		return err
+	}
+	if err := i.storeRecords(ctx); err != nil {
+		return err
+	}
+	return i.removeOthers(ctx)
+}
+
+// CheckAndSkip is like Check, but writes invalid entries to out, the file with the given name, and
+// imports the others.
+func (i *Importer) CheckAndSkip(name string, out io.Writer) error {
+	i.skipFile = name
+	i.Rules.Skip = func(text []byte) error {
+		_, err := fmt.Fprintf(out, "%s\n", text)
+		return err
+	}
+	err := i.Check()
+	i.Rules.Skip = func([]byte) error { return nil } // the second pass skips the same entries without writing them again
+	return err
+}
+
+// Check validates the entire input before anything is changed.
+func (i *Importer) Check() error {
+	summary, err := i.scan()
+	for _, warning := range summary.Warnings {
+		fmt.Fprintln(i.Log, "warning:", warning)
+	}
+	if err != nil && summary.Skipped > 0 && i.skipFile == "" && !i.Replace {
+		err = fmt.Errorf("%w\n%d entries are not valid pins; use --skip-bad FILE to skip them and write them to FILE", err, summary.Skipped)
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	if i.skipFile != "" {
+		fmt.Fprintf(i.Log, "skipped %d invalid entries; they were written to %s\n", summary.Skipped, i.skipFile)
+	}
+	if summary.Expired > 0 {
+		fmt.Fprintf(i.Log, "skipped %d expired pins\n", summary.Expired)
+	}
+	if summary.Shards > 0 {
+		fmt.Fprintf(i.Log, "skipped %d shards: the pins of their roots cover them\n", summary.Shards)
+	}
+	if other := summary.Pins - i.scope.total(); other > 0 {
+		fmt.Fprintf(i.Log, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
+	}
+	i.total, i.tenants = summary.Pins, i.scope.tenants(summary.Tenants)
+	i.selectRecords(summary.Tenants.Records)
+	if i.scope.total() == 0 && len(i.records) == 0 && i.Replace {
+		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
+	}
+	return nil
+}
+
+// scan is the first pass over the input. It indexes each entry, rejects duplicates, and determines
+// which namespaces are imported.
+func (i *Importer) scan() (backup.Summary, error) {
+	const maxProblems = 20
+	var problems []string
+	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
+	i.depthLimited, i.hasRecord = map[string]int{}, map[state.RecordKey]bool{}
+	summary, err := i.read(func(e backup.Entry) error {
+		if err := i.note(e); err != nil && len(problems) < maxProblems {
+			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
+		}
+		return nil
+	})
+	if err != nil {
+		return summary, err
+	}
+	for _, saved := range summary.Tenants.Records {
+		if err := i.noteRecord(saved); err != nil && len(problems) < maxProblems {
+			problems = append(problems, err.Error())
+		}
+	}
+	if len(problems) > 0 {
+		return summary, api.Errorf(api.CodeInvalid, "%s", strings.Join(problems, "\n"))
+	}
+	for _, namespace := range summary.Tenants.Namespaces {
+		i.scope.pinsIn[namespace.Name] += 0 // add the key, so that a namespace without pins also counts as imported
+	}
+	if err := i.scope.resolve(summary.Export); err != nil {
+		return summary, err
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(i.depthLimited)) {
+		if i.scope.selects(namespace) {
+			return summary, fmt.Errorf("line %d: only the default namespace can have depth-limited pins", i.depthLimited[namespace])
+		}
+	}
+	return summary, nil
+}
+
+// note indexes an entry during the first pass. It returns an error if the entry is a duplicate.
+func (i *Importer) note(e backup.Entry) error {
+	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
+	i.scope.pinsIn[namespace]++
+	key := pinKey(namespace, id.Cid)
+	first := i.lineOf[key]
+	if e.Claim != nil {
+		if id = e.Claim.ID; id.Key != "" {
+			first = 0 // a claim with a key (a Pinning Service request) does not duplicate a plain pin of its CID
+		}
+		key, i.hasClaims = claimKey(namespace, id), true
+		if saved, ok := records.FromClaim(*e.Claim); ok {
+			if err := i.noteRecord(saved); err != nil {
+				return err
+			}
+		}
+	}
+	if i.hasClaims {
+		first = max(first, i.lineOf[claimKey(namespace, id)])
+	}
+	i.lineOf[key] = e.Line
+	if e.Listed {
+		i.listed[key] = false
+	}
+	if first != 0 {
+		return fmt.Errorf("%s is a duplicate of line %d", id, first)
+	}
+	if into := cmp.Or(i.scope.into, namespace); e.Pin.MaxDepth > 0 && into != api.DefaultNamespace {
+		i.depthLimited[namespace] = e.Line
+	}
+	return nil
+}
+
+// read reads the input from its start.
+func (i *Importer) read(each func(backup.Entry) error) (backup.Summary, error) {
+	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
+		return backup.Summary{}, fmt.Errorf("rewind the import file: %w", err)
+	}
+	return backup.Read(i.in, i.Rules, each)
+}
+
+// store sends the pins and claims in concurrent batches while it reads the file.
+func (i *Importer) store(ctx context.Context) error {
+	out := newSender(ctx, i.pinset.Import, importConcurrency, i.Progress)
+	var present uint64
+	var replaced []backup.Record
+	summary, err := i.read(func(e backup.Entry) error {
+		switch {
+		case !i.scope.selects(namespaceOf(e)):
+			return nil
+		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // the file has no options for this pin, so storing it would erase the existing ones
+			present++
+			return nil
+		case e.Known && !i.scope.moves():
+			return out.addText(e.Text)
+		case e.Known:
+			if err := e.Pin.UnmarshalJSON(e.Text); err != nil {
+				return err
+			}
+		}
+		record := i.scope.record(e)
+		if len(record.Claims) > 0 && record.Claims[0].ReplacedBy.Defined() {
+			replaced = append(replaced, record)
+			return nil
+		}
+		return out.add(record)
+	})
+	sum, err := out.finish(err)
+	if err == nil && summary.Pins != i.total {
+		err = fmt.Errorf("the file changed during the import: it had %d pins and now has %d", i.total, summary.Pins)
+	}
+	var last ImportResult
+	if err == nil {
+		// The leader removes a claim that is marked as replaced if its replacement does not exist, so such
+		// claims are sent last, newest first.
+		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
+		last, err = sendInOrder(ctx, i.pinset.Import, replaced)
+	}
+	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
+	fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+	if err != nil {
+		return errIncomplete(err)
+	}
+	return nil
+}
+
+func errIncomplete(cause error) error {
+	return fmt.Errorf("the import is incomplete; run it again to continue: %w", cause)
+}
