@@ -30,6 +30,20 @@ type Options struct {
 	Log           io.Writer         // receives notes and counts for the user
 	// Progress, if not nil, receives the number of pins imported so far.
 	Progress func(n uint64, last bool)
+
+	// The remaining fields are for the restore of a content backup. Only and Visit need Rules.Memory to be nil.
+
+	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
+	// memory for each pin, and cannot be combined with Replace.
+	Trusted bool
+	// Only, if not nil, selects pins. Of the rest of the input, only the namespaces that they lack are imported.
+	Only func(api.Cid) bool
+	// Visit, if not nil, receives each selected pin during Check.
+	Visit func(api.Pin)
+	// DenyFirst stores the deny rules before the pins, whose content would otherwise be served meanwhile.
+	DenyFirst bool
+	// AfterPins, if not nil, runs before the records are stored.
+	AfterPins func(context.Context) error
 }
 
 // Importer is one import. Call Check or CheckAndSkip, then Plan, then Apply.
@@ -102,13 +116,26 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	return nil
 }
 
+// Planned counts what Apply sends. It omits namespaces and tokens that need no change.
+func (i *Importer) Planned() (pins uint64, namespaces, tokens, records int) {
+	return i.scope.total(), len(i.tenants.Namespaces), len(i.tenants.Tokens), len(i.records)
+}
+
 // Apply changes the pinset. After an error, another import of the same input continues.
 func (i *Importer) Apply(ctx context.Context) error {
 	if err := i.storeTenants(ctx); err != nil {
 		return err
 	}
+	if err := i.storeDenyRules(ctx); err != nil {
+		return err
+	}
 	if err := i.store(ctx); err != nil {
 		return err
+	}
+	if i.AfterPins != nil {
+		if err := i.AfterPins(ctx); err != nil {
+			return err
+		}
 	}
 	if err := i.storeRecords(ctx); err != nil {
 		return err
@@ -219,7 +246,12 @@ func (i *Importer) note(e backup.Entry) error {
 	if i.hasClaims {
 		first = max(first, i.lineOf[claimKey(namespace, id)])
 	}
-	i.lineOf[key] = e.Line
+	if !i.Trusted {
+		i.lineOf[key] = e.Line
+	}
+	if i.Visit != nil && (i.Into == "" || namespace == cmp.Or(i.From, i.Into)) {
+		i.Visit(e.Pin)
+	}
 	if e.Listed {
 		i.listed[key] = false
 	}
@@ -237,7 +269,29 @@ func (i *Importer) read(each func(backup.Entry) error) (backup.Summary, error) {
 	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
 		return backup.Summary{}, fmt.Errorf("rewind the import file: %w", err)
 	}
+	if i.Only != nil {
+		return i.readSelected(each)
+	}
 	return backup.Read(i.in, i.Rules, each)
+}
+
+// readSelected reads the input as if it had only the selected pins and their namespaces.
+func (i *Importer) readSelected(each func(backup.Entry) error) (backup.Summary, error) {
+	var selected uint64
+	used := map[string]bool{}
+	summary, err := backup.Read(i.in, i.Rules, func(e backup.Entry) error {
+		if !i.Only(e.Pin.Cid) {
+			return nil
+		}
+		if e.Claim != nil { // the leader would remove a version that is marked as replaced
+			e.Claim.ReplacedBy, e.Claim.Fallback = api.ClaimID{}, false
+		}
+		selected, used[namespaceOf(e)] = selected+1, true
+		return each(e)
+	})
+	namespaces := slices.DeleteFunc(summary.Tenants.Namespaces, func(n backup.Namespace) bool { return !used[n.Name] })
+	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces}
+	return summary, err
 }
 
 // store sends the pins and claims in concurrent batches while it reads the file.

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -58,6 +59,18 @@ func (i *Importer) compareRecord(key state.RecordKey) {
 }
 
 func (i *Importer) keepsRecord(key state.RecordKey) bool { return i.hasRecord[key] && !i.scope.moves() }
+
+// storeDenyRules stores the deny rules if they come first. storeRecords then finds them present.
+func (i *Importer) storeDenyRules(ctx context.Context) error {
+	if !i.DenyFirst {
+		return nil
+	}
+	rules := slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool { return r.Stored.Kind != denyKind })
+	if _, err := sendInOrder(ctx, i.pinset.Import, rules); err != nil {
+		return errIncomplete(err)
+	}
+	return nil
+}
 
 // storeRecords runs after the pins are stored, so that a follow finds its versions, and before --replace
 // removes pins, which a follow that it removes would pin again.

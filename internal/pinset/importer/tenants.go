@@ -73,6 +73,8 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 		switch {
 		case !exists:
 			i.created = append(i.created, saved.Name)
+		case i.Only != nil:
+			return true
 		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
 			saved.Suspended() && !now.Suspended():
 			i.updated = append(i.updated, saved.Name)
