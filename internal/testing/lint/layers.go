@@ -98,6 +98,8 @@ var layers = []layer{
 	{pkg: "internal/observe/alertlog", may: storage, why: whyFeature},
 	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
+	{pkg: "internal/archive", may: with(storage, "internal/archive/target", "internal/content/dag"), why: "cluster-ctl runs it without a peer"},
+	{pkg: "internal/archive/source", may: []string{"internal/archive/secrets", "internal/pinset/backup"}, why: whyFeature},
 	{pkg: "internal/archive/secrets", may: []string{"state", "internal/parse/textfile"}, why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
@@ -177,10 +179,10 @@ var layers = []layer{
 		"client", "config", "internal/daemon/admin", "internal/daemon/adopt", "internal/pinset/backup", "internal/pinset/importer", "internal/daemon", "internal/daemon/dev",
 		"internal/daemon/join", "internal/parse", "internal/storage", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
-		"allocator", "client", "cluster-ctl", "internal/parse", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},
+		"allocator", "client", "cluster-ctl", "internal/archive", "internal/parse", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl/internal/dist", may: []string{"internal/parse"}, why: "it reaches the cluster only through the client"},
 	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
-	{pkg: "cluster-ctl/show", why: "it only prints"},
+	{pkg: "cluster-ctl/show", may: []string{"internal/archive"}, why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},
 }
 

@@ -1,0 +1,155 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Source is a cluster to back up.
+type Source interface {
+	// BackupPinset returns a gzipped export of the pinset.
+	BackupPinset(ctx context.Context) (api.BackupInfo, io.ReadCloser, error)
+	// BackupSecrets returns the keys and webhooks, encrypted to the recipients.
+	BackupSecrets(ctx context.Context, recipients []string) (io.ReadCloser, error)
+	// BackupBlocks answers each wanted block once, in any order, unless an error ends it.
+	BackupBlocks(ctx context.Context, wanted []api.WantedBlock) iter.Seq2[api.SuppliedBlock, error]
+}
+
+// BackupOptions configure a backup.
+type BackupOptions struct {
+	// Recipients are public keys of age. Without any, the snapshot has no secrets.
+	Recipients []string
+	Progress   func(Progress) // may be nil; it is not called concurrently
+}
+
+// Progress says how far an operation is.
+type Progress struct {
+	Pins       uint64 // pins that a backup has begun
+	Bytes      uint64 // content that has been copied or read
+	TotalBytes uint64 // 0 if unknown, as in a backup
+}
+
+// Backup copies the blocks that the archive lacks, and writes a snapshot. A pin that the cluster cannot supply
+// is no error: the snapshot lists it as incomplete. After an error, the next call reuses the uploaded packs.
+func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions) (snapshot api.BackupSnapshot, err error) {
+	if err := a.checkWritable(); err != nil {
+		return snapshot, err
+	}
+	s, err := a.begin(ctx, adding)
+	if err != nil {
+		return snapshot, err
+	}
+	defer s.end()
+	if err := s.load(ctx); err != nil {
+		return snapshot, err
+	}
+	export, err := s.savePinset(ctx, from, options.Recipients, &snapshot)
+	if err != nil {
+		return snapshot, err
+	}
+	defer export.remove()
+	if err := newCopier(s, from, &snapshot, options.Progress).run(ctx, readPins(export)); err != nil {
+		return snapshot, err
+	}
+	if err := s.saveIncomplete(ctx, export, &snapshot); err != nil {
+		return snapshot, err
+	}
+	if snapshot.Files.Pinset, err = s.store(ctx, export, ".ndjson.gz"); err != nil {
+		return snapshot, err
+	}
+	if err := s.lock.check(); err != nil {
+		return snapshot, err
+	}
+	snapshot.Finished = a.options.Now().UTC()
+	return snapshot, a.writeSnapshot(ctx, &snapshot)
+}
+
+// savePinset copies the export to the cache, and the secrets to the target.
+func (s *session) savePinset(ctx context.Context, from Source, recipients []string, snapshot *api.BackupSnapshot) (export localFile, err error) {
+	snapshot.Time = s.options.Now().UTC()
+	var info api.BackupInfo
+	err = retry(ctx, func(ctx context.Context, alive func()) (err error) {
+		var body io.ReadCloser
+		if info, body, err = from.BackupPinset(ctx); err != nil {
+			return err
+		}
+		defer body.Close()
+		export, err = s.slot.spool(copyFrom(readerFunc(func(p []byte) (int, error) { alive(); return body.Read(p) })))
+		return err
+	})
+	if err != nil {
+		return export, err
+	}
+	snapshot.Cluster, snapshot.Index, snapshot.Stale, snapshot.Secrets = info.Cluster, info.Index, info.Stale, info.Secrets
+	if len(recipients) > 0 {
+		snapshot.Recipients = recipients
+		if snapshot.Files.Secrets, err = s.saveSecrets(ctx, from, recipients); err != nil {
+			export.remove()
+		}
+	}
+	return export, err
+}
+
+func (s *session) saveSecrets(ctx context.Context, from Source, recipients []string) (name string, err error) {
+	var sealed localFile
+	err = retry(ctx, func(ctx context.Context, _ func()) error {
+		body, err := from.BackupSecrets(ctx, recipients)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		sealed, err = s.slot.spool(copyFrom(body))
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	defer sealed.remove()
+	return s.store(ctx, sealed, ".age")
+}
+
+// saveIncomplete decides which pins are complete, from the archived links alone and by the walk that Verify uses.
+func (s *session) saveIncomplete(ctx context.Context, export localFile, snapshot *api.BackupSnapshot) error {
+	var used usage
+	list, err := s.slot.spool(func(to io.Writer) error {
+		return writePins(to, func(write func(Pin) error) error {
+			return survey(ctx, export, newWalker(s.catalog), &used, func(pin Pin) error {
+				if snapshot.Pins++; pin.Missing == nil {
+					return nil
+				}
+				snapshot.Incomplete++
+				return write(pin)
+			})
+		})
+	})
+	if err != nil {
+		return err
+	}
+	defer list.remove()
+	snapshot.Blocks, snapshot.Bytes = used.blocks, used.bytes
+	if snapshot.Incomplete > 0 {
+		if snapshot.Files.Incomplete, err = s.store(ctx, list, ".ndjson.gz"); err != nil {
+			return err
+		}
+	}
+	return s.checkPresent(ctx, &used)
+}
+
+// checkPresent guards against a pack that something else has deleted during the run.
+func (s *session) checkPresent(ctx context.Context, used *usage) error {
+	sizes, err := s.listPacks(ctx)
+	if err != nil {
+		return err
+	}
+	for id := range used.packs {
+		if info, _ := s.catalog.info(id); sizes[id] != info.size || info.size == 0 {
+			return fmt.Errorf("%s in %s was deleted or changed during the backup; check for a lifecycle rule or another program "+
+				"that deletes files, and run the backup again", id.packName(), s.target)
+		}
+	}
+	return nil
+}

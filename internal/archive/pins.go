@@ -1,0 +1,141 @@
+package archive
+
+import (
+	"bufio"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Pin is one namespace's pin in a snapshot.
+type Pin struct {
+	Cid       api.Cid `json:"cid"`
+	MaxDepth  int     `json:"max_depth"`
+	Namespace string  `json:"namespace,omitempty"` // empty for the default namespace
+	Name      string  `json:"name,omitempty"`
+	// Missing is a block of the pin that the archive lacks. It is nil if the pin is complete.
+	Missing *api.Cid `json:"missing,omitempty"`
+}
+
+func (p Pin) root() Root { return Root{p.Cid.Cid, p.MaxDepth} }
+
+// maxLineBytes is well above the longest line of an export.
+const maxLineBytes = 16 << 20
+
+// readPins yields the lines with a CID of a compressed export or list of incomplete pins. It ignores the other
+// fields and lines, so it also reads the exports of later releases.
+func readPins(file localFile) iter.Seq2[Pin, error] {
+	return func(yield func(Pin, error) bool) {
+		unpacked, err := gzip.NewReader(bufio.NewReaderSize(file.reader(), 64<<10))
+		if err != nil {
+			yield(Pin{}, fmt.Errorf("read the list of pins: %w", err))
+			return
+		}
+		lines := bufio.NewScanner(unpacked)
+		lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+		for err == nil && lines.Scan() {
+			pin := Pin{MaxDepth: -1}
+			if err = json.Unmarshal(lines.Bytes(), &pin); err == nil && pin.Cid.Defined() && !yield(pin, nil) {
+				return
+			}
+		}
+		if err = errors.Join(err, lines.Err()); err != nil {
+			yield(Pin{}, fmt.Errorf("read the list of pins: %w", err))
+		}
+	}
+}
+
+// survey walks the pins of an export, marks their blocks as used, and calls each with every pin and its
+// first missing block.
+func survey(ctx context.Context, export localFile, w *walker, used *usage, each func(Pin) error) error {
+	for pin, err := range readPins(export) {
+		if err != nil {
+			return err
+		}
+		missing, err := w.walk(ctx, pin.root(), used.mark)
+		if err != nil {
+			return err
+		}
+		if pin.Missing = nil; missing.Defined() {
+			pin.Missing = new(api.NewCid(missing))
+		}
+		if err := each(pin); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writePins writes the format that readPins reads.
+func writePins(to io.Writer, list func(write func(Pin) error) error) error {
+	packed := gzip.NewWriter(to)
+	encoder := json.NewEncoder(packed)
+	if err := list(func(pin Pin) error { return encoder.Encode(pin) }); err != nil {
+		return err
+	}
+	return packed.Close()
+}
+
+// incompletePins returns the missing block of each root that was incomplete when a snapshot was made.
+func (a *Archive) incompletePins(ctx context.Context, cache *slot, snapshot api.BackupSnapshot) (map[Root]*api.Cid, error) {
+	missing := map[Root]*api.Cid{}
+	if snapshot.Files.Incomplete == "" {
+		return missing, nil
+	}
+	file, err := a.fetch(ctx, cache, snapshot.Files.Incomplete)
+	if err != nil {
+		return nil, err
+	}
+	defer file.remove()
+	for pin, err := range readPins(file) {
+		if err != nil {
+			return nil, err
+		}
+		missing[pin.root()] = pin.Missing
+	}
+	return missing, nil
+}
+
+// Pins yields the pins of a snapshot, or only those that were incomplete when it was made.
+func (a *Archive) Pins(ctx context.Context, snapshot api.BackupSnapshot, onlyIncomplete bool) iter.Seq2[Pin, error] {
+	return func(yield func(Pin, error) bool) {
+		if err := a.listPins(ctx, snapshot, onlyIncomplete, func(pin Pin) bool { return yield(pin, nil) }); err != nil {
+			yield(Pin{}, fmt.Errorf("list snapshot %s: %w", snapshot.ID, err))
+		}
+	}
+}
+
+func (a *Archive) listPins(ctx context.Context, snapshot api.BackupSnapshot, onlyIncomplete bool, yield func(Pin) bool) error {
+	name := snapshot.Files.Pinset
+	if onlyIncomplete {
+		if name = snapshot.Files.Incomplete; name == "" {
+			return nil
+		}
+	}
+	cache, err := takeSlot(a.options.Cache, a.id)
+	if err != nil {
+		return err
+	}
+	defer cache.release()
+	missing, err := a.incompletePins(ctx, cache, snapshot)
+	if err != nil {
+		return err
+	}
+	file, err := a.fetch(ctx, cache, name)
+	if err != nil {
+		return err
+	}
+	defer file.remove()
+	for pin, err := range readPins(file) {
+		if pin.Missing = missing[pin.root()]; err != nil || !yield(pin) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,210 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// DefaultMaxUnused is the percentage of unneeded bytes that a prune leaves, to avoid rewriting many packs.
+const DefaultMaxUnused = 4
+
+// PruneOptions configure a prune.
+type PruneOptions struct {
+	Keep    api.BackupRetention
+	Cluster string   // if set, Keep applies only to the snapshots of this cluster
+	Forget  []string // further snapshots to remove, each by a unique part of its ID
+	// MaxUnused replaces DefaultMaxUnused if it is not nil.
+	MaxUnused *uint
+	DryRun    bool
+	Progress  func(Progress) // may be nil
+}
+
+// PruneResult says what a prune did, or would do.
+type PruneResult struct {
+	Removed        []string `json:"removed"` // IDs of snapshots
+	Kept           int      `json:"kept"`
+	DeletedPacks   int      `json:"deleted_packs"`
+	RewrittenPacks int      `json:"rewritten_packs"`
+	FreedBytes     uint64   `json:"freed_bytes"`  // in packs
+	UnusedBytes    uint64   `json:"unused_bytes"` // left in packs
+}
+
+// Prune removes snapshots, and then what no other snapshot needs. It changes nothing if a snapshot that it
+// would keep is damaged, because it cannot know all that such a snapshot needs.
+func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result PruneResult, err error) {
+	if err := a.checkWritable(); err != nil {
+		return result, err
+	}
+	mode := removing
+	if options.DryRun {
+		mode = checking
+	}
+	s, err := a.begin(ctx, mode)
+	if err != nil {
+		return result, err
+	}
+	defer s.end()
+	kept, removed, err := s.selectSnapshots(ctx, options)
+	if err == nil {
+		err = s.load(ctx)
+	}
+	if err != nil {
+		return result, err
+	}
+	used, damaged, err := s.checkSnapshots(ctx, kept)
+	if err != nil {
+		return result, err
+	} else if len(damaged) > 0 {
+		return result, errDamagedSnapshot(damaged[0].ID)
+	}
+	plan := s.planPrune(used, *cmp.Or(options.MaxUnused, new(uint(DefaultMaxUnused))))
+	result = PruneResult{Removed: removed, Kept: len(kept), DeletedPacks: len(plan.unused), RewrittenPacks: len(plan.rewritten),
+		FreedBytes: uint64(plan.freed), UnusedBytes: uint64(plan.left)}
+	if options.DryRun {
+		return result, nil
+	}
+	for _, id := range removed {
+		if err := s.remove(ctx, snapshotName(id)); err != nil {
+			return result, err
+		}
+	}
+	if err := s.removeLeftovers(ctx, kept); err != nil {
+		return result, err
+	}
+	return result, s.prunePacks(ctx, plan, used, options.Progress)
+}
+
+func errDamagedSnapshot(id string) error {
+	return fmt.Errorf("nothing was removed, because snapshot %s is damaged; 'cluster-ctl backup verify' says how, "+
+		"and 'cluster-ctl backup prune --forget %s' removes it", id, id)
+}
+
+func (s *session) selectSnapshots(ctx context.Context, options PruneOptions) (kept []api.BackupSnapshot, removed []string, err error) {
+	all, corrupt, err := s.readSnapshots(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	removed = []string{}
+	for _, part := range options.Forget {
+		id, err := matchID(append(idsOf(all), corrupt...), part)
+		if err != nil {
+			return nil, nil, err
+		}
+		removed = append(removed, id)
+	}
+	for _, id := range corrupt {
+		if !slices.Contains(removed, id) {
+			return nil, nil, errDamagedSnapshot(id)
+		}
+	}
+	isRemoved := func(snapshot api.BackupSnapshot) bool { return slices.Contains(removed, snapshot.ID) }
+	all = slices.DeleteFunc(all, isRemoved)
+	subject := slices.DeleteFunc(slices.Clone(all), func(snapshot api.BackupSnapshot) bool {
+		return options.Cluster != "" && snapshot.Cluster != options.Cluster
+	})
+	removed = append(removed, expired(subject, options.Keep, s.options.Now())...)
+	slices.Sort(removed)
+	return slices.DeleteFunc(all, isRemoved), slices.Compact(removed), nil
+}
+
+// prunePlan lists the packs to remove.
+type prunePlan struct {
+	sizes             map[packID]int64
+	unused, rewritten []packID
+	freed, left       int64
+}
+
+// minSmallPacks is how many small packs, as frequent backups leave them, are worth merging.
+const minSmallPacks = 16
+
+// planPrune rewrites the packs with the largest unused share until at most maxUnused percent is left. It
+// leaves alone the packs that could not be read.
+func (s *session) planPrune(used *usage, maxUnused uint) prunePlan {
+	plan := prunePlan{sizes: map[packID]int64{}}
+	var partial []packID
+	var needed int64
+	for id, info := range s.catalog.packs {
+		if plan.sizes[id] = info.size; used.packs[id] == nil {
+			plan.unused, plan.freed = append(plan.unused, id), plan.freed+info.size
+			continue
+		}
+		partial, needed, plan.left = append(partial, id), needed+used.packs[id].stored, plan.left+used.unusedIn(id, info.size)
+	}
+	share := func(id packID) float64 { return float64(used.unusedIn(id, plan.sizes[id])) / float64(plan.sizes[id]) }
+	slices.SortFunc(partial, func(x, y packID) int { return cmp.Or(cmp.Compare(share(y), share(x)), slices.Compare(x[:], y[:])) })
+	small := func(id packID) bool {
+		return plan.sizes[id] < s.limits.bytes/12 && used.packs[id].blocks < s.limits.blocks/2
+	}
+	merge := len(slices.DeleteFunc(slices.Clone(partial), func(id packID) bool { return !small(id) })) >= minSmallPacks
+	for _, id := range partial {
+		waste := used.unusedIn(id, plan.sizes[id])
+		if waste > 0 && float64(plan.left) > float64(needed)*float64(maxUnused)/100 || merge && small(id) || !s.catalog.packs[id].indexed {
+			plan.rewritten, plan.freed, plan.left = append(plan.rewritten, id), plan.freed+waste, plan.left-waste
+		}
+	}
+	return plan
+}
+
+// unusedIn returns the unneeded bytes of a pack. It allows for blocks that are stored under the shorter
+// CIDv0 and reached by a CIDv1.
+func (u *usage) unusedIn(id packID, size int64) int64 { return max(size-u.packs[id].stored, 0) }
+
+// prunePacks deletes before it rewrites, which makes room in a full target.
+func (s *session) prunePacks(ctx context.Context, plan prunePlan, used *usage, report func(Progress)) error {
+	for _, id := range plan.unused {
+		if err := s.removePack(ctx, id); err != nil {
+			return err
+		}
+	}
+	var progress Progress
+	for _, id := range plan.rewritten {
+		progress.TotalBytes += uint64(plan.sizes[id])
+	}
+	needed := func(here location) (bool, error) {
+		at, found, err := s.catalog.find(here.cid)
+		return found && at.pack == here.pack && at.offset == here.offset && used.needs(at), err
+	}
+	_, err := s.rewrite(ctx, plan.sizes, plan.rewritten, true, needed, func(id packID) {
+		if progress.Bytes += uint64(plan.sizes[id]); report != nil {
+			report(progress)
+		}
+	})
+	return err
+}
+
+// removeLeftovers deletes the files that no kept snapshot names, and what interrupted writers have left.
+func (s *session) removeLeftovers(ctx context.Context, kept []api.BackupSnapshot) error {
+	needed := map[string]bool{}
+	for _, snapshot := range kept {
+		for _, name := range filesOf(snapshot) {
+			needed[name] = true
+		}
+	}
+	var names []string
+	for object, err := range s.target.List(ctx, filesDir) {
+		if err != nil {
+			return err
+		}
+		if filePattern.MatchString(object.Name) && !needed[object.Name] {
+			names = append(names, object.Name)
+		}
+	}
+	for object, err := range s.target.List(ctx, tempDir) {
+		if err != nil {
+			return err
+		}
+		if object.Size > 0 { // an empty one may be a lock that is being written
+			names = append(names, object.Name)
+		}
+	}
+	for _, name := range names {
+		if err := s.remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

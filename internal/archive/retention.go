@@ -1,0 +1,64 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// expired returns the IDs of the snapshots, which are sorted oldest first, that a retention does not keep.
+// Each cluster's snapshots count separately, so those of a new cluster never displace those of a lost one.
+func expired(all []api.BackupSnapshot, keep api.BackupRetention, now time.Time) (ids []string) {
+	if keep == (api.BackupRetention{}) {
+		return nil
+	}
+	policies := map[string]*policy{}
+	for _, snapshot := range slices.Backward(all) {
+		if snapshot.Time.After(now) { // it was made with a wrong clock, and must not displace others
+			continue
+		}
+		if policies[snapshot.Cluster] == nil {
+			policies[snapshot.Cluster] = newPolicy(keep, snapshot.Time)
+		}
+		if !policies[snapshot.Cluster].keeps(snapshot) {
+			ids = append(ids, snapshot.ID)
+		}
+	}
+	slices.Reverse(ids)
+	return ids
+}
+
+// policy decides on the snapshots of one cluster, newest first.
+type policy struct {
+	since time.Time
+	rules []periodRule
+}
+
+// periodRule keeps the newest snapshot of a number of periods.
+type periodRule struct {
+	left     uint32
+	periodOf func(api.BackupSnapshot) string
+	last     string
+}
+
+func newPolicy(keep api.BackupRetention, newest time.Time) *policy {
+	return &policy{since: newest.Add(-keep.Within), rules: []periodRule{
+		{left: keep.Last, periodOf: func(s api.BackupSnapshot) string { return s.ID }},
+		{left: keep.Daily, periodOf: func(s api.BackupSnapshot) string { return s.Time.UTC().Format(time.DateOnly) }},
+		{left: keep.Weekly, periodOf: func(s api.BackupSnapshot) string { return fmt.Sprint(s.Time.UTC().ISOWeek()) }},
+		{left: keep.Monthly, periodOf: func(s api.BackupSnapshot) string { return s.Time.UTC().Format("2006-01") }},
+	}}
+}
+
+func (p *policy) keeps(snapshot api.BackupSnapshot) bool {
+	kept := !snapshot.Time.Before(p.since)
+	for i := range p.rules {
+		rule := &p.rules[i]
+		if period := rule.periodOf(snapshot); rule.left > 0 && period != rule.last {
+			rule.left, rule.last, kept = rule.left-1, period, true
+		}
+	}
+	return kept
+}

@@ -1,0 +1,129 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// session is one operation on an archive, with its lock and its part of the cache.
+type session struct {
+	*Archive
+	slot    *slot
+	lock    *lock
+	catalog *catalog // nil until it is loaded
+
+	stopLock func()
+}
+
+// begin locks the archive. The caller must call end.
+func (a *Archive) begin(ctx context.Context, mode access) (*session, error) {
+	slot, err := takeSlot(a.options.Cache, a.id)
+	if err != nil {
+		return nil, err
+	}
+	s := &session{Archive: a, slot: slot, lock: newLock(a.target, mode)}
+	keeping, cancel := context.WithCancel(ctx)
+	var keeper sync.WaitGroup
+	s.stopLock = func() { cancel(); keeper.Wait(); s.lock.release(ctx) }
+	ended, err := slot.swapOwner(s.lock.name)
+	if err == nil {
+		err = s.lock.acquire(ctx, mode, ended)
+	}
+	if err != nil {
+		s.end()
+		return nil, err
+	}
+	keeper.Go(func() { s.lock.keep(keeping) })
+	return s, nil
+}
+
+func (s *session) end() {
+	s.stopLock()
+	if s.catalog != nil {
+		s.catalog.close()
+	}
+	s.slot.release()
+}
+
+// listPacks returns the size of each pack in the target.
+func (a *Archive) listPacks(ctx context.Context) (map[packID]int64, error) {
+	sizes := map[packID]int64{}
+	for object, err := range a.target.List(ctx, packsDir) {
+		if err != nil {
+			return nil, err
+		}
+		if id, ok := parsePackID(object.Name); ok {
+			sizes[id] = object.Size
+		}
+	}
+	return sizes, nil
+}
+
+const (
+	// packReaders is how many packs or indexes are read at once.
+	packReaders = 4
+	// maxUnreadable is the number of unreadable packs beyond which the target itself is taken to have failed.
+	maxUnreadable = 16
+)
+
+// load brings the cached catalog up to date with the target. An unreadable pack counts as absent.
+func (s *session) load(ctx context.Context) error {
+	sizes, err := s.listPacks(ctx)
+	if err != nil {
+		return err
+	}
+	if s.catalog, err = openCatalog(filepath.Join(s.slot.dir, "catalog"), sizes); err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	unreadable := 0
+	loading, ctx := errgroup.WithContext(ctx)
+	loading.SetLimit(packReaders)
+	for id, size := range sizes {
+		if s.catalog.has(id) || ctx.Err() != nil {
+			continue
+		}
+		loading.Go(func() error {
+			found, err := s.readContents(ctx, id, size)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				if unreadable++; unreadable > maxUnreadable || ctx.Err() != nil {
+					return errors.Join(err, ctx.Err())
+				}
+				s.options.Warn(fmt.Sprintf("the blocks of %s count as missing: %v", id.packName(), err))
+				return nil
+			}
+			for _, fault := range found.faults {
+				s.options.Warn(fmt.Sprintf("%s %s; run 'cluster-ctl backup verify --repair'", id.packName(), fault))
+			}
+			return s.catalog.addPack(id, size, found.entries, found.indexed)
+		})
+	}
+	interrupted := ctx.Err()
+	if err := loading.Wait(); err != nil {
+		return err
+	}
+	return interrupted
+}
+
+// remove deletes a file, unless the lock has lapsed.
+func (s *session) remove(ctx context.Context, name string) error {
+	if err := s.lock.check(); err != nil {
+		return err
+	}
+	return s.target.Delete(ctx, name)
+}
+
+// removePack deletes the index first, because an index without its pack is evidence of a loss.
+func (s *session) removePack(ctx context.Context, id packID) error {
+	if err := s.remove(ctx, id.indexName()); err != nil {
+		return err
+	}
+	return s.remove(ctx, id.packName())
+}

@@ -1,0 +1,164 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+var snapshotPattern = regexp.MustCompile(`^` + snapshotsDir + `(\d{8}-\d{6}-[0-9a-f]{12})\.json$`)
+
+func snapshotName(id string) string { return snapshotsDir + id + ".json" }
+
+func snapshotID(name string) (string, bool) {
+	if match := snapshotPattern.FindStringSubmatch(name); match != nil {
+		return match[1], true
+	}
+	return "", false
+}
+
+// idOf returns the ID of the snapshot whose file has the given text. It ends with the file's checksum.
+func idOf(at time.Time, text []byte) string {
+	sum := sha256.Sum256(text)
+	return at.UTC().Format("20060102-150405-") + hex.EncodeToString(sum[:6])
+}
+
+func (a *Archive) writeSnapshot(ctx context.Context, snapshot *api.BackupSnapshot) error {
+	text, err := json.MarshalIndent(snapshot, "", "  ")
+	if err != nil {
+		return err
+	}
+	text = append(text, '\n')
+	snapshot.ID = idOf(snapshot.Time, text)
+	return put(ctx, a.target, snapshotName(snapshot.ID), text)
+}
+
+func parseSnapshot(id string, text []byte) (snapshot api.BackupSnapshot, err error) {
+	if json.Unmarshal(text, &snapshot) != nil || idOf(snapshot.Time, text) != id || snapshot.Files.Pinset == "" {
+		return snapshot, errCorrupt
+	}
+	for _, name := range filesOf(snapshot) {
+		if !filePattern.MatchString(name) {
+			return snapshot, errCorrupt
+		}
+	}
+	snapshot.ID = id
+	return snapshot, nil
+}
+
+func filesOf(snapshot api.BackupSnapshot) []string {
+	files := []string{snapshot.Files.Pinset, snapshot.Files.Incomplete, snapshot.Files.Secrets}
+	return slices.DeleteFunc(files, func(name string) bool { return name == "" })
+}
+
+// readSnapshots returns the snapshots, oldest first, and the IDs of those whose files are corrupt.
+func (a *Archive) readSnapshots(ctx context.Context) (all []api.BackupSnapshot, corrupt []string, err error) {
+	var ids []string
+	for object, err := range a.target.List(ctx, snapshotsDir) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if id, ok := snapshotID(object.Name); ok {
+			ids = append(ids, id)
+		}
+	}
+	var mu sync.Mutex
+	reading, ctx := errgroup.WithContext(ctx)
+	reading.SetLimit(8)
+	for _, id := range ids {
+		reading.Go(func() error {
+			var snapshot api.BackupSnapshot
+			text, err := a.readSmall(ctx, snapshotName(id))
+			if err == nil {
+				snapshot, err = parseSnapshot(id, text)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err == nil:
+				all = append(all, snapshot)
+			case errors.Is(err, errCorrupt), errors.Is(err, errTooLarge):
+				corrupt = append(corrupt, id)
+			case !errors.Is(err, fs.ErrNotExist): // it has just been pruned
+				return err
+			}
+			return nil
+		})
+	}
+	err = reading.Wait()
+	slices.SortFunc(all, func(x, y api.BackupSnapshot) int { return cmp.Or(x.Time.Compare(y.Time), cmp.Compare(x.ID, y.ID)) })
+	slices.Sort(corrupt)
+	return all, corrupt, err
+}
+
+// Snapshots returns the snapshots, oldest first. It warns of corrupt ones.
+func (a *Archive) Snapshots(ctx context.Context) ([]api.BackupSnapshot, error) {
+	all, corrupt, err := a.readSnapshots(ctx)
+	for _, id := range corrupt {
+		a.options.Warn(fmt.Sprintf("%s is corrupt, so that snapshot is left out", snapshotName(id)))
+	}
+	return all, err
+}
+
+// Latest names the newest snapshot.
+const Latest = "latest"
+
+// Find returns the snapshot whose ID contains part, or the Latest. There is no latest one among several
+// clusters: a new cluster's empty snapshot must not be taken for that of the cluster which it replaces.
+func (a *Archive) Find(ctx context.Context, part string) (api.BackupSnapshot, error) {
+	all, err := a.Snapshots(ctx)
+	if err != nil {
+		return api.BackupSnapshot{}, err
+	}
+	if len(all) == 0 {
+		return api.BackupSnapshot{}, fmt.Errorf("%s has no snapshot; 'cluster-ctl backup run' makes one, or finishes an interrupted one", a.target)
+	}
+	if part == Latest {
+		if slices.ContainsFunc(all, func(s api.BackupSnapshot) bool { return s.Cluster != all[0].Cluster }) {
+			return api.BackupSnapshot{}, fmt.Errorf("%s has snapshots of several clusters; choose one from 'cluster-ctl backup ls'", a.target)
+		}
+		return all[len(all)-1], nil
+	}
+	id, err := matchID(idsOf(all), part)
+	if err != nil {
+		return api.BackupSnapshot{}, err
+	}
+	return all[slices.Index(idsOf(all), id)], nil
+}
+
+func idsOf(snapshots []api.BackupSnapshot) []string {
+	ids := make([]string, len(snapshots))
+	for i, snapshot := range snapshots {
+		ids[i] = snapshot.ID
+	}
+	return ids
+}
+
+// matchID returns the only ID that begins with part, or whose checksum does.
+func matchID(ids []string, part string) (string, error) {
+	const minPart = 4
+	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
+		return len(part) < minPart || !strings.HasPrefix(id, part) && !strings.HasPrefix(id[strings.LastIndex(id, "-")+1:], part)
+	})
+	switch len(found) {
+	case 0:
+		return "", fmt.Errorf("there is no snapshot %q; 'cluster-ctl backup ls' lists them", part)
+	case 1:
+		return found[0], nil
+	}
+	return "", fmt.Errorf("%q matches %d snapshots, such as %s and %s; give more of the ID", part, len(found), found[0], found[1])
+}
