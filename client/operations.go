@@ -2,8 +2,13 @@ package client
 
 import (
 	"context"
+	"errors"
+	"io"
 	"iter"
+	"maps"
+	"slices"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
@@ -55,4 +60,25 @@ func listAs[Item, In any](ctx context.Context, s *sender, op declaration[In], in
 		return operation.Items[Item](nil, err)
 	}
 	return listing[Item](ctx, s, k)
+}
+
+// downloadAttempts is how often downloadRecent asks, because a load balancer may choose an older peer.
+const downloadAttempts = 6
+
+// downloadRecent calls a strict operation that responds with a file and that older peers lack.
+func downloadRecent[In any](ctx context.Context, s *sender, op operation.Op[In, operation.File], in In) (io.ReadCloser, error) {
+	k, err := callOf(op, in)
+	if err != nil {
+		return nil, err
+	}
+	// A query for capabilities could reach another peer than the request. The route refuses unknown parameters.
+	k.optional = slices.Collect(maps.Keys(k.query))
+	for attempt := 1; ; attempt++ {
+		last := attempt == downloadAttempts
+		k.recent = last // only then tell a missing route from a missing peer
+		download, err := s.download(ctx, k, false)
+		if last || !errors.Is(err, api.ErrNotFound) && api.CodeOf(err) != api.CodeUnsupported {
+			return download.ReadCloser, err
+		}
+	}
 }

@@ -17,6 +17,7 @@ const (
 	exitLocalError     = 1 // invalid arguments, connection failure or another local error
 	exitPeerError      = 2 // the peer returned an error
 	exitUnknownCommand = 3
+	exitIncomplete     = 4   // a backup was saved with incomplete pins
 	exitTimeout        = 62  // ETIME: --wait-timeout expired
 	exitCanceled       = 125 // ECANCELED: interrupted
 )
@@ -64,6 +65,8 @@ func exitCode(ctx context.Context, err error) int {
 		return exitUnknownCommand
 	case errors.As(err, &timeout):
 		return exitTimeout
+	case errors.As(err, new(*incompleteBackupError)):
+		return exitIncomplete
 	case ctx.Err() != nil:
 		return exitCanceled
 	case isPeerError(err):
@@ -115,7 +118,7 @@ func reasonOf(err error) api.Code {
 		return api.CodeInvalid
 	}
 	var timeout *waitTimeoutError
-	if errors.As(err, &timeout) {
+	if errors.As(err, &timeout) || errors.As(err, new(*incompleteBackupError)) {
 		return api.CodeUnavailable
 	}
 	return api.CodeOf(err)

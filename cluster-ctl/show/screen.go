@@ -157,6 +157,16 @@ func (p *Progress) Set(bytes int64) {
 	_ = p.bar.Set64(bytes)
 }
 
+// Describe replaces the label, which is drawn with the next update.
+func (p *Progress) Describe(label string) {
+	if p.bar == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bar.Describe(label)
+}
+
 // Aside erases the progress bar and calls print, so that its output does not mix with the bar.
 func (p *Progress) Aside(print func() error) error {
 	if p.bar == nil {

@@ -17,6 +17,7 @@ func (d *Daemon) openOperations() {
 		d.removalOperations(),
 		d.openOwnedNames(),
 		d.debugOperations(),
+		d.backupSource().Bindings(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

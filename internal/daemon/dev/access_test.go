@@ -57,6 +57,7 @@ var (
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, GET /peers/{peer}/removal-warnings, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
 			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /debug/bundle, POST /publications, DELETE /publications, " +
+			"POST /backup/pinset, POST /backup/secrets, POST /backup/blocks, " +
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +

@@ -16,6 +16,7 @@ var All = []operation.Declaration{
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken, DelegateToken, UseTokens,
 	Audit, RecordAudit,
 	ChangeRecord,
+	BackupPinset, BackupSecrets, BackupBlocks,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,

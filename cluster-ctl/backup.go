@@ -1,0 +1,160 @@
+package main
+
+import (
+	"cmp"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/archive"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
+)
+
+func backupCommand(p *program) *cli.Command {
+	return group("backup", "Back up the pins and their content to a directory or an S3 bucket, and restore them",
+		backupRunCommand(p), backupLsCommand(p), backupVerifyCommand(p), backupPruneCommand(p))
+}
+
+// targetHelp belongs in the description of a command that has targetFlags.
+const targetHelp = "The target is a directory of this machine, or s3:https://HOST[:PORT]/BUCKET[/PREFIX]. A bucket's credentials are " +
+	"read from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN."
+
+// targetFlags returns the flags that targetConfig and openArchive read.
+func targetFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "target", EnvVars: []string{"CLUSTER_CTL_BACKUP_TARGET"}, TakesFile: true,
+			Usage: "the backup's `LOCATION`: a directory, or s3:https://HOST/BUCKET[/PREFIX] (required)"},
+		&cli.StringFlag{Name: "s3-region", EnvVars: []string{"AWS_REGION", "AWS_DEFAULT_REGION"}, Usage: "the bucket's `REGION`"},
+		&cli.StringFlag{Name: "s3-cacert", TakesFile: true, Usage: "also trust the certificates in `FILE` for the S3 server"},
+		&cli.StringFlag{Name: "limit-rate", Usage: "transfer at most `SIZE` per second to and from the target, such as 10MiB"},
+		&cli.StringFlag{Name: "cache-dir", EnvVars: []string{"CLUSTER_CTL_BACKUP_CACHE"}, TakesFile: true, DefaultText: "holdfast/backup in the user's cache directory",
+			Usage: "keep temporary files and a copy of the backup's indexes in `DIR`"},
+	}
+}
+
+func targetConfig(c *cli.Context) (config target.Config, err error) {
+	secret := func(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+	if config.Location = strings.TrimSpace(c.String("target")); config.Location == "" {
+		return config, usagef("--target is required: a directory, or s3:https://HOST/BUCKET")
+	}
+	if text := c.String("limit-rate"); text != "" {
+		if config.BytesPerSecond, err = syntax.Size(strings.TrimSuffix(text, "/s")); err != nil {
+			return config, usagef("--limit-rate: %v", err)
+		}
+	}
+	if !target.IsS3(config.Location) {
+		return config, nil
+	}
+	config.Region = strings.TrimSpace(c.String("s3-region"))
+	config.AccessKey, config.SecretKey, config.SessionToken = secret("AWS_ACCESS_KEY_ID"), secret("AWS_SECRET_ACCESS_KEY"), secret("AWS_SESSION_TOKEN")
+	if path := c.String("s3-cacert"); path != "" {
+		if config.CACert, err = textfile.ReadPEM(path); err != nil {
+			return config, usagef("--s3-cacert: %v", err)
+		}
+	}
+	return config, nil
+}
+
+// openArchive opens the backup that targetFlags name. With create, an empty target becomes one.
+func (p *program) openArchive(c *cli.Context, create bool) (*archive.Archive, error) {
+	config, err := targetConfig(c)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := target.Open(config)
+	if err != nil {
+		return nil, usagef("--target: %v", err)
+	}
+	cache := c.String("cache-dir")
+	if cache == "" {
+		if cache, err = os.UserCacheDir(); err != nil {
+			return nil, usagef("there is no cache directory (%v); name one with --cache-dir", err)
+		}
+		cache = filepath.Join(cache, "holdfast", "backup")
+	}
+	warn := func(text string) { p.Notef("warning: %s", show.Sentence(text)) }
+	return archive.Open(c.Context, opened, archive.Options{Cache: cache, Create: create, Warn: warn})
+}
+
+// recipientFlags returns the flags that backupRecipients reads.
+func recipientFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "recipient", Usage: "include the keys and webhooks, encrypted to this age or SSH public `KEY`; can be repeated"},
+		&cli.StringFlag{Name: "recipients-file", TakesFile: true, Usage: "like --recipient, for each line of `FILE`"},
+	}
+}
+
+func backupRecipients(c *cli.Context) (keys []string, err error) {
+	for _, key := range c.StringSlice("recipient") {
+		keys = append(keys, strings.TrimSpace(key))
+	}
+	if c.IsSet("recipients-file") {
+		text, err := textfile.ReadFile(c.String("recipients-file"))
+		if err != nil {
+			return nil, usagef("--recipients-file: %v", err)
+		}
+		given := len(keys)
+		for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+				keys = append(keys, line)
+			}
+		}
+		if len(keys) == given {
+			return nil, usagef("--recipients-file: the file has no public key; 'age-keygen -y KEYFILE' prints one")
+		}
+	}
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	if _, err := secrets.ParseRecipients(keys); err != nil {
+		return nil, usagef("%v", err)
+	}
+	return keys, nil
+}
+
+// retentionFlags returns the flags that backupRetention reads.
+func retentionFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.UintFlag{Name: "keep-last", Usage: "keep the newest `N` snapshots"},
+		&cli.UintFlag{Name: "keep-daily", Usage: "keep the newest snapshot of each of `N` days that have one"},
+		&cli.UintFlag{Name: "keep-weekly", Usage: "keep the newest snapshot of each of `N` weeks that have one"},
+		&cli.UintFlag{Name: "keep-monthly", Usage: "keep the newest snapshot of each of `N` months that have one"},
+		&cli.DurationFlag{Name: "keep-within", Usage: "keep the snapshots made within `DURATION` before the newest, such as 30d"},
+	}
+}
+
+func backupRetention(c *cli.Context) (api.BackupRetention, error) {
+	count := func(flag string) uint32 { return uint32(min(uint64(c.Uint(flag)), math.MaxUint32)) }
+	keep := api.BackupRetention{Last: count("keep-last"), Daily: count("keep-daily"), Weekly: count("keep-weekly"), Monthly: count("keep-monthly"),
+		Within: c.Duration("keep-within")}
+	if keep.Within < 0 {
+		return keep, usagef("--keep-within must be positive, such as 30d")
+	}
+	return keep, nil
+}
+
+// byteProgress returns a bar that appears at the first report, which tells the total.
+func (p *program) byteProgress(label string) (report func(archive.Progress), done func()) {
+	var bar *show.Progress
+	return func(progress archive.Progress) {
+			if bar == nil {
+				bar = p.Bytes(label, cmp.Or(int64(progress.TotalBytes), -1))
+			}
+			if progress.Pins > 0 {
+				bar.Describe(show.Number(progress.Pins) + " pins, " + label)
+			}
+			bar.Set(int64(progress.Bytes))
+		}, func() {
+			if bar != nil {
+				bar.Close()
+			}
+		}
+}
