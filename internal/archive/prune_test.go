@@ -1,0 +1,178 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// history makes two snapshots. The second lacks every other pin of the first, so no pack is entirely unused.
+func history(t *testing.T) (c *cluster, m *memory, first, second api.BackupSnapshot) {
+	c, m = newCluster(1), newMemory()
+	a := open(t, m)
+	for range 8 {
+		c.pin(c.file(20), -1)
+	}
+	first = run(t, a, c)
+	c.pins = []api.Pin{c.pins[0], c.pins[2], c.pins[4], c.pins[6]}
+	c.pin(c.file(5), -1)
+	return c, m, first, run(t, a, c)
+}
+
+func TestPruneErasesWhatNoSnapshotNeeds(t *testing.T) {
+	t.Parallel()
+	c, m, first, second := history(t)
+	a := open(t, m)
+	m.files[tempDir+"unfinished"], m.files[packsDir+"notes.txt"] = []byte("x"), []byte("x")
+	options := PruneOptions{Keep: api.BackupRetention{Last: 1}, MaxUnused: new(uint(0)), DryRun: true}
+	before := m.names("")
+	planned, err := a.Prune(t.Context(), options)
+	if check(t, err); !slices.Equal(planned.Removed, []string{first.ID}) || planned.FreedBytes < 80<<10 || !slices.Equal(before, m.names("")) {
+		t.Fatalf("a dry run gave %+v", planned)
+	}
+	options.DryRun = false
+	_, err = a.Prune(t.Context(), options)
+	check(t, err)
+	want := c.content(t)
+	for id, data := range c.blocks {
+		stored := slices.ContainsFunc(m.names(""), func(name string) bool { return bytes.Contains(m.files[name], data) })
+		if _, needed := want[id]; stored != needed {
+			t.Fatalf("block %s: stored %t, needed %t", id, stored, needed)
+		}
+	}
+	if len(m.names(tempDir))+len(m.names(locksDir)) > 0 || len(m.names(filesDir)) != 2 || m.files[packsDir+"notes.txt"] == nil {
+		t.Errorf("the target has %v", m.names(""))
+	}
+	wantContent(t, a, second, want)
+	wantSound(t, a)
+}
+
+// A cache that was filled before another machine pruned must not claim the deleted blocks.
+func TestBackupAfterAPruneElsewhere(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	a := open(t, m)
+	c.pin(c.file(50), -1)
+	first := run(t, a, c)
+	_, err := open(t, m).Prune(t.Context(), PruneOptions{Forget: []string{first.ID}})
+	if check(t, err); m.size(packsDir) > 0 {
+		t.Fatal("packs are left")
+	}
+	wantContent(t, open(t, m), run(t, a, c), c.content(t))
+}
+
+func TestPruneKeepsThePartsOfAnIncompletePin(t *testing.T) {
+	t.Parallel()
+	c, a := newCluster(1), open(t, newMemory())
+	lost := c.leaf(10)
+	c.pin(c.node(lost, c.file(5)), -1)
+	c.absent[lost] = api.CodeNotFound
+	snapshot, want := run(t, a, c), c.content(t)
+	_, err := a.Prune(t.Context(), PruneOptions{MaxUnused: new(uint(0))})
+	check(t, err)
+	delete(want, lost)
+	wantContent(t, a, snapshot, want)
+}
+
+func TestPruneRefusesADamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	_, whole, first, second := history(t)
+	for _, name := range []string{snapshotName(first.ID), first.Files.Pinset} {
+		m := whole.clone()
+		m.flip(name, 30)
+		before := m.names("")
+		_, err := open(t, m).Prune(t.Context(), PruneOptions{Forget: []string{second.ID}})
+		if wantError(t, err, "snapshot "+first.ID+" is damaged"); !slices.Equal(before, m.names("")) {
+			t.Errorf("%s: files were removed", name)
+		}
+		_, err = open(t, m).Prune(t.Context(), PruneOptions{Forget: []string{first.ID}})
+		check(t, err)
+		wantSound(t, open(t, m))
+	}
+}
+
+// Each operation is stopped before each of its changes to the target in turn, and then repeated with the same cache.
+func TestStopAtEveryChange(t *testing.T) {
+	t.Parallel()
+	c, whole, _, kept := history(t)
+	content := c.content(t)
+	c.pin(c.file(150), -1)
+	operations := map[string]func(*testing.T, *Archive) error{
+		"backup": func(t *testing.T, a *Archive) error { _, err := a.Backup(t.Context(), c, BackupOptions{}); return err },
+		"prune": func(t *testing.T, a *Archive) error {
+			_, err := a.Prune(t.Context(), PruneOptions{Keep: api.BackupRetention{Last: 1}})
+			return err
+		},
+	}
+	for name, operation := range operations {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for allowed, stopped := 0, true; stopped; allowed++ {
+				m, changes := whole.clone(), 0
+				a := open(t, m)
+				m.before = func(kind, _ string) error {
+					if kind != "get" {
+						changes++
+					}
+					if changes > allowed {
+						return errors.New("killed")
+					}
+					return nil
+				}
+				stopped, m.before = operation(t, a) != nil, nil
+				wantContent(t, a, kept, content) // it also removes the lock, because it has the same cache
+				wantSound(t, a)
+				check(t, operation(t, a))
+				wantSound(t, a)
+			}
+		})
+	}
+}
+
+func TestSmallPacksAreMerged(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	a := open(t, m)
+	var last api.BackupSnapshot
+	for range minSmallPacks {
+		c.pin(c.store(cid.Raw, 0x12, []byte(c.leaf(1).String())), -1)
+		last = run(t, a, c)
+	}
+	_, err := a.Prune(t.Context(), PruneOptions{})
+	if check(t, err); len(m.names(packsDir)) != 1 || len(m.names(snapshotsDir)) != minSmallPacks {
+		t.Errorf("the target has %v", m.names(""))
+	}
+	wantContent(t, a, last, c.content(t))
+}
+
+func TestRetention(t *testing.T) {
+	t.Parallel()
+	var all []api.BackupSnapshot
+	for _, line := range []string{"lost 2029-06-01T10", "lost 2029-06-02T10", "a 2029-12-31T10", "a 2030-01-06T10", "a 2030-01-07T01",
+		"a 2030-01-07T23", "a 2030-01-08T10", "a 2090-01-01T00"} {
+		cluster, when, _ := strings.Cut(line, " ")
+		at, err := time.Parse("2006-01-02T15", when)
+		check(t, err)
+		all = append(all, api.BackupSnapshot{ID: when[5:], Time: at, Cluster: cluster})
+	}
+	for keep, want := range map[api.BackupRetention]string{
+		{}:                       "",
+		{Last: 1}:                "06-01T10 12-31T10 01-06T10 01-07T01 01-07T23",
+		{Daily: 3}:               "12-31T10 01-07T01",
+		{Weekly: 2}:              "12-31T10 01-07T01 01-07T23 06-01T10",
+		{Monthly: 2, Last: 2}:    "01-06T10 01-07T01",
+		{Within: 24 * time.Hour}: "12-31T10 01-06T10 01-07T01",
+	} {
+		got := expired(all, keep, time.Date(2031, 1, 1, 0, 0, 0, 0, time.UTC))
+		if slices.Sort(got); !slices.Equal(got, slices.Sorted(strings.FieldsSeq(want))) {
+			t.Errorf("%+v removes %v, want %s", keep, got, want)
+		}
+	}
+}
