@@ -69,7 +69,7 @@ func TestS3Target(t *testing.T) {
 		proxy.StartTLS()
 		defer proxy.Close()
 		c := s3Config("s3:" + proxy.URL + "/" + fixture.S3Bucket)
-		targettest.WantError(t, openS3Target(t, c).Delete(t.Context(), "tls"), "unknown authority", "--cacert")
+		targettest.WantError(t, openS3Target(t, c).Delete(t.Context(), "tls"), "unknown authority", "--s3-cacert")
 		c.CACert = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw})
 		targettest.Put(t, openS3Target(t, c), "tls", []byte("a"))
 		targettest.WantContent(t, openS3Target(t, c), "tls", []byte("a"))
@@ -100,7 +100,7 @@ func TestS3TargetMistakes(t *testing.T) {
 		{"credentials are wrong", true, func(c *target.Config) { c.AccessKey = "other" }},
 		{"credentials are wrong", true, func(c *target.Config) { c.SecretKey += "x" }},
 		{"bucket backups2 does not exist", false, func(c *target.Config) { c.Location += "2" }},
-		{"set AWS_DEFAULT_REGION to eu-west-1", false, func(c *target.Config) { c.Region = "" }},
+		{"set --s3-region to eu-west-1", false, func(c *target.Config) { c.Region = "" }},
 		{"s3:http://", false, func(c *target.Config) { c.Location = strings.Replace(c.Location, "http", "https", 1) }},
 	} {
 		config := right

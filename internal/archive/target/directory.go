@@ -12,6 +12,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,6 +31,7 @@ type directory struct {
 	fs    vfs.FS
 	root  string
 	limit *limiter
+	found atomic.Bool // an object has been read, so the root existed and is not created again
 
 	mu sync.Mutex
 	// durable has the directories whose entries this process has synced. They are not created
@@ -121,7 +123,11 @@ func (d *directory) makeDir(dir string) error {
 			continue
 		}
 		parent := d.fs.PathDir(d.path(at))
-		if _, err := d.fs.Stat(parent); err != nil {
+		needed := parent
+		if at == "." && d.found.Load() {
+			needed = d.root
+		}
+		if _, err := d.fs.Stat(needed); err != nil {
 			return err
 		}
 		if err := d.fs.MkdirAll(d.path(at), 0o700); err != nil {
@@ -156,6 +162,7 @@ func (d *directory) Get(ctx context.Context, name string, offset, length int64) 
 	if err != nil {
 		return nil, d.explain("read", name, err)
 	}
+	d.found.Store(true)
 	if length < 0 {
 		length = math.MaxInt64 - offset
 	}

@@ -53,10 +53,12 @@ func TestDirectoryNotMounted(t *testing.T) {
 	mem := vfs.NewMem()
 	vanished := target.Directory(mem, "/archive")
 	targettest.Put(t, vanished, "a", nil)
+	onlyRead := target.Directory(mem, "/archive")
+	targettest.WantContent(t, onlyRead, "a", nil)
 	if err := mem.RemoveAll("/archive"); err != nil {
 		t.Fatal(err)
 	}
-	for _, to := range []target.Target{vanished, target.Directory(mem, "/mnt/archive")} {
+	for _, to := range []target.Target{vanished, onlyRead, target.Directory(mem, "/mnt/archive")} {
 		targettest.WantError(t, to.Put(t.Context(), "new/b", strings.NewReader(""), 0), to.String(), "mount the file system")
 	}
 	if names, err := mem.List("/"); err != nil || len(names) != 0 {

@@ -88,7 +88,7 @@ func (b *bucket) diagnose(err error) diagnosis {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
 	case untrusted:
-		return diagnosis{cause: err, remedy: "check the host name, and give the certificate of the server's authority with --cacert"}
+		return diagnosis{cause: err, remedy: "check the host name, and give the certificate of the server's authority with --s3-cacert"}
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return diagnosis{cause: err, remedy: "check the port, or write s3:http:// for a server without TLS"}
 	case errors.Is(err, errReplaced):
@@ -114,7 +114,7 @@ func (b *bucket) diagnoseResponse(r minio.ErrorResponse) diagnosis {
 	case status == http.StatusInsufficientStorage, strings.Contains(r.Code, "Quota"), is("XMinioStorageFull", "InsufficientCapacity"):
 		return diagnosis{cause: said, remedy: remedyFull}
 	case is("AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException", "PermanentRedirect"):
-		return diagnosis{cause: said, remedy: fmt.Sprintf("the request was for the region %s: set AWS_DEFAULT_REGION to %.40s, and use that region's endpoint",
+		return diagnosis{cause: said, remedy: fmt.Sprintf("the request was for the region %s: set --s3-region to %.40s, and use that region's endpoint",
 			b.region, cmp.Or(r.Region, "that of the bucket"))}
 	case status >= 300 && status < 400:
 		return diagnosis{cause: fmt.Errorf("the server redirects with status %d", status), remedy: "redirects are not followed: give the bucket's own endpoint"}
