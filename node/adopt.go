@@ -53,7 +53,7 @@ func Inspect(ctx context.Context, dir string) (_ Existing, err error) {
 	if err != nil {
 		return Existing{}, fmt.Errorf("read config of %s: %w", dir, err)
 	}
-	repo, _, err := openRepo(ctx, Config{Dir: dir}.withDefaults(), make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+	repo, _, err := openRepo(ctx, Config{Dir: dir}.withDefaults(), nil, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
 	if err != nil {
 		return Existing{}, err
 	}

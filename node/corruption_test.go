@@ -54,16 +54,6 @@ func flip(t *testing.T, dir, kind string, with []byte) {
 	})
 }
 
-// truncate ends the file right after those bytes.
-func truncate(t *testing.T, dir, kind string, with []byte) {
-	t.Helper()
-	edit(t, dir, kind, with, func(path string, _ []byte, at int) {
-		if err := os.Truncate(path, int64(at+len(with))); err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
 // chunk is the leaf size: large enough for a blob file, but small because Pebble searches for the
 // flipped bit after a checksum error.
 const chunk = 8 << 10
@@ -94,7 +84,6 @@ var corruptions = []struct {
 	spoil func(t *testing.T, dir string, data []byte)
 }{
 	{"a flipped bit in a leaf", false, func(t *testing.T, dir string, data []byte) { flip(t, dir, "blob", leafOf(data)) }},
-	{"a truncated file", true, func(t *testing.T, dir string, data []byte) { truncate(t, dir, "blob", leafOf(data)[:chunk/2]) }},
 	{"a flipped bit in an inner block", true, func(t *testing.T, dir string, data []byte) {
 		flip(t, dir, "blob", linkTo(t, leafOf(data)))
 	}},
@@ -335,7 +324,7 @@ func TestUnreadableTable(t *testing.T) {
 	slices.SortFunc(garbage, func(a, b blocks.Block) int { return bytes.Compare(a.Cid().Hash(), b.Cid().Hash()) })
 	bad := bytes.Clone(garbage[len(garbage)/2].RawData())
 	flip(t, c.Dir, "sst", bad)
-	n = start(t, c)
+	n = startUnwatched(t, c)
 	expectAlert := func(want bool) {
 		t.Helper()
 		found := n.Conditions()

@@ -40,6 +40,9 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	if err := o.missingRoot.await(ctx); err != nil {
 		return fmt.Errorf("collect garbage: %w", err)
 	}
+	if err := n.recovery.ReleaseGC(time.Now(), func(before time.Time) error { return n.checkRestored(ctx, o, before) }); err != nil {
+		return fmt.Errorf("collect garbage: %w", err)
+	}
 	if report == nil {
 		report = func(api.RepoGCKey) {}
 	}

@@ -58,7 +58,7 @@ func (c *gcScheduler) conditions() []api.Condition {
 	case c.tableErr != nil:
 		return alerts.Raise(api.Condition{Name: api.AlertGC, Detail: fmt.Sprintf(
 			"a table in this peer's block database is unreadable (%v), so garbage collection fails and the disk will fill up", c.tableErr),
-			Remedy: "Check the disk, then drain the peer and rebuild the database (see docs/operations/recovery.md)."})
+			Remedy: "Check the disk. The peer rebuilds the database at its next start; the alert damage says if it cannot (see docs/operations/recovery.md)."})
 	case c.lastErr != nil:
 		return alerts.Raise(api.Condition{Name: api.AlertGC, Cids: api.NewCidList(alerts.CauseOf(c.lastErr).Cid),
 			Detail: "garbage collection failed, so disk space is not reclaimed: " + c.lastErr.Error()})

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/boxo/bootstrap"
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -49,6 +50,7 @@ type Node struct {
 	peers           *peerManager
 	offline         offlineDetector
 	counters        counters
+	recovery        *blockrepo.Recovery
 	pinMu           sync.Mutex    // serializes pin batches
 	descents        chan struct{} // semaphore that limits concurrent calls of Below to maxDescents
 
@@ -118,6 +120,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		detachCallbacks: detach,
 		ops:             opTracker{running: map[uint64]operation{}},
 		peers:           newPeerManager(c, logger, id),
+		recovery:        blockrepo.NewRecovery(vfs.Default, c.Dir, logger),
 		descents:        make(chan struct{}, maxDescents),
 		decoders:        make(chan struct{}, maxDecoders),
 		pendingLinks:    share.NewBytes("memory for pending links", memoryLimit/8),
@@ -159,6 +162,7 @@ var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 
 // Run opens the repository, creating it if necessary, runs the node until ctx ends, and closes it.
 // It may be called only once. If closing exceeds ShutdownTimeout, the error names what hung.
+// It also ends with an error if the block database proves to be corrupt; the next start rebuilds it.
 func (n *Node) Run(ctx context.Context) error {
 	if isEmptyFile(n.config.Dir, kuboconfig.DefaultConfigFile) {
 		n.logger.Warn("the config of the IPFS repository is empty, as after a power cut, so the node's former ID is lost", "dir", n.config.Dir)
@@ -178,7 +182,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.detachCallbacks()
 	closing, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(errClosing)
-	o, err := n.openCore(closing)
+	o, err := n.recoverAndOpen(ctx, closing)
 	if err != nil {
 		return err
 	}
@@ -207,15 +211,15 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.ready)
 	n.logger.Info("IPFS node is open", "id", o.core.Identity, "addresses", o.core.PeerHost.Addrs())
 
-	<-ctx.Done()
+	corrupt := n.recovery.Watch(ctx)
 	n.ops.stop()
 	stop(errClosing)
 	o.mounts.Stop()
-	return n.ops.close(o, &loops, n.config.ShutdownTimeout, n.logger)
+	return errors.Join(corrupt, n.ops.close(o, &loops, n.config.ShutdownTimeout, n.logger))
 }
 
 func (n *Node) openCore(closing context.Context) (*openNode, error) {
-	repo, space, err := openRepo(closing, n.config, n.damageFound, n.logger)
+	repo, space, err := openRepo(closing, n.config, n.recovery, n.damageFound, n.logger)
 	if err != nil {
 		return nil, err
 	}

@@ -134,8 +134,9 @@ func lockRepo(dir string) (*flock.Flock, error) {
 	return lock, nil
 }
 
-// openRepo opens the repository and applies c over its config. The caller must close it.
-func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *slog.Logger) (*overlaidRepo, *blockrepo.Space, error) {
+// openRepo opens the repository and applies c over its config. The caller must close it. recovery
+// may be nil.
+func openRepo(ctx context.Context, c Config, recovery *blockrepo.Recovery, damageFound chan struct{}, logger *slog.Logger) (*overlaidRepo, *blockrepo.Space, error) {
 	if err := checkVersion(c.Dir); err != nil {
 		return nil, nil, err
 	}
@@ -163,10 +164,15 @@ func openRepo(ctx context.Context, c Config, damageFound chan struct{}, logger *
 		return nil, nil, errors.Join(fmt.Errorf("copy config of %s: %w", c.Dir, err), r.Close())
 	}
 	c.overlay(k)
+	if recovery != nil {
+		if err := recovery.RepairPins(ctx, r.Datastore(), salvagedRecords{r.Datastore()}); err != nil {
+			return nil, nil, errors.Join(err, r.Close())
+		}
+	}
 	sp := blockrepo.NewSpace(c.Dir, c.StorageMax, c.Reserve, c.Aside, r.GetStorageUsage)
 	corrupt, err := blockrepo.OpenCorruptBlocks(ctx, r.Datastore(), damageFound, logger)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w; %s", c.Dir, err, restoreRepoHint), r.Close())
+		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w", c.Dir, err), r.Close())
 	}
 	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
 	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
@@ -188,8 +194,11 @@ func isSinglePebble(spec map[string]any) bool {
 }
 
 // restoreRepoHint is the advice for a repository that cannot be opened.
-const restoreRepoHint = "restore its files config, version and datastore_spec from a backup, " +
-	"or move the repository away: the peer then creates a new one and fetches its pins again"
+const restoreRepoHint = "if they are missing or corrupt, restore its files config, version and datastore_spec from a backup; " + replaceRepoHint
+
+// replaceRepoHint is the advice for a repository that cannot be repaired.
+const replaceRepoHint = "as a last resort, move the repository away and keep it, because it holds the node's IPNS keys: " +
+	"the peer then creates a new one and fetches its pins again"
 
 // readPeerID returns the peer ID of the repository in dir, or "" if it has none yet.
 func readPeerID(dir string) (peer.ID, error) {

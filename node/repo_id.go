@@ -96,7 +96,7 @@ func openRepoID(ctx context.Context, store *blockrepo.Store) (id string, marker 
 	case !repoIDPattern.Match(raw):
 		return "", cid.Undef, api.Errorf(api.CodeInternal,
 			"the repository's ID is corrupt on this peer's disk: it reads %.40q; check the disk, "+
-				"then restore the repository from a backup or move it away: the peer then creates a new one and fetches its pins again", raw)
+				"then restore the repository from a backup; %s", raw, replaceRepoHint)
 	}
 	id = string(raw)
 	if store.SharedLog() {

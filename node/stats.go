@@ -71,6 +71,7 @@ func (n *Node) Conditions() []api.Condition {
 	}
 	out := append(o.corrupt.Conditions(time.Now()), n.config.Denied.Conditions()...)
 	out = append(out, o.missingRoot.conditions()...)
+	out = append(out, n.recovery.Conditions()...)
 	out = append(out, o.mounts.Conditions()...)
 	if n.config.Public {
 		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.peers.memberSet())...)

@@ -137,10 +137,11 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	options := pebbleOptions(blobMissing)
 	fullFS := newDiskFullFS(blobFS{fs})
 	options.FS = fullFS
+	suspects := &suspects{database: database{fs, path}}
+	suspects.listen(options)
 	store, err := openWith(path, cacheSize, options)
 	if err != nil {
-		return nil, fmt.Errorf("%w; if files in %s are missing or corrupt, restore them, or move the repository away: "+
-			"the peer then creates a new one and fetches its pins again", err, path)
+		return nil, fmt.Errorf("open the block database %s: %w", path, err)
 	}
 	if corrupt {
 		if err := deleteID(fs, path, store); err != nil {
@@ -153,7 +154,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(blobs)))
 	}
 	s := newPebbleStore(store, blobMissing)
-	s.fs = fullFS
+	s.fs, s.suspects = fullFS, suspects
 	return s, nil
 }
 

@@ -26,6 +26,7 @@ type pebbleStore struct {
 	*pebbleds.Datastore
 	blobMissing *atomic.Bool // a blob file is missing, so none may be rewritten
 	fs          diskFullFS
+	suspects    *suspects
 
 	done   chan struct{} // closed, through once, when the database has closed
 	once   sync.Once
@@ -297,6 +298,7 @@ func (it *pebbleQuery) finalResult() (query.Result, bool) {
 	}
 	if err := it.err; err != nil {
 		it.err = nil
+		it.store.suspects.reportError(err)
 		return query.Result{Error: fmt.Errorf("query the database: %w", asTableError(err))}, true
 	}
 	return query.Result{}, false
