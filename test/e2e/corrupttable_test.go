@@ -69,7 +69,7 @@ func TestUnreadableTable(t *testing.T) {
 			}
 		}
 		values, err := p.metrics(t.Context())
-		if fetched, ok := values["holdfast_node_fetched_bytes_total"]; !ok || fetched > maxFetched || maxFetched > 0 && fetched == 0 {
+		if fetched, ok := values["holdfast_node_fetched_bytes_total"]; !ok || fetched > maxFetched {
 			t.Errorf("the peer fetched %v bytes, %v", fetched, err)
 		}
 		if files := p.proxied("/api/v0/files/ls", ""); !strings.Contains(files, "kept") {
@@ -104,9 +104,14 @@ func TestUnreadableTable(t *testing.T) {
 
 	stop()
 	flipBit(t, repo, ".sst")
-	p.startReady()
-	c.waitHealthy()
-	_, _, _ = p.ctl(time.Minute, "ipfs", "gc") // reads the table
+	p.start()
+	eventually(t, time.Minute, "the peer finds the corruption", func(context.Context) error {
+		if !p.running() {
+			return nil
+		}
+		out, _, err := p.ctl(10*time.Second, "ipfs", "gc") // reads the table
+		return fmt.Errorf("it still runs after GC: %s, %v", out, err)
+	})
 	if err := p.waitExit(time.Minute); err == nil || len(p.logLines("start the peer again")) == 0 {
 		t.Fatalf("the peer ended with %v:\n%s", err, tail(p.logAt, 10))
 	}

@@ -66,10 +66,8 @@ type corruption struct {
 
 func (c *corruption) Error() string { return c.what }
 
-func corruptionOf(err error, opens bool) *corruption {
-	what, _, _ := strings.Cut(err.Error(), "\n")
-	return &corruption{what: what, opens: opens}
-}
+// cannotOpen returns the corruption that the first line of an error of Pebble describes.
+func cannotOpen(err error) *corruption { return &corruption{what: (&TableError{err}).Error()} }
 
 // confirmed runs check twice if it fails, because data can also be corrupted on its way from the
 // disk. It returns the corruption that both runs found, or an error if the result is unknown.
@@ -179,7 +177,7 @@ func (quietLogger) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format
 func (d database) openReadOnly(lock *pebble.Lock) (db *pebble.DB, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = corruptionOf(fmt.Errorf("%v", r), false)
+			err = cannotOpen(fmt.Errorf("%v", r))
 		}
 	}()
 	o := pebbleOptions(new(atomic.Bool))
@@ -189,9 +187,13 @@ func (d database) openReadOnly(lock *pebble.Lock) (db *pebble.DB, err error) {
 	if err == nil || errors.As(err, &errno) && errno != syscall.ENOENT {
 		return db, err
 	}
-	// Pebble's error for a table of the wrong size has no type.
-	if errors.Is(pebbledb.MarkCorrupt(err), pebbledb.ErrDamaged) || strings.Contains(err.Error(), "object size mismatch") {
-		return nil, corruptionOf(err, false)
+	if errors.Is(pebbledb.MarkCorrupt(err), pebbledb.ErrDamaged) {
+		return nil, cannotOpen(err)
+	}
+	// The error for a table of the wrong size has no type, but goes away without that check.
+	o.DisableConsistencyCheck = true
+	if unchecked, failed := pebble.Open(d.dir, o); failed == nil {
+		return nil, errors.Join(cannotOpen(err), unchecked.Close())
 	}
 	return nil, err
 }
