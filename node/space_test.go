@@ -235,7 +235,7 @@ func TestRepairOnFullDisk(t *testing.T) {
 			name  string
 			spoil func(t *testing.T, dir string, root cid.Cid, data []byte)
 		}{
-			{"an inner block is damaged", func(t *testing.T, dir string, _ cid.Cid, data []byte) { corruptions[2].spoil(t, dir, data) }},
+			{"an inner block is damaged", func(t *testing.T, dir string, _ cid.Cid, data []byte) { corruptions[1].spoil(t, dir, data) }},
 			{"an inner block is missing", func(t *testing.T, dir string, root cid.Cid, _ []byte) { drop(t, dir, root) }},
 		} {
 			t.Run(full.name+", "+hole.name, func(t *testing.T) {

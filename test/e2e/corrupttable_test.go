@@ -46,7 +46,7 @@ func TestUnreadableTable(t *testing.T) {
 	add(8<<20, api.AddParams{PinOptions: everywhere})
 	add(1<<20, api.AddParams{PinOptions: everywhere, Chunker: "size-1000"}) // most of the table
 	add(1<<20, api.AddParams{PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{p.id}}})
-	p.proxied("/api/v0/files/mkdir?arg=/kept", "")
+	p.proxied("files/mkdir?arg=/kept", "")
 	repo := filepath.Join(p.dir, "ipfs")
 	stop := func() {
 		t.Helper()
@@ -72,7 +72,7 @@ func TestUnreadableTable(t *testing.T) {
 		if fetched, ok := values["holdfast_node_fetched_bytes_total"]; !ok || fetched > maxFetched {
 			t.Errorf("the peer fetched %v bytes, %v", fetched, err)
 		}
-		if files := p.proxied("/api/v0/files/ls", ""); !strings.Contains(files, "kept") {
+		if files := p.proxied("files/ls", ""); !strings.Contains(files, "kept") {
 			t.Errorf("MFS has %s", files)
 		}
 		if nodeIdentity(t, repo) != identity {
