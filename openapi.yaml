@@ -420,6 +420,94 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists who changed what and when, oldest first. Without the scope `admin`, a token gets the records of its own namespace.
+  /backup/blocks:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postBackupBlocks
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: Up to 512 lines, each with the CID of a block, a space, and the CID of a pin that contains it.
+        required: true
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              example: 0
+              schema:
+                format: binary
+                type: string
+          description: success
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Downloads blocks from the members, never from the IPFS network. Each answer, in any order, is a line with the number of the request's line, from 0, and either the size of the block, which follows, or `not_found` or `unavailable`.
+  /backup/pinset:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postBackupPinset
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              example:
+                cluster: demo
+                index: 7
+                secrets: 0
+              schema:
+                format: binary
+                type: string
+          description: success
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: 'Downloads the pinset for a [content backup](../operations/backup.md): a line of JSON with the fields `cluster`, `index`, `stale` and `secrets`, and then a gzipped export. It needs no leader.'
+  /backup/secrets:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postBackupSecrets
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The public keys that can decrypt the response, one per line.
+        required: true
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              schema:
+                format: binary
+                type: string
+          description: success
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Downloads the webhooks and the keys of all namespaces, encrypted with age.
   /capabilities:
     get:
       description: 'Scope: any.'
@@ -1242,6 +1330,21 @@ paths:
                       - namespace
                     path: /uploads
                   - method: GET
+                    parameters:
+                      - peer
+                    path: /disks
+                  - method: POST
+                    parameters:
+                      - peer
+                      - path
+                      - force
+                    path: /disks/retire
+                  - method: POST
+                    parameters:
+                      - peer
+                      - path
+                    path: /disks/use
+                  - method: GET
                     parameters: []
                     path: /peers/{peer}/removal-warnings
                   - method: GET
@@ -1261,6 +1364,15 @@ paths:
                   - method: POST
                     parameters: []
                     path: /namespaces/{name}/resume
+                  - method: POST
+                    parameters: []
+                    path: /backup/pinset
+                  - method: POST
+                    parameters: []
+                    path: /backup/secrets
+                  - method: POST
+                    parameters: []
+                    path: /backup/blocks
                   - method: POST
                     parameters:
                       - reason
@@ -2033,6 +2145,234 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Stops every peer from serving and pinning a CID, or changes the reason of its rule. Existing pins stay.
+  /disks:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getDisks
+      parameters:
+        - description: 'ID of the peer, required for a change; default for a list: all peers'
+          in: query
+          name: peer
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                - disks:
+                    - free_bytes: 2e+11
+                      pack_bytes: 0
+                      path: /var/lib/holdfast/ipfs/pebbleds-packs
+                      repository: true
+                      state: ok
+                      total_bytes: 2.5e+11
+                    - free_bytes: 5e+12
+                      pack_bytes: 3e+12
+                      path: /mnt/a/holdfast
+                      repository: false
+                      state: ok
+                      total_bytes: 8e+12
+                    - detail: it did not respond within 15s
+                      free_bytes: 0
+                      pack_bytes: 0
+                      path: /mnt/b/holdfast
+                      repository: false
+                      state: failed
+                      total_bytes: 0
+                  peer: 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN
+                  peername: a
+              schema:
+                items:
+                  $ref: '#/components/schemas/PeerDisks'
+                type: array
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the disks of each peer, with their state and fill. It needs no leader. A peer that does not answer is listed with `error`, unless it is the only one asked for.
+  /disks/retire:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postDisksRetire
+      parameters:
+        - description: 'ID of the peer, required for a change; default for a list: all peers'
+          in: query
+          name: peer
+          schema:
+            type: string
+        - description: directory of the disk, as `GET /disks` lists it (required)
+          in: query
+          name: path
+          schema:
+            type: string
+        - description: stop using the disk at once, and fetch its blocks from other peers
+          in: query
+          name: force
+          schema:
+            type: boolean
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                - disks:
+                    - free_bytes: 2e+11
+                      pack_bytes: 0
+                      path: /var/lib/holdfast/ipfs/pebbleds-packs
+                      repository: true
+                      state: ok
+                      total_bytes: 2.5e+11
+                    - free_bytes: 5e+12
+                      pack_bytes: 3e+12
+                      path: /mnt/a/holdfast
+                      repository: false
+                      state: ok
+                      total_bytes: 8e+12
+                    - detail: it did not respond within 15s
+                      free_bytes: 0
+                      pack_bytes: 0
+                      path: /mnt/b/holdfast
+                      repository: false
+                      state: failed
+                      total_bytes: 0
+                  peer: 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN
+                  peername: a
+              schema:
+                items:
+                  $ref: '#/components/schemas/PeerDisks'
+                type: array
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unavailable
+        "507":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_space
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Starts to move the blocks of a disk to the peer's other disks, and lists that peer's disks. The disk can be taken out once its state is `retired`.
+  /disks/use:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postDisksUse
+      parameters:
+        - description: 'ID of the peer, required for a change; default for a list: all peers'
+          in: query
+          name: peer
+          schema:
+            type: string
+        - description: directory of the disk, as `GET /disks` lists it (required)
+          in: query
+          name: path
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                - disks:
+                    - free_bytes: 2e+11
+                      pack_bytes: 0
+                      path: /var/lib/holdfast/ipfs/pebbleds-packs
+                      repository: true
+                      state: ok
+                      total_bytes: 2.5e+11
+                    - free_bytes: 5e+12
+                      pack_bytes: 3e+12
+                      path: /mnt/a/holdfast
+                      repository: false
+                      state: ok
+                      total_bytes: 8e+12
+                    - detail: it did not respond within 15s
+                      free_bytes: 0
+                      pack_bytes: 0
+                      path: /mnt/b/holdfast
+                      repository: false
+                      state: failed
+                      total_bytes: 0
+                  peer: 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN
+                  peername: a
+              schema:
+                items:
+                  $ref: '#/components/schemas/PeerDisks'
+                type: array
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unavailable
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Takes a replaced or retired disk into use, or cancels its retirement, and lists that peer's disks.
   /download-links:
     get:
       description: 'Scope: `read`.'
@@ -9737,6 +10077,42 @@ components:
         - reason
         - created
       type: object
+    Disk:
+      properties:
+        detail:
+          description: the cause of the state
+          type: string
+        free_bytes:
+          description: of its file system
+          minimum: 0
+          type: integer
+        pack_bytes:
+          description: size of the peer's pack files in it
+          minimum: 0
+          type: integer
+        path:
+          type: string
+        repository:
+          description: the IPFS repository's own directory, beside the database and the small blocks
+          type: boolean
+        retire_bytes:
+          description: pack_bytes when its retirement began
+          minimum: 0
+          type: integer
+        state:
+          type: string
+        total_bytes:
+          description: of its file system
+          minimum: 0
+          type: integer
+      required:
+        - path
+        - repository
+        - state
+        - pack_bytes
+        - free_bytes
+        - total_bytes
+      type: object
     DownloadLink:
       properties:
         content:
@@ -10630,6 +11006,24 @@ components:
         - sequence
         - ttl_seconds
         - lifetime_seconds
+      type: object
+    PeerDisks:
+      properties:
+        disks:
+          description: empty for an external IPFS node
+          items:
+            $ref: '#/components/schemas/Disk'
+          type: array
+        error:
+          type: string
+        peer:
+          type: string
+        peername:
+          type: string
+      required:
+        - peer
+        - peername
+        - disks
       type: object
     PeerLevel:
       properties:

@@ -89,6 +89,7 @@ const (
 	AlertFolder      = "folder"        // the data directory is not writable or its disk is full
 	AlertDiskFull    = "disk_full"     // the IPFS node has no free space
 	AlertDiskLow     = "disk_low"      // the IPFS node is low on free space
+	AlertDisk        = "disk"          // a disk in ipfs.disks is missing, has failed or needs attention
 	AlertClock       = "clock"         // the peer's clock differs from the other peers' clocks
 	AlertExpiryWaits = "expiry_waits"  // pin expiry is suspended because the leader cannot trust its clock
 	AlertReplicas    = "replicas"      // pins are under-replicated for lack of eligible peers

@@ -112,6 +112,7 @@ func (p *program) commands() []*cli.Command {
 		maintenanceCommand(p),
 		rebalanceCommand(p),
 		scrubCommand(p),
+		disksCommand(p),
 		backupCommand(p),
 		workersCommand(p),
 		debugCommand(p),

@@ -60,6 +60,7 @@ type Config struct {
 	IPFSAdmit         []string // peer IDs of outside IPFS nodes that may connect to a private peer
 	IPFSProvide       string   // which CIDs are announced
 	ProvideInterval   time.Duration
+	IPFSDisks         []string // directories for packs, instead of the repository
 	IPFSStorageMax    Bytes
 	IPFSKeepFiles     bool   // replicate the node's MFS as a pin
 	IPFSMount         string // FUSE mount point; "": not mounted

@@ -74,16 +74,32 @@ func (c Config) validatePlacement() (p problems) {
 func (c Config) validateExternalNode() (p problems) {
 	if c.IPFSNode == "" {
 		p.addIf(c.IPFSNodeAuth != "", "ipfs.node_auth: applies only to an external node; set ipfs.node")
+		p.check("ipfs.disks", c.checkDisks())
 		return p
 	}
 	p.check("ipfs.node", c.checkNodeURL())
 	for key, set := range map[string]bool{
-		"ipfs.repo": c.IPFSRepo != "", "ipfs.storage_max": c.IPFSStorageMax != 0, "ipfs.mount": c.IPFSMount != "",
+		"ipfs.disks": len(c.IPFSDisks) > 0,
+		"ipfs.repo":  c.IPFSRepo != "", "ipfs.storage_max": c.IPFSStorageMax != 0, "ipfs.mount": c.IPFSMount != "",
 		"pins.bytes_per_second": c.FetchBytes != 0, "pins.max_size": c.PinMost != 0, "ipfs.gateway_listen": len(c.IPFSGatewayListen) > 0,
 	} {
 		p.addIf(set, "%s: applies only to an embedded node, but ipfs.node is set; configure the external node instead", key)
 	}
 	return p
+}
+
+func (c Config) checkDisks() error {
+	for i, dir := range c.IPFSDisks {
+		if !filepath.IsAbs(dir) {
+			return fmt.Errorf("%q is not an absolute path, such as /mnt/a/holdfast", dir)
+		}
+		for j, other := range c.IPFSDisks {
+			if relative, err := filepath.Rel(other, dir); i != j && err == nil && filepath.IsLocal(relative) {
+				return fmt.Errorf("%s is the same as %s or inside it; name one directory on each disk", dir, other)
+			}
+		}
+	}
+	return nil
 }
 
 func (c Config) checkNodeURL() error {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
@@ -28,6 +29,9 @@ func (n *Node) PutBlocks(ctx context.Context, bs []blocks.Block) error {
 		return err
 	}
 	defer done()
+	if !writescope.Intact(ctx, o.store.Disks().Losses()) {
+		return errDiskLost
+	}
 	hashes := make([]string, len(bs))
 	for i, b := range bs {
 		hashes[i] = dag.Key(b.Cid())
@@ -45,6 +49,9 @@ func (n *Node) Sync(ctx context.Context) error {
 	defer done()
 	if err := o.core.Repo.Datastore().Sync(ctx, blockstore.BlockPrefix); err != nil {
 		return withCause(ctx, fmt.Errorf("sync blocks: %w", blockrepo.WrapDiskFull(err)))
+	}
+	if !writescope.Intact(ctx, o.store.Disks().Losses()) {
+		return errDiskLost
 	}
 	return nil
 }

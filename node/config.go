@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -100,6 +101,10 @@ type Config struct {
 	ProvideInterval time.Duration
 	// BlockStore applies to a new repository. The default is pebble.
 	BlockStore BlockStore
+	// Disks lists existing directories, by absolute paths, that get the new packs instead of the
+	// repository. A disk that fails costs only its blocks. One that is no longer listed is still read
+	// until it is retired; see Node.ChangeDisk and Node.CheckDisks.
+	Disks []string
 	// StorageMax limits the repository's size in bytes. Zero means that only the disk limits it.
 	StorageMax uint64
 	// Reserve is how many bytes of the disk must stay free; block writes that would use them fail. The
@@ -210,6 +215,11 @@ func (c Config) Validate() error {
 	case "", ProvideRoots, ProvidePinned, ProvideAll:
 	default:
 		errs = append(errs, fmt.Errorf("unknown Provide %q; use roots, pinned or all", c.Provide))
+	}
+	for _, dir := range c.Disks {
+		if !filepath.IsAbs(dir) {
+			errs = append(errs, fmt.Errorf("the disk %q is not an absolute path", dir))
+		}
 	}
 	if c.GCWatermark < 0 || c.GCWatermark > 100 {
 		errs = append(errs, fmt.Errorf("GCWatermark is a percentage; got %d", c.GCWatermark))

@@ -43,11 +43,37 @@ const (
 // too_large (see Config.PinMost and the pin's MaxSize).
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
-	return n.fetchPin(ctx, pin, nil, holders, progress, more)
+	return n.fetchPin(ctx, pin, nil, holders, progress, permitOnce(more))
+}
+
+// permitOnce returns a function that calls more only the first time, or nil if more is nil.
+func permitOnce(more func(context.Context) error) func(context.Context) error {
+	if more == nil {
+		return nil
+	}
+	requested := false
+	return func(ctx context.Context) error {
+		if requested {
+			return nil
+		}
+		requested = true
+		return more(ctx)
+	}
 }
 
 // fetchPin implements FetchUpdate, where was is the size of the pin being updated, or Fetch if was is nil.
+// It traverses the pin again if a disk was lost meanwhile.
 func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	for {
+		losses := n.diskLosses()
+		if err := n.fetchOnce(ctx, pin, was, holders, progress, more); err != nil || n.diskLosses() == losses {
+			return err
+		}
+	}
+}
+
+func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
 	c := pin.Cid.Cid
 	w, err := dag.NewWalk(c, pin.Mode.MaxDepth())
@@ -61,7 +87,7 @@ func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holde
 		return err
 	}
 	defer done()
-	unprotect, err := n.fetchRoots.protect(ctx, gcRootCid(c, pin.Mode != api.ModeDirect))
+	unprotect, err := n.fetchRoots.protect(ctx, gcRootCid(c, pin.Mode != api.ModeDirect), o.store.Disks().Losses())
 	if err != nil {
 		return withCause(ctx, err)
 	}

@@ -23,14 +23,7 @@ func (n *Node) FetchUpdate(ctx context.Context, pin api.Pin, was api.Amount, hol
 	if pin.Namespace != "" && pin.Namespace != api.DefaultNamespace && pin.Cid.Type() == cid.DagProtobuf {
 		return n.Fetch(ctx, pin, holders, progress, more)
 	}
-	requested := false
-	once := func(ctx context.Context) error {
-		if requested || more == nil {
-			return nil
-		}
-		requested = true
-		return more(ctx)
-	}
+	once := permitOnce(more)
 	err := n.fetchPin(ctx, pin, &was, holders, progress, once)
 	if errors.Is(err, dag.ErrBase) {
 		n.logger.Info("cannot reuse the previous pin of an update; checking all blocks", "cid", pin.Cid, "from", pin.PinUpdate, "why", err)
@@ -51,7 +44,7 @@ type basePin struct {
 // are protected from GC even if it is unpinned, because the new pin's links to them may not have
 // arrived yet.
 func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (release func(), err error) {
-	unprotect, err := f.node.fetchRoots.protect(ctx, from)
+	unprotect, err := f.node.fetchRoots.protect(ctx, from, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +57,9 @@ func (f *fetch) useBase(ctx context.Context, from cid.Cid, was api.Amount) (rele
 	if err != nil {
 		release()
 		return nil, err
+	}
+	if disks := f.open.store.Disks(); disks != nil && disks.LostWithin(diskLossSettled) {
+		return release, nil
 	}
 	if pinned && corrupt == 0 {
 		read := func(c cid.Cid) (blocks.Block, error) { return f.open.read(ctx, c) }

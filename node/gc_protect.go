@@ -19,8 +19,13 @@ type fetchRoots struct {
 	gcLock *gclock.Lock
 
 	mu       sync.Mutex
-	fetching map[cid.Cid]int       // number of running fetches per root
-	fetched  map[cid.Cid]time.Time // fetched but not pinned yet, with the time when protection ends
+	fetching map[cid.Cid]int         // number of running fetches per root
+	fetched  map[cid.Cid]fetchedRoot // fetched but not pinned yet
+}
+
+type fetchedRoot struct {
+	until  time.Time // when protection ends
+	losses uint64    // blockrepo.Disks.Losses when the fetch began
 }
 
 // Lease protects the blocks written by PutBlocks from GC until LeaseLinger after release is called,
@@ -46,7 +51,7 @@ func (n *Node) HoldOff(ctx context.Context) (release func(), err error) {
 
 // protect keeps the DAG under root from GC during a fetch. If unprotect is called with true,
 // protection continues until the root is pinned or fetchedGrace has passed.
-func (r *fetchRoots) protect(ctx context.Context, root cid.Cid) (unprotect func(fetched bool), err error) {
+func (r *fetchRoots) protect(ctx context.Context, root cid.Cid, losses uint64) (unprotect func(fetched bool), err error) {
 	release, err := r.gcLock.BeginWrite(ctx) // wait for a running batch of removals
 	if err != nil {
 		return nil, err
@@ -62,9 +67,24 @@ func (r *fetchRoots) protect(ctx context.Context, root cid.Cid) (unprotect func(
 			delete(r.fetching, root)
 		}
 		if fetched {
-			r.fetched[root] = time.Now().Add(fetchedGrace)
+			r.fetched[root] = fetchedRoot{time.Now().Add(fetchedGrace), losses}
 		}
 	}, nil
+}
+
+// checkIntact fails if a disk was lost since the fetch of one of the pins began. losses is the count now.
+func (r *fetchRoots) checkIntact(pins []api.Pin, losses uint64) error {
+	if losses == 0 {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range pins {
+		if root, ok := r.fetched[gcRootCid(p.Cid.Cid, p.Mode != api.ModeDirect)]; ok && root.losses != losses {
+			return errDiskLost
+		}
+	}
+	return nil
 }
 
 // forget ends the GC protection that a finished fetch gave to c, once c is pinned or unpinned.
@@ -83,8 +103,8 @@ func (r *fetchRoots) list(now time.Time) []cid.Cid {
 	for c := range r.fetching {
 		out = append(out, c)
 	}
-	for c, until := range r.fetched {
-		if now.After(until) {
+	for c, root := range r.fetched {
+		if now.After(root.until) {
 			delete(r.fetched, c)
 			continue
 		}

@@ -135,7 +135,7 @@ func TestStrictRootsFirst(t *testing.T) {
 	if err := n.ops.open.core.Repo.Datastore().Put(ctx, unbackedKey(top.Cid()), []byte{recordRecursive}); err != nil {
 		t.Fatal(err)
 	}
-	unprotect, err := n.fetchRoots.protect(ctx, hole.Cid())
+	unprotect, err := n.fetchRoots.protect(ctx, hole.Cid(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,11 @@ import (
 func (o *openNode) syncOf(ctx context.Context, call kuborpc.Call) func() error {
 	switch call.Name {
 	case "block/put", "dag/put", "dag/import", "object/patch/add-link", "object/patch/rm-link":
-		return func() error { return o.store.Sync(ctx, blockstore.BlockPrefix) }
+		return o.unlessDiskLost(func() error { return o.store.Sync(ctx, blockstore.BlockPrefix) })
+	case "files/write": // it syncs by itself
+		if disks := o.store.Disks(); disks != nil && disks.Len() > 0 {
+			return o.unlessDiskLost(func() error { return nil })
+		}
 	case "name/publish", "name/put", "routing/put":
 		return func() error { return o.store.Sync(ctx, ds.NewKey("/")) }
 	case "key/import": // it opens the repository by itself, without syncedKeystore

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/boxo/bootstrap"
@@ -84,7 +83,7 @@ type openNode struct {
 	space           *blockrepo.Space
 	store           *blockrepo.Store
 	corrupt         *blockrepo.CorruptBlocks
-	repoID          string
+	repoID          atomic.Pointer[string]
 	marker          cid.Cid // block that holds the repository ID (see openRepoID); may be undefined
 	dir             *repoDir
 	leaves          leafCache
@@ -130,7 +129,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		limiter:         ratelimit.New(c.FetchRate),
 		gcLock:          gcLock,
 		recentWrites:    gclock.NewRecentWrites(c.LeaseLinger),
-		fetchRoots:      fetchRoots{gcLock: gcLock, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]time.Time{}},
+		fetchRoots:      fetchRoots{gcLock: gcLock, fetching: map[cid.Cid]int{}, fetched: map[cid.Cid]fetchedRoot{}},
 		ready:           make(chan struct{}),
 		damageFound:     make(chan struct{}, 1),
 		mfsChanged:      make(chan struct{}, 1),
@@ -194,6 +193,7 @@ func (n *Node) Run(ctx context.Context) error {
 		loops.Go(func() { worker.Run(closing, worker.Loop("gc", n.gc.run)) })
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
+	loops.Go(func() { n.runDisks(closing, o) })
 	loops.Go(func() {
 		if err := n.indexInner(closing, o); err != nil && closing.Err() == nil {
 			n.logger.Warn("cannot find the CIDs to announce within earlier pins; the next start tries again", "err", err)
@@ -257,7 +257,8 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 		checkPaths(kubo)
 	}
 	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
-		repoID: id, marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
+		marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
+	o.repoID.Store(&id)
 	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself

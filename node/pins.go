@@ -91,6 +91,9 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 	}
 	inner := n.findInner(ctx, pins)
 	err := n.updatePins(ctx, "pin", func(ctx context.Context, b *pinBatch) error {
+		if err := n.fetchRoots.checkIntact(pins, n.diskLosses()); err != nil {
+			return err
+		}
 		present, err := lookupKuboPins(ctx, b.pinner, cids...)
 		if err != nil {
 			return err
@@ -105,6 +108,9 @@ func (n *Node) Pin(ctx context.Context, pins []api.Pin) error {
 		}
 		return nil
 	})
+	if err == nil { // again, because the sync may have found a disk to be gone
+		err = n.fetchRoots.checkIntact(pins, n.diskLosses())
+	}
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,9 @@ func (n *Node) recoverAndOpen(ctx, closing context.Context) (*openNode, error) {
 	if err := checkVersion(n.config.Dir); err != nil {
 		return nil, err
 	}
+	if err := n.config.configureDisks(); err != nil {
+		return nil, err
+	}
 	if _, err := n.recovery.Run(ctx); err != nil {
 		if locked, _ := fsrepo.LockedByOtherProcess(n.config.Dir); locked {
 			return nil, errInUse(n.config.Dir)

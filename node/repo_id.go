@@ -31,7 +31,16 @@ func (n *Node) RepoID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer done()
-	return o.repoID, o.dir.check()
+	return *o.repoID.Load(), o.dir.check()
+}
+
+// renewRepoID gives the open repository a new ID, which makes the peer check all its pins.
+func (o *openNode) renewRepoID(ctx context.Context) error {
+	id, _, err := newRepoID(ctx, o.store)
+	if err == nil {
+		o.repoID.Store(&id)
+	}
+	return err
 }
 
 // repoDir detects that the directory of an open repository was removed or unmounted. Open files

@@ -73,6 +73,7 @@ func (n *Node) Conditions() []api.Condition {
 	out = append(out, o.missingRoot.conditions()...)
 	out = append(out, n.recovery.Conditions()...)
 	out = append(out, o.mounts.Conditions()...)
+	out = append(out, diskConditions(n.Disks())...)
 	if n.config.Public {
 		out = append(out, n.offline.conditions(o.core.PeerHost.Network().Peers(), n.peers.memberSet())...)
 	}

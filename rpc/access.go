@@ -97,6 +97,7 @@ var accessRules = map[string]rule{
 	"Relay.History":             {roles: members, doc: "returns the samples for the charts of the overview"},
 	"Relay.Logout":              {roles: members, doc: "ends a session of the dashboard"},
 	"Workers.List":              {roles: members, doc: "lists the peer's background workers"},
+	"Disks.Control":             {roles: members, doc: "lists the peer's disks, retires one or takes one into use"},
 	"Debug.Files":               {roles: members, doc: "streams the peer's profiles, redacted settings and state for a debug bundle"},
 	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 )
 
 // BlockStream sends blocks to one peer, with back-pressure. It is not safe for concurrent use.
@@ -173,7 +174,7 @@ func (s *nodeService) PutBlocks(ctx context.Context, in <-chan api.BlockBatch, o
 		return nil
 	}
 	defer release()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(new(writescope.Scope).In(ctx))
 	defer cancel()
 	var stored uint64
 	batches := readAhead(ctx, in)

@@ -124,6 +124,8 @@ type Services struct {
 	Operations *operation.Registry
 	// Workers lists this peer's background workers. It may be nil.
 	Workers func() api.PeerWorkers
+	// Disks applies a request to this peer's disks and lists them. It may be nil.
+	Disks func(context.Context, api.DiskRequest) ([]api.Disk, error)
 	// Debug returns this peer's files for a debug bundle. It may be nil.
 	Debug func(ctx context.Context, profile time.Duration) iter.Seq2[api.BundleFile, error]
 }

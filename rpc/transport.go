@@ -137,6 +137,7 @@ func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 		serviceTracing:    &tracingService{handler: s.Tracing},
 		serviceFollows:    &followsService{handler: s.Follows},
 		serviceWorkers:    &workersService{list: s.Workers},
+		serviceDisks:      &disksService{control: s.Disks},
 		serviceDebug:      &debugService{files: s.Debug},
 		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
 		serviceRelay:      &relayService{handler: s.Relay},

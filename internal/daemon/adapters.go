@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
 
@@ -135,7 +136,8 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 // which may be this one.
 func (d *Daemon) openDestination(ctx context.Context, to peer.ID) (adder.Destination, error) {
 	if to == d.ID() {
-		return localDestination{blocktransfer.Server{Store: d.node}, func() error { return d.node.Sync(ctx) }}, nil
+		scope := new(writescope.Scope)
+		return localDestination{blocktransfer.Server{Store: d.node}, scope, func() error { return d.node.Sync(scope.In(ctx)) }}, nil
 	}
 	return remoteDestination{d.remote.OpenBlocks(ctx, to)}, nil
 }
@@ -152,11 +154,12 @@ func (r remoteDestination) Close() bool { return r.BlockStream.Close() != nil ||
 // meanwhile.
 type localDestination struct {
 	server blocktransfer.Server
+	scope  *writescope.Scope
 	sync   func() error
 }
 
 func (l localDestination) Put(ctx context.Context, batch []api.Block) error {
-	return l.server.PutUnverified(ctx, batch)
+	return l.server.PutUnverified(l.scope.In(ctx), batch)
 }
 func (l localDestination) Flush() error { return l.sync() }
 func (l localDestination) Close() bool  { return false }

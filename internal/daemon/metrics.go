@@ -120,6 +120,7 @@ func nodeMetrics(n Node) *telemetry.Node {
 	s := n.Stats()
 	out := &telemetry.Node{
 		Connected:     len(s.Connected),
+		Disks:         nodeDisks(n),
 		Verified:      s.Verified,
 		Damaged:       s.Damaged,
 		DamageFound:   s.DamageFound,

@@ -46,13 +46,9 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 
 func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, error) {
 	o, c := d.opts, d.opts.Config
-	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
-	for _, text := range c.IPFSAdmit {
-		id, err := peer.Decode(text)
-		if err != nil {
-			return nil, api.Errorf(api.CodeInvalid, "ipfs.admit: %q is not a peer ID: %w", text, err)
-		}
-		admit = append(admit, id)
+	admit, err := admittedNodes(c)
+	if err != nil {
+		return nil, err
 	}
 	repository, err := o.repository()
 	if err != nil {
@@ -76,6 +72,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Origins:         proxyOrigins(c),
 		RPCAt:           withFixedPorts(c.ProxyListen),
 		GatewayAt:       withFixedPorts(c.IPFSGatewayListen),
+		Disks:           c.IPFSDisks,
 		StorageMax:      uint64(c.IPFSStorageMax),
 		Aside:           o.reserve.Missing,
 		Wanted:          d.gc.Roots,
@@ -103,6 +100,18 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Denied:             d.denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))
+}
+
+func admittedNodes(c config.Config) ([]peer.ID, error) {
+	admit := make([]peer.ID, 0, len(c.IPFSAdmit))
+	for _, text := range c.IPFSAdmit {
+		id, err := peer.Decode(text)
+		if err != nil {
+			return nil, api.Errorf(api.CodeInvalid, "ipfs.admit: %q is not a peer ID: %w", text, err)
+		}
+		admit = append(admit, id)
+	}
+	return admit, nil
 }
 
 func externalNodeConfig(c config.Config, owner peer.ID) (remote.Config, error) {

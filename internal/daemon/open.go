@@ -362,6 +362,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 		Reads:   reads,
 		Relay:   relayHandler{d},
 		Workers: d.localWorkers,
+		Disks:   d.controlDisks,
 		Debug:   d.debugFiles,
 
 		Operations: d.cluster.Operations(),

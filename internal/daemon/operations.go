@@ -14,6 +14,7 @@ func (d *Daemon) openOperations() {
 		d.sortOperations(),
 		d.keyOperations(),
 		d.workerOperations(),
+		d.diskOperations(),
 		d.removalOperations(),
 		d.openOwnedNames(),
 		d.debugOperations(),

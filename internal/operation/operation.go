@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -53,6 +54,7 @@ type Variant[In any] struct {
 	Method, Path, Summary string
 	Params                param.List[In] // besides those of the operation
 	Errors                []api.Code
+	Example               string // default: that of the operation
 }
 
 // Roles is a set of roles in the cluster.
@@ -101,6 +103,7 @@ func (o Op[In, Out]) variant(v Variant[In]) Op[In, Out] {
 		return nil
 	}}
 	o.Method, o.Path, o.Summary, o.Errors = v.Method, v.Path, v.Summary, v.Errors
+	o.Example = cmp.Or(v.Example, o.Example)
 	o.Params, o.Variants = slices.Concat(param.List[In]{set}, o.Params, v.Params), nil
 	return o
 }

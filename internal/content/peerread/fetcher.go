@@ -176,7 +176,9 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 // askMembers makes one attempt.
 func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error {
 	_, err := f.ask(ctx, ids, func(b blocks.Block) {
-		if f.transient && !f.damaged(b.Cid()) {
+		if f.transient && f.damaged(b.Cid()) {
+			b = repairBlock{b}
+		} else if f.transient {
 			b = transientBlock{b}
 		}
 		deliver(b)

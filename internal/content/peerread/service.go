@@ -11,6 +11,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
@@ -51,6 +52,10 @@ func WithSession(ctx context.Context, source contract.Reading) context.Context {
 // fetches to Put and to NotifyNewBlocks.
 type transientBlock struct{ blocks.Block }
 
+// repairBlock replaces a damaged block in a read that stores nothing else. The read succeeds even if
+// there is no space for it.
+type repairBlock struct{ blocks.Block }
+
 type store struct {
 	blockstore.Blockstore
 	check func(context.Context, blocks.Block) error
@@ -58,7 +63,10 @@ type store struct {
 
 func (s store) Put(ctx context.Context, b blocks.Block) error {
 	if _, skip := b.(transientBlock); !skip {
-		return s.Blockstore.Put(ctx, b)
+		err := s.Blockstore.Put(ctx, b)
+		if _, repair := b.(repairBlock); !repair || api.CodeOf(err) != api.CodeNoSpace {
+			return err
+		}
 	}
 	if err := dag.CountRead(ctx, b); err != nil || s.check == nil {
 		return err

@@ -56,7 +56,7 @@ var (
 		"admin": "GET /peers, POST /peers, DELETE /peers/{peer}, POST /peers/{peer}/promote, POST /peers/{peer}/demote, " +
 			"POST /peers/{peer}/auto, POST /peers/{peer}/lead, GET /peers/{peer}/drain, GET /peers/{peer}/removal-warnings, POST /peers/{peer}/drain, " +
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
-			"POST /ipfs/pins/handover, GET /repair, GET /workers, POST /debug/bundle, POST /publications, DELETE /publications, " +
+			"POST /ipfs/pins/handover, GET /repair, GET /workers, GET /disks, POST /disks/retire, POST /disks/use, POST /debug/bundle, POST /publications, DELETE /publications, " +
 			"POST /backup/pinset, POST /backup/secrets, POST /backup/blocks, " +
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +

@@ -166,9 +166,11 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 			Pins: 1e6 + i, UsedBytes: i << 40, Throughput: api.Throughput{BytesIn: i << 30, BytesOut: i << 20, ReplicasPinned: i}})
 	}
 	return map[string]http.HandlerFunc{
-		"GET /overview":            respond(overview),
-		"GET /health/alerts":       respond([]api.Alert{{Peer: testPeer(0), Message: name}}),
-		"GET /peers":               respondAll(id, api.ID{ID: testPeer(1), State: api.PeerUp}, api.ID{ID: testPeer(2), Error: name, State: api.PeerDown}),
+		"GET /overview":      respond(overview),
+		"GET /health/alerts": respond([]api.Alert{{Peer: testPeer(0), Message: name}}),
+		"GET /peers":         respondAll(id, api.ID{ID: testPeer(1), State: api.PeerUp}, api.ID{ID: testPeer(2), Error: name, State: api.PeerDown}),
+		"GET /disks": respond([]api.PeerDisks{{Peer: testPeer(0), Disks: []api.Disk{{Path: name, State: api.DiskFailed, Detail: name},
+			{Path: "/mnt/b", State: api.DiskRetiring, PackBytes: 1 << 30, RetireBytes: 3 << 30, FreeBytes: 6 << 30, TotalBytes: 8 << 30}}}}),
 		"GET /peers/{peer}/drain":  respond(drain),
 		"POST /peers/{peer}/drain": respond(drain),
 

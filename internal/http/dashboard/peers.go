@@ -110,6 +110,7 @@ type peerData struct {
 	Drain   part[api.Drain]
 	Removal part[[]string] // once the peer is drained
 	Alerts  part[[]api.Alert]
+	Disks   part[[]api.Disk]
 }
 
 func (v *request) peer() error {
@@ -128,6 +129,13 @@ func (v *request) peer() error {
 	data.Alerts.load(ctx, &parts, func(ctx context.Context) ([]api.Alert, error) {
 		alerts, err := v.client.Alerts(ctx)
 		return slices.DeleteFunc(alerts, func(a api.Alert) bool { return a.Peer != p.ID.ID || a.Tenant }), err
+	})
+	data.Disks.load(ctx, &parts, func(ctx context.Context) ([]api.Disk, error) {
+		peers, err := v.client.Disks(ctx, api.DiskRequest{Peer: p.ID.ID})
+		if len(peers) == 0 {
+			return nil, err
+		}
+		return peers[0].Disks, err
 	})
 	parts.Wait()
 	if data.Drain.Value.Done {

@@ -81,6 +81,7 @@ type Node struct {
 	RepoBytes, FreeBytes *uint64 // nil if unknown
 	Connected            int
 	Verified             uint64
+	Disks                []api.Disk
 	Damaged              int
 	DamageFound          uint64
 	FetchedBlocks        uint64

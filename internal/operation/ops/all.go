@@ -8,6 +8,7 @@ import (
 // All lists the operations, for the references.
 var All = []operation.Declaration{
 	Drain, Repair, Maintain, Rebalance, Policy,
+	Disks,
 	Scrub, Prove, Usage, RepoGC, NodePins, RemoveNodePin, HandOver,
 	ID, Version, Peers, RemovePeer, RemovalWarnings, Promote, Demote, AutoRole, TransferLeadership,
 	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview, Workers, DebugBundle,

@@ -34,6 +34,7 @@ const (
 const (
 	formatVersion   = 1
 	formatInherited = 2 // the same, but the peer must not run without inheritedFile
+	formatDisks     = 3 // the same, and packs may be on other disks than the IPFS repository
 )
 
 // unusable adds recovery instructions to an error about an essential file.
@@ -65,9 +66,9 @@ func readFormat(dir string) (int, error) {
 		return 0, fmt.Errorf("%s is corrupt: %q is not a format version; "+
 			"if no later version of cluster-service has run in %s, remove the file and it is recreated", path, data, dir)
 	}
-	if version > formatInherited {
+	if version > formatDisks {
 		return 0, fmt.Errorf("the data directory %s has format %d, but this program supports formats up to %d: "+
-			"start the newer version of cluster-service that wrote it", dir, version, formatInherited)
+			"start the newer version of cluster-service that wrote it", dir, version, formatDisks)
 	}
 	return version, nil
 }

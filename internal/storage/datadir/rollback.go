@@ -15,6 +15,7 @@ import (
 // GuardRollback keeps earlier releases, which do not read inheritedFile, from running the peer without the
 // restrictions that settings have from there. It copies those to service.json. If that is not possible, it
 // gives the directory a format that earlier releases refuse, until the settings are given explicitly.
+// It does so too while the peer has other disks, whose packs those releases would take for lost.
 func GuardRollback(dir string, settings config.Effective) error {
 	have, err := readFormat(dir)
 	if err != nil {
@@ -24,10 +25,28 @@ func GuardRollback(dir string, settings config.Effective) error {
 	if values := inheritedValues(dir, settings); len(values) > 0 && addIPFSSettings(filepath.Join(dir, ConfigFile), values) != nil {
 		want = formatInherited
 	}
+	if hasDisks(settings.Config, dir, have) {
+		want = formatDisks
+	}
 	if want == have {
 		return nil
 	}
 	return writeFormat(dir, want)
+}
+
+// disksFile is in an IPFS repository until its last other disk is retired.
+const disksFile = "holdfast-disks.json"
+
+// hasDisks reports whether the peer in dir, whose format is have, has packs on other disks or is about to.
+func hasDisks(c config.Config, dir string, have int) bool {
+	if len(c.IPFSDisks) > 0 {
+		return true
+	}
+	if _, err := os.Stat(filepath.Join(c.Repository(dir), "config")); err != nil { // the repository may be unmounted
+		return have == formatDisks
+	}
+	_, err := os.Stat(filepath.Join(c.Repository(dir), disksFile))
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // inheritedValues returns the inherited settings that have an effect, by their names in the section "ipfs".

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,12 +18,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
 
 const (
 	checkInterval = 10 * time.Second
+	// diskInterval is how often the node checks its disks. With the peer's reports, an unmounted disk is
+	// an alert within a few seconds.
+	diskInterval = 2 * time.Second
 	// dataDirHeadroom is the space that the pinset, Raft log and tracker may preallocate at once.
 	dataDirHeadroom = 128 << 20
 	// minFreeToOpen is how much the databases of an IPFS repository may write while opening.
@@ -41,6 +46,8 @@ type Monitor struct {
 	nodeMax    func() uint64                         // Datastore.StorageMax of an external node, else nil
 	free       func(context.Context) (uint64, error) // bytes available for new blocks
 	used       func(context.Context) (uint64, error) // size of the IPFS repository
+	disks      diskNode                              // nil for an external node
+	listed     bool                                  // ipfs.disks is set
 	space      func(path string) (free, total uint64, err error)
 	noInodes   func(path string) bool
 	write      func(dir string) error
@@ -52,6 +59,12 @@ type Monitor struct {
 type Node interface {
 	Free(context.Context) (uint64, error)
 	RepoSize(context.Context) (uint64, error)
+}
+
+// diskNode is a node that stores blocks on disks of its own.
+type diskNode interface {
+	CheckDisks()
+	Disks() []api.Disk
 }
 
 // New returns a Monitor for the peer in dir; Run starts it. The disk reserve r may be nil.
@@ -69,6 +82,8 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 	if c.IPFSNode == "" {
 		m.repository = c.Repository(dir)
 	}
+	m.disks, _ = n.(diskNode)
+	m.listed = m.disks != nil && len(c.IPFSDisks) > 0
 	if external, ok := n.(interface{ StorageMax() uint64 }); ok {
 		m.nodeMax = external.StorageMax
 	}
@@ -117,6 +132,13 @@ func InitReserve(r *reserve.Reserve, dir string, logger *slog.Logger) {
 
 // Run checks the disks until ctx is done.
 func (m *Monitor) Run(ctx context.Context) error {
+	var disks sync.WaitGroup
+	defer disks.Wait()
+	disks.Go(func() { // not in check, which may wait for the disk of the data directory
+		for m.disks != nil && backoff.Sleep(ctx, diskInterval) {
+			m.disks.CheckDisks()
+		}
+	})
 	worker.Every(ctx, checkInterval, func(ctx context.Context) error {
 		found := m.check(ctx)
 		m.alerts.Store(&found)
@@ -223,10 +245,15 @@ func (m *Monitor) limit(ctx context.Context) (uint64, string, error) {
 		return limit, fmt.Sprintf("the external IPFS node uses %s of %s (its Datastore.StorageMax, which Kubo sets to 10 GB by default; "+
 			"to raise it, run 'ipfs config Datastore.StorageMax SIZE' there and restart the node)", humanize.Bytes(used), humanize.Bytes(limit)), nil
 	}
-	dir := m.limitingDir()
+	dir, database := m.limitingDir()
 	disk, total, err := m.space(dir)
 	if err != nil {
 		return 0, "", err
+	}
+	where := "the disk of " + dir + " has"
+	if m.listed && !database {
+		where = "the usable disks of ipfs.disks have"
+		disk, total = sumListed(m.disks.Disks())
 	}
 	if m.noInodes(dir) {
 		return total, noInodesMessage(dir), nil
@@ -235,17 +262,27 @@ func (m *Monitor) limit(ctx context.Context) (uint64, string, error) {
 	if m.storageMax > 0 && (used >= m.storageMax || m.storageMax-used <= disk) {
 		return m.storageMax, fmt.Sprintf("the repository uses %s of %s (ipfs.storage_max)", humanize.IBytes(used), humanize.IBytes(m.storageMax)), nil
 	}
-	return total, fmt.Sprintf("the disk of %s has %s of %s free, part of which is reserved", dir, humanize.IBytes(disk), humanize.IBytes(total)), nil
+	return total, fmt.Sprintf("%s %s of %s free, part of which is reserved", where, humanize.IBytes(disk), humanize.IBytes(total)), nil
+}
+
+// sumListed adds up the disks that get new packs.
+func sumListed(disks []api.Disk) (free, total uint64) {
+	for _, d := range disks {
+		if d.State == api.DiskOK && !d.Repository {
+			free, total = free+d.FreeBytes, total+d.TotalBytes
+		}
+	}
+	return free, total
 }
 
 // limitingDir returns the blocks directory, or the database directory if that disk is full.
-func (m *Monitor) limitingDir() string {
+func (m *Monitor) limitingDir() (dir string, isDatabase bool) {
 	blocks, database := node.DataDirs(m.repository)
 	free, total, err := m.space(database)
 	if err == nil && free <= reserve.Headroom(total)+m.reserve.Missing(database) || m.noInodes(database) {
-		return database
+		return database, true
 	}
-	return blocks
+	return blocks, false
 }
 
 // tryWrite writes and removes a file, to detect a read-only file system before a real write fails.

@@ -15,7 +15,7 @@ type layer struct {
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation",
 	"api", "internal/pinset/cidform", "internal/parse/syntax", "internal/share", "internal/util/backoff",
-	"internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
+	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
 }
 
 // with returns base and more as a new list.

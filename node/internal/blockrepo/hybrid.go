@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -42,6 +43,7 @@ type hybridStore struct {
 	db     *pebbleStore
 	legacy *pebbleStore // may be nil
 
+	disks     *diskset.Set
 	packBytes int64 // target size of a pack
 
 	openMu sync.Mutex
@@ -51,16 +53,20 @@ type hybridStore struct {
 
 // openHybrid opens or creates the database at path, and opens its packs if there are any.
 func openHybrid(fs vfs.FS, path string, cacheSize, packBytes int64) (*hybridStore, error) {
+	disks, err := diskset.Load(fs, fs.PathDir(path), path+packsSuffix)
+	if err != nil {
+		return nil, err
+	}
 	db, err := openStore(fs, path, cacheSize)
 	if err != nil {
 		return nil, err
 	}
-	s := &hybridStore{fs: fs, path: path, db: db, packBytes: packBytes}
+	s := &hybridStore{fs: fs, path: path, db: db, disks: disks, packBytes: packBytes}
 	legacy, err := s.exists(legacySuffix)
 	if legacy && err == nil {
 		s.legacy, err = openStore(fs, path+legacySuffix, 0)
 	}
-	packs, statErr := legacy, error(nil)
+	packs, statErr := legacy || disks.Len() > 0, error(nil)
 	if !packs {
 		packs, statErr = s.exists(packsSuffix)
 	}
@@ -99,7 +105,7 @@ func (s *hybridStore) ensurePacks() (*pack.Store, error) {
 	if err := atomicfile.MakeDir(s.fs, s.path+packsSuffix); err != nil {
 		return nil, err
 	}
-	p, err := pack.Open(s.fs, s.path+packsSuffix, s.db.DB, s.packBytes)
+	p, err := pack.Open(s.disks, s.db.DB, s.packBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -240,6 +246,11 @@ func (s *hybridStore) headAndSize(key ds.Key) (head []byte, size int, err error)
 }
 
 func (s *hybridStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
+	if key == RepoIDKey {
+		if found, wanted := ctx.Value(hybridKey{}).(**hybridStore); wanted {
+			*found = s
+		}
+	}
 	if head, wanted := ctx.Value(headKey{}).(*[]byte); wanted {
 		*head, size, err = s.headAndSize(key)
 		return size, err
@@ -364,6 +375,7 @@ func (s *hybridStore) Close() error {
 	if p := s.packs.Load(); p != nil {
 		err = p.Close()
 	}
+	s.disks.Close()
 	if s.legacy != nil {
 		err = errors.Join(err, s.legacy.Close())
 	}

@@ -22,9 +22,8 @@ type datastoreSpec struct {
 // LayoutOf reads the layout of the repository in dir. A directory that is unknown or does not
 // exist yet is replaced by the one that it will be created in.
 func LayoutOf(dir string) Layout {
-	var spec datastoreSpec
-	data, err := os.ReadFile(filepath.Join(dir, "datastore_spec"))
-	if err != nil || json.Unmarshal(data, &spec) != nil {
+	spec, ok := readSpec(dir)
+	if !ok {
 		return Layout{Blocks: dir, Database: dir} // opening the repository reports the cause
 	}
 	database := spec.mount("/", spec)
@@ -33,6 +32,12 @@ func LayoutOf(dir string) Layout {
 		blocks.Path += packsSuffix
 	}
 	return Layout{Blocks: blocks.directory(dir), Database: database.directory(dir)}
+}
+
+func readSpec(dir string) (spec datastoreSpec, ok bool) {
+	data, err := os.ReadFile(filepath.Join(dir, "datastore_spec"))
+	ok = err == nil && json.Unmarshal(data, &spec) == nil
+	return spec, ok
 }
 
 // mount returns the datastore at a mount point, or else fallback.

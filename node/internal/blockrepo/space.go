@@ -1,6 +1,7 @@
 package blockrepo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 // measurementTTL is how long a measurement of free space is reused. Writes in between are
@@ -57,6 +59,7 @@ type Space struct {
 	usage       func(context.Context) (uint64, error)
 	diskUsage   func(dir string) (free, total uint64, err error)
 	outOfInodes func(dir string) bool
+	packDisks   func() (_ []diskset.Space, retiring uint64) // nil unless new packs go to other disks than layout.Blocks
 
 	mu         sync.Mutex
 	enforced   bool // false while the node opens, when Kubo writes a few blocks
@@ -80,7 +83,7 @@ func NewSpace(dir string, max, keepFree uint64, aside func(dir string) uint64, u
 
 // measure queries the disks and the repository's size. The caller holds mu.
 func (s *Space) measure(ctx context.Context) error {
-	blocks, err := s.measureDisk(s.layout.Blocks)
+	blocks, err := s.measureBlocks()
 	if err != nil {
 		return err
 	}
@@ -115,15 +118,36 @@ type diskSpace struct {
 	limit     string // text for no_space errors: which limit determines available, and how to fix it
 }
 
+// measureBlocks returns the space for packs. With several disks it is their sum, less what retiring
+// disks will move there.
+func (s *Space) measureBlocks() (sum diskSpace, _ error) {
+	if s.packDisks == nil {
+		return s.measureDisk(s.layout.Blocks)
+	}
+	disks, retiring := s.packDisks()
+	for _, disk := range disks {
+		keepFree := s.keepFree(disk.Total)
+		sum.free += disk.Free
+		sum.floor += min(disk.Free, keepFree-keepFree/repairShare)
+		if disk.Repository && s.aside != nil {
+			keepFree += s.aside(s.layout.Database)
+		}
+		sum.available += disk.Free - min(disk.Free, keepFree)
+	}
+	sum.available -= min(sum.available, retiring)
+	sum.limit = "on the usable disks of ipfs.disks; free some space or add a disk (see 'cluster-ctl disks ls')"
+	return sum, nil
+}
+
+// keepFree returns how many bytes of a disk of the given size new blocks may not use.
+func (s *Space) keepFree(total uint64) uint64 { return cmp.Or(s.reserve, reserve.Headroom(total)) }
+
 func (s *Space) measureDisk(dir string) (diskSpace, error) {
 	free, total, err := s.diskUsage(dir)
 	if err != nil {
 		return diskSpace{}, err
 	}
-	keepFree := s.reserve
-	if keepFree == 0 {
-		keepFree = reserve.Headroom(total)
-	}
+	keepFree := s.keepFree(total)
 	out := diskSpace{free: free, floor: keepFree - keepFree/repairShare}
 	if s.aside != nil {
 		keepFree += s.aside(dir) // repairs and cleanup may still use the bytes set aside

@@ -27,6 +27,7 @@ type Store struct {
 	repo.Datastore
 	space     *Space
 	corrupt   *CorruptBlocks
+	disks     *Disks // may be nil
 	pinFilter pinFilter
 	sharedLog bool // see SharedLog
 	hidden    atomic.Pointer[ds.Key]
@@ -35,7 +36,14 @@ type Store struct {
 // NewStore adds space limits and block verification to a datastore that Kubo has opened. See
 // Store.SharedLog for sharedLog.
 func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, sharedLog bool) *Store {
-	return &Store{Datastore: inner, space: space, corrupt: corrupt, sharedLog: sharedLog}
+	s := &Store{Datastore: inner, space: space, corrupt: corrupt, sharedLog: sharedLog}
+	if sharedLog {
+		s.disks = findDisks(inner, corrupt)
+	}
+	if s.disks != nil && s.disks.Listed() {
+		space.packDisks = s.disks.Spaces
+	}
+	return s
 }
 
 // SharedLog reports whether blocks and metadata share a write-ahead log, so that one sync makes

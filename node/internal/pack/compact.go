@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 const (
@@ -24,6 +26,7 @@ const (
 // usage describes the live data in a pack.
 type usage struct {
 	file       uint64
+	on         *diskset.Volume
 	used, size int64 // bytes
 	blocks     []ds.Key
 }
@@ -32,16 +35,12 @@ type usage struct {
 // and removing them. It starts with those that have the least live data, to make space on a full
 // disk. A pack with an unreadable live block is kept.
 func (s *Store) CollectGarbage(ctx context.Context) error {
-	select {
-	case s.compactLock <- struct{}{}:
-		defer func() { <-s.compactLock }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	unlock, err := s.lockCompaction(ctx)
+	if err != nil {
+		return err
 	}
-	s.appendMu.Lock()
-	s.finishFile()
-	s.appendMu.Unlock()
-	if err := s.Sync(ctx); err != nil {
+	defer unlock()
+	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
 	files := s.compactableFiles()
@@ -72,15 +71,32 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	return failed
 }
 
+func (s *Store) lockCompaction(ctx context.Context) (unlock func(), err error) {
+	select {
+	case s.compactLock <- struct{}{}:
+		return func() { <-s.compactLock }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// sealAll finishes and syncs the open files.
+func (s *Store) sealAll(ctx context.Context) error {
+	s.appendMu.Lock()
+	s.finishFile()
+	s.appendMu.Unlock()
+	return s.Sync(ctx)
+}
+
 // compactableFiles lists the packs that are finished and synced, except those that may hold
-// unindexed blocks.
+// unindexed blocks or cannot be removed.
 func (s *Store) compactableFiles() []*usage {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	var files []*usage
-	for number, size := range s.sealed {
-		if !s.unparsed[number] {
-			files = append(files, &usage{file: number, size: size})
+	for number, f := range s.sealed {
+		if !s.unparsed[number] && f.on.Writable() {
+			files = append(files, &usage{file: number, on: f.on, size: f.size})
 		}
 	}
 	return files
@@ -132,19 +148,39 @@ func (s *Store) compactFile(ctx context.Context, u *usage) error {
 	if err := s.moveBlocks(ctx, u.file, u.blocks); err != nil {
 		return err
 	}
+	return s.release(ctx, u, true)
+}
+
+// release syncs the copies of a file's blocks and stops using the file. It keeps the file if a block
+// is still located there, as when the disk that got its copy has failed.
+func (s *Store) release(ctx context.Context, u *usage, remove bool) error {
 	if err := s.Sync(ctx); err != nil {
+		return err
+	}
+	for _, key := range u.blocks {
+		if at, err := s.findIndexed(key); err == nil && at.file == u.file {
+			return fmt.Errorf("%s is kept, because its block %s could not be moved", pathOn(u.on, u.file), key.BaseNamespace())
+		} else if err != nil && !errors.Is(err, ds.ErrNotFound) {
+			return err
+		}
+	}
+	if err := u.on.Err(); err != nil { // its blocks were skipped as absent
 		return err
 	}
 	// The index must be durable first, so that it does not refer to the removed file after a crash.
 	if err := s.index.Delete(fileKey(u.file), pebble.Sync); err != nil {
 		return fmt.Errorf("sync pack index: %w", err)
 	}
-	if err := s.fs.Remove(s.path(u.file)); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("remove pack: %w", err)
+	if remove {
+		if err := u.on.FS.Remove(pathOn(u.on, u.file)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return fmt.Errorf("remove pack: %w", err)
+		}
 	}
-	s.bytes.Add(-u.size)
+	u.on.Bytes.Add(-u.size)
 	s.mu.Lock()
-	delete(s.sealed, u.file)
+	if s.sealed[u.file].on == u.on {
+		delete(s.sealed, u.file)
+	}
 	s.mu.Unlock()
 	return nil
 }
@@ -166,6 +202,9 @@ func (s *Store) moveBlocks(ctx context.Context, file uint64, blocks []ds.Key) er
 		data, err := s.read(was)
 		if err == nil {
 			err = Verify(key, data)
+		}
+		if errors.Is(err, diskset.ErrFenced) {
+			return err
 		}
 		if err != nil {
 			return &UnreadableError{Block: key, Pack: s.path(file), Err: err}

@@ -11,11 +11,14 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 // suffix is the extension of packs. Each is a CARv1 archive that other tools can read. All its CIDs
 // have the raw codec.
-const suffix = ".car"
+const suffix = diskset.PackSuffix
 
 // header starts each pack. The format requires a root, so it names the empty identity CID.
 var header = func() []byte {
@@ -35,6 +38,7 @@ const cachedFiles = 2
 // file is a pack that is being written or is not yet synced.
 type file struct {
 	number uint64
+	on     *diskset.Volume
 	// writer writes and starts writeback, which may consume a disk error: the kernel reports it once
 	// per open file. syncer is a second descriptor, so that a sync sees every error.
 	writer, syncer vfs.File
@@ -51,10 +55,18 @@ type file struct {
 
 func (f *file) close() error { return errors.Join(f.writer.Close(), f.syncer.Close()) }
 
-// path returns the path of a pack. Numbers are random, so that a stale index entry cannot refer to
-// a newer file.
+// nameOf returns the file name of a pack. Numbers are random, so that a stale index entry cannot refer
+// to a newer file.
+func nameOf(number uint64) string { return fmt.Sprintf("%016x%s", number, suffix) }
+
+func pathOn(v *diskset.Volume, number uint64) string { return v.FS.PathJoin(v.Dir, nameOf(number)) }
+
+// path returns the path of a pack for messages, or its name if it is on no disk.
 func (s *Store) path(number uint64) string {
-	return s.fs.PathJoin(s.dir, fmt.Sprintf("%016x%s", number, suffix))
+	if v := s.volumeOf(number); v != nil {
+		return pathOn(v, number)
+	}
+	return nameOf(number)
 }
 
 func numberOf(name string) (uint64, bool) {
@@ -64,17 +76,17 @@ func numberOf(name string) (uint64, bool) {
 }
 
 // createFile starts a new active file. The caller holds appendMu.
-func (s *Store) createFile() error {
+func (s *Store) createFile(v *diskset.Volume) error {
 	number := rand.Uint64() | 1 // 0 means no file
-	to, err := s.fs.OpenReadWrite(s.path(number), vfs.WriteCategoryUnspecified)
+	to, err := v.FS.OpenReadWrite(pathOn(v, number), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return fmt.Errorf("create pack: %w", err)
 	}
-	synced, err := s.fs.Open(s.path(number))
+	synced, err := v.FS.Open(pathOn(v, number))
 	if err != nil {
-		return errors.Join(fmt.Errorf("open pack: %w", err), to.Close(), s.fs.Remove(s.path(number)))
+		return errors.Join(fmt.Errorf("open pack: %w", err), to.Close(), v.FS.Remove(pathOn(v, number)))
 	}
-	f := &file{number: number, writer: to, syncer: synced}
+	f := &file{number: number, on: v, writer: to, syncer: synced}
 	s.mu.Lock()
 	s.unsynced = append(s.unsynced, f)
 	s.mu.Unlock()
@@ -114,15 +126,15 @@ func (s *Store) evictFile(number uint64) {
 	}
 	s.mu.RUnlock()
 	if f == nil { // already synced, or removed
-		if old, err := s.fs.Open(s.path(number)); err == nil {
-			dropPageCache(old)
+		if old, v, err := s.openPack(number); err == nil {
+			_ = v.Do(func() error { dropPageCache(old); return nil })
 			_ = old.Close()
 		}
 	} else if !f.syncFailed.Load() && !f.broken {
 		if f.writer.SyncData() != nil {
 			f.syncFailed.Store(true)
 		} else {
-			dropPageCache(f.writer)
+			_ = f.on.Do(func() error { dropPageCache(f.writer); return nil })
 		}
 	}
 }
@@ -133,7 +145,7 @@ func (s *Store) write(data []byte) error {
 	f := s.active
 	n, err := f.writer.WriteAt(data, f.end) // not Write, which may modify data
 	f.end += int64(n)
-	s.bytes.Add(int64(n))
+	f.on.Bytes.Add(int64(n))
 	if err == nil && f.end-f.writeback >= writebackBytes {
 		f.writeback = f.end
 		if _, err = f.writer.SyncTo(f.end); err != nil {
@@ -161,8 +173,8 @@ func (s *Store) write(data []byte) error {
 
 // discard closes and removes a file without live blocks.
 func (s *Store) discard(f *file) error {
-	s.bytes.Add(-f.end)
-	return errors.Join(f.close(), s.fs.Remove(s.path(f.number)))
+	f.on.Bytes.Add(-f.end)
+	return errors.Join(f.close(), f.on.FS.Remove(pathOn(f.on, f.number)))
 }
 
 // finishFile makes the next block start a new file. The caller holds appendMu.
@@ -178,7 +190,7 @@ func (s *Store) finishFile() {
 
 // append writes a block to the active file and makes that its location, unless mayMove is set and
 // returns false. Both happen under appendMu, so compaction cannot finish the file in between and
-// find it unused.
+// find it unused. If the disk fails or is full, the block goes to another.
 func (s *Store) append(c Change, mayMove func() (bool, error)) error {
 	name, ok := CidOf(c.Key)
 	if !ok {
@@ -189,14 +201,32 @@ func (s *Store) append(c Change, mayMove func() (bool, error)) error {
 	if s.closed {
 		return errClosed
 	}
-	if s.active != nil && s.active.end >= s.fileBytes {
-		s.finishFile()
-	}
-	if s.active == nil {
-		if err := s.createFile(); err != nil {
+	for attempt := 0; ; attempt++ {
+		v, err := s.ensureActive()
+		if err == nil {
+			err = s.appendToActive(name, c, mayMove)
+		}
+		if err == nil || v == nil || v.Accepts() || attempt > s.disks.Len() {
 			return err
 		}
 	}
+}
+
+// ensureActive starts a file unless the active one can take a block. It returns that file's volume,
+// also with an error, or nil if no disk accepts packs. The caller holds appendMu.
+func (s *Store) ensureActive() (*diskset.Volume, error) {
+	if f := s.active; f != nil && f.end < s.fileBytes && f.on.Accepts() {
+		return f.on, nil
+	}
+	s.finishFile()
+	v, err := s.disks.Pick()
+	if err != nil {
+		return nil, err
+	}
+	return v, s.createFile(v)
+}
+
+func (s *Store) appendToActive(name cid.Cid, c Change, mayMove func() (bool, error)) error {
 	f := s.active
 	if err := s.write(append(binary.AppendUvarint(nil, uint64(name.ByteLen()+len(c.Data))), name.Bytes()...)); err != nil {
 		return err
@@ -211,6 +241,9 @@ func (s *Store) append(c Change, mayMove func() (bool, error)) error {
 	}
 	s.locationMu.Lock()
 	defer s.locationMu.Unlock()
+	if err := f.on.Err(); err != nil { // dropFenced may have run already
+		return err
+	}
 	if mayMove != nil {
 		if may, err := mayMove(); !may || err != nil {
 			return err

@@ -25,12 +25,46 @@ func encodeLength(length int64) []byte { return binary.BigEndian.AppendUint64(ni
 // absent is the length recorded in Missing for a pack file that does not exist.
 const absent = -1
 
-// Missing is the set of files that may have lacked indexed blocks when the store was opened: those
+// Missing is the set of files that may have lacked indexed blocks at one moment: those
 // that are absent, truncated, or have no recorded length.
 type Missing struct {
-	index *pebble.DB
-	mu    sync.Mutex
-	files map[uint64]int64 // their actual lengths, until Forget
+	index   *pebble.DB
+	mu      sync.Mutex
+	files   map[uint64]int64 // their actual lengths, until Forget
+	dropped []ds.Key         // see Store.dropped
+}
+
+// FindMissing returns the packs that are missing now, such as those of a fenced disk.
+func (s *Store) FindMissing() (*Missing, error) {
+	m, err := s.compareFiles()
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.dropped, s.dropped = s.dropped, nil
+	return m, nil
+}
+
+// compareFiles calls findMissing for the store's files.
+func (s *Store) compareFiles() (*Missing, error) {
+	s.dropFenced()
+	s.locationMu.Lock() // so that no file is indexed meanwhile
+	defer s.locationMu.Unlock()
+	onDisk, open := map[uint64]int64{}, map[uint64]bool{}
+	s.mu.RLock()
+	for number, f := range s.sealed {
+		onDisk[number] = f.size
+	}
+	for _, f := range s.unsynced {
+		open[f.number] = true
+	}
+	s.mu.RUnlock()
+	m, err := findMissing(s.index, onDisk)
+	if err == nil {
+		maps.DeleteFunc(m.files, func(number uint64, _ int64) bool { return open[number] })
+	}
+	return m, err
 }
 
 // findMissing compares the pack files on disk with the lengths recorded under filePrefix. It adds a
@@ -80,14 +114,15 @@ func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
 	return m, nil
 }
 
-// Blocks returns up to limit indexed blocks that were lost with absent or truncated packs. It scans
+// Blocks returns up to limit blocks that were lost with absent or truncated packs. It scans
 // the index only if there may be such packs.
 func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err error) {
 	m.mu.Lock()
 	lengths := maps.Clone(m.files)
+	blocks = append(blocks, m.dropped[:min(len(m.dropped), limit)]...)
 	m.mu.Unlock()
-	if len(lengths) == 0 {
-		return nil, nil
+	if len(lengths) == 0 || len(blocks) == limit {
+		return blocks, nil
 	}
 	err = scanIndex(ctx, m.index, func(key ds.Key, at location) bool {
 		if length, suspect := lengths[at.file]; suspect && at.end() > length {
@@ -103,7 +138,7 @@ func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err e
 func (m *Missing) Forget() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.files) == 0 {
+	if m.dropped = nil; len(m.files) == 0 {
 		return nil
 	}
 	batch := m.index.NewBatch()

@@ -44,7 +44,7 @@ func TestTruncated(t *testing.T) {
 			t.Fatal(err)
 		}
 		shut(t, s)
-		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { return data[:len(data)-1] })
+		rewrite(t, fs, pathOn(s.disks.Own(), at.file), func(data []byte) []byte { return data[:len(data)-1] })
 		s = open(t, fs)
 		expectMissing(t, s, []ds.Key{last})
 		if err := s.Missing.Forget(); err != nil {
@@ -82,7 +82,7 @@ func TestMissing(t *testing.T) {
 			lost = append(lost, blockOf(t, i).Key)
 		}
 	}
-	path := s.path(at.file)
+	path := pathOn(s.disks.Own(), at.file)
 	reopen := func() {
 		t.Helper()
 		shut(t, s)

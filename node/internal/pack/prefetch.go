@@ -98,7 +98,7 @@ func (h *handle) open(s *Store, number uint64) error {
 		return nil
 	}
 	h.close()
-	file, err := s.fs.Open(s.path(number))
+	file, _, err := s.openPack(number)
 	if err != nil {
 		return fmt.Errorf("open pack: %w", err)
 	}

@@ -19,7 +19,7 @@ func TestRebuild(t *testing.T) {
 		t.Fatal(err)
 	}
 	shut(t, s)
-	rewrite(t, fs, s.path(last.file), func(data []byte) []byte { return data[:len(data)-1] })
+	rewrite(t, fs, pathOn(s.disks.Own(), last.file), func(data []byte) []byte { return data[:len(data)-1] })
 	if err := fs.RemoveAll("/index"); err != nil {
 		t.Fatal(err)
 	}
@@ -47,11 +47,11 @@ func TestRebuildAfterCorruption(t *testing.T) {
 			t.Fatal(err)
 		}
 		shut(t, s)
-		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { data[at.offset]++; return data })
+		rewrite(t, fs, pathOn(s.disks.Own(), at.file), func(data []byte) []byte { data[at.offset]++; return data })
 		s = open(t, fs)
 		put(t, s, 4, 5)
 		shut(t, s)
-		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { return append(data, 200, 1) })
+		rewrite(t, fs, pathOn(s.disks.Own(), at.file), func(data []byte) []byte { return append(data, 200, 1) })
 		if err := fs.RemoveAll("/index"); err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestRebuildAfterCorruption(t *testing.T) {
 			if err := s.CollectGarbage(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := fs.Stat(s.path(at.file)); err != nil {
+			if _, err := fs.Stat(pathOn(s.disks.Own(), at.file)); err != nil {
 				t.Errorf("the file that has more than is known: %v", err)
 			}
 			shut(t, s)

@@ -8,14 +8,13 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 const (
@@ -34,12 +33,10 @@ const (
 // the index can be written without a sync: any entry that survives a crash is valid, and so is any
 // later write to the same database.
 type Store struct {
-	fs        vfs.FS
-	dir       string
+	disks     *diskset.Set
 	index     *pebble.DB
-	fileBytes int64        // size at which a pack is finished; see FileBytes
-	bytes     atomic.Int64 // total size of the files
-	Missing   *Missing     // files that were missing or truncated at Open
+	fileBytes int64    // size at which a pack is finished; see FileBytes
+	Missing   *Missing // files that were missing or truncated at Open
 
 	appendMu sync.Mutex // held while writing to the active file
 	active   *file      // nil if the next block starts a file
@@ -49,17 +46,25 @@ type Store struct {
 
 	SyncTimer SyncTimer
 
-	mu       sync.RWMutex        // held briefly, because every read takes it
-	pending  map[ds.Key]location // blocks not indexed yet
-	unsynced []*file             // open files, oldest first
-	sealed   map[uint64]int64    // finished and synced files, with their sizes
+	mu       sync.RWMutex          // held briefly, because every read takes it
+	pending  map[ds.Key]location   // blocks not indexed yet
+	unsynced []*file               // open files, oldest first
+	sealed   map[uint64]sealedFile // finished and synced files
+	volumes  []*diskset.Volume     // those that the files are on; see dropFenced
+	dropped  []ds.Key              // pending blocks that were lost with their disk, until FindMissing
+	unparsed map[uint64]bool       // packs that may hold unindexed blocks; see unparsedPrefix
 
 	syncLock chan struct{} // held while syncing; a channel so that waiting can be cancelled
 	// closed is set with both syncLock and appendMu held.
-	closed   bool
-	unparsed map[uint64]bool // packs that may hold unindexed blocks; see unparsedPrefix
+	closed bool
 
 	compactLock chan struct{} // held during CollectGarbage
+}
+
+// sealedFile is a pack that is finished and synced.
+type sealedFile struct {
+	on   *diskset.Volume
+	size int64
 }
 
 // Change writes a block, or deletes it if Data is nil.
@@ -106,51 +111,42 @@ func (s *Store) SizeOf(value []byte) (int, error) {
 
 func indexKey(block ds.Key) []byte { return append([]byte(IndexPrefix), block.String()...) }
 
-// Open opens the packs in dir, which must exist. index is the database for their index and may hold
-// other data. A pack is finished at fileBytes. If the database has no complete index, Open rebuilds
-// it by scanning all packs.
-func Open(fs vfs.FS, dir string, index *pebble.DB, fileBytes int64) (*Store, error) {
-	s := &Store{fs: fs, dir: dir, index: index, fileBytes: fileBytes,
-		pending: map[ds.Key]location{}, sealed: map[uint64]int64{}, unparsed: map[uint64]bool{},
+// Open opens the packs on the disks, whose own directory must exist, and closes the disks when the
+// store is closed. index is the database for their index and may hold other data. A pack is finished
+// at fileBytes. If the database has no complete index, Open rebuilds it by scanning all packs. A
+// disk that does not open is no error: its packs are Missing, and are added if it opens later.
+func Open(disks *diskset.Set, index *pebble.DB, fileBytes int64) (*Store, error) {
+	s := &Store{disks: disks, index: index, fileBytes: fileBytes,
+		pending: map[ds.Key]location{}, sealed: map[uint64]sealedFile{}, unparsed: map[uint64]bool{},
 		syncLock: make(chan struct{}, 1), compactLock: make(chan struct{}, 1)}
-	names, err := fs.List(dir)
+	own, err := s.addPacks(disks.Own())
 	if err != nil {
-		return nil, fmt.Errorf("list packs: %w", err)
-	}
-	for _, name := range names {
-		number, ok := numberOf(name)
-		if !ok {
-			continue
-		}
-		info, err := fs.Stat(fs.PathJoin(dir, name))
-		if err != nil {
-			return nil, fmt.Errorf("stat pack: %w", err)
-		}
-		s.sealed[number] = info.Size()
-		s.bytes.Add(info.Size())
-	}
-	if s.Missing, err = findMissing(index, s.sealed); err != nil {
 		return nil, err
 	}
-	_, closer, err := index.Get([]byte(IndexPrefix))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return s, s.rebuildIndex()
+	built, err := s.hasKey([]byte(IndexPrefix))
+	if err == nil && !built {
+		err = s.rebuildIndex(own)
+	}
+	if err == nil {
+		err = s.loadUnparsed()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read pack index: %w", err)
+		return nil, err
 	}
-	return s, errors.Join(closer.Close(), s.loadUnparsed())
+	disks.Start(s.attach)
+	if s.Missing, err = s.FindMissing(); err != nil {
+		disks.Close()
+		return nil, err
+	}
+	return s, nil
 }
-
-// Bytes returns the total size of the packs.
-func (s *Store) Bytes() uint64 { return uint64(max(s.bytes.Load(), 0)) }
 
 // find returns the location of a block, or ds.ErrNotFound.
 func (s *Store) find(key ds.Key) (location, error) {
 	s.mu.RLock()
 	at, ok := s.pending[key]
 	s.mu.RUnlock()
-	if ok {
+	if ok && s.exists(at.file) {
 		return at, nil
 	}
 	return s.findIndexed(key) // a block leaves pending only after it is indexed
@@ -178,12 +174,7 @@ func (s *Store) findIndexed(key ds.Key) (location, error) {
 
 // exists reports whether a pack exists. The index may refer to packs that do not, if files were
 // lost or the index is stale. Their blocks count as absent until the files return.
-func (s *Store) exists(number uint64) bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	_, sealed := s.sealed[number]
-	return sealed || slices.ContainsFunc(s.unsynced, func(f *file) bool { return f.number == number })
-}
+func (s *Store) exists(number uint64) bool { return s.volumeOf(number) != nil }
 
 // Size returns a block's size without reading it, or ds.ErrNotFound, also if its file is truncated.
 func (s *Store) Size(key ds.Key) (int, error) {
@@ -198,8 +189,8 @@ func (s *Store) Size(key ds.Key) (int, error) {
 func (s *Store) truncated(at location) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	length, closed := s.sealed[at.file]
-	return closed && at.end() > length
+	f, closed := s.sealed[at.file]
+	return closed && at.end() > f.size
 }
 
 // Get reads a block without verifying it, or returns ds.ErrNotFound.
@@ -219,11 +210,11 @@ func (s *Store) Head(key ds.Key, limit int) (data []byte, size int, err error) {
 }
 
 // withLocation calls read with a block's location, and retries if compaction has moved the block
-// and removed its file.
+// and removed its file, or its disk was fenced.
 func (s *Store) withLocation(key ds.Key, read func(location) error) error {
 	at, err := s.find(key)
 	for err == nil {
-		if err = read(at); !errors.Is(err, os.ErrNotExist) {
+		if err = read(at); !errors.Is(err, os.ErrNotExist) && !errors.Is(err, diskset.ErrFenced) {
 			return err
 		}
 		was := at
@@ -316,9 +307,10 @@ func (s *Store) delete(blocks []ds.Key) error {
 
 var errClosed = errors.New("the pack store is closed")
 
-// Close syncs and closes the files. It does not close the database.
+// Close syncs and closes the files, and closes the disks. It does not close the database.
 func (s *Store) Close() error {
 	err := s.Sync(context.Background())
+	s.disks.Close()
 	s.syncLock <- struct{}{}
 	defer func() { <-s.syncLock }()
 	s.appendMu.Lock()

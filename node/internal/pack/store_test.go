@@ -21,6 +21,8 @@ import (
 	"github.com/ipld/go-car/v2"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 const (
@@ -38,7 +40,11 @@ func open(t *testing.T, fs vfs.FS) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Open(fs, packsDir, index, testFile)
+	disks, err := diskset.Load(fs, "/", packsDir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := Open(disks, index, testFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,7 +292,7 @@ func TestUnreadableFilesAreKept(t *testing.T) {
 				t.Fatal(err)
 			}
 			shut(t, s)
-			path := s.path(at.file)
+			path := pathOn(s.disks.Own(), at.file)
 			rewrite(t, fs, path, spoil)
 			s = open(t, fs)
 			remove(t, s, 0, 1, 2, 3, 4, 5, 6, 7)
@@ -345,7 +351,7 @@ func TestDeletedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := fs.Remove(s.path(at.file)); err != nil {
+	if err := fs.Remove(pathOn(s.disks.Own(), at.file)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Get(blockOf(t, 0).Key); !errors.Is(err, syscall.EIO) {

@@ -14,10 +14,12 @@ import (
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 // Sync makes the data of all blocks written so far durable and indexes them. After an error it can
-// be retried without loss.
+// be retried without loss. It leaves out the blocks of fenced disks, which are lost; their writers
+// learn that from diskset.Set.Losses.
 func (s *Store) Sync(ctx context.Context) error {
 	if s.synced() {
 		return nil
@@ -34,7 +36,17 @@ func (s *Store) Sync(ctx context.Context) error {
 	if s.closed {
 		return errClosed
 	}
-	if err := s.rewriteFailed(ctx); err != nil {
+	for {
+		if err := s.syncOnce(ctx); !errors.Is(err, diskset.ErrFenced) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// syncOnce fails with diskset.ErrFenced if a disk is fenced meanwhile. The caller holds syncLock.
+func (s *Store) syncOnce(ctx context.Context) error {
+	err := s.rewriteFailed(ctx)
+	if s.dropFenced(); err != nil {
 		return err
 	}
 	s.mu.RLock()
@@ -60,7 +72,6 @@ func (s *Store) synced() bool {
 var errSyncFailed = fmt.Errorf("disk error while writing a pack: %w", syscall.EIO)
 
 func (s *Store) syncFiles(files []*file) error {
-	unnamed := false
 	for _, f := range files {
 		if err := f.syncer.SyncData(); err != nil {
 			f.syncFailed.Store(true)
@@ -69,16 +80,17 @@ func (s *Store) syncFiles(files []*file) error {
 		if f.syncFailed.Load() { // set by a concurrent write
 			return errSyncFailed
 		}
-		unnamed = unnamed || !f.dirSynced
-	}
-	if !unnamed {
-		return nil
-	}
-	if err := atomicfile.SyncDir(s.fs, s.dir); err != nil {
-		return err
 	}
 	for _, f := range files {
-		f.dirSynced = true
+		if f.dirSynced {
+			continue
+		}
+		if err := atomicfile.SyncDir(f.on.FS, f.on.Dir); err != nil {
+			return err
+		}
+		for _, other := range files {
+			other.dirSynced = other.dirSynced || other.on == f.on
+		}
 	}
 	return nil
 }
@@ -126,7 +138,7 @@ func (s *Store) commitIndex(blocks map[ds.Key]location, ended map[*file]bool) er
 	}
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(f *file) bool {
 		if ended[f] {
-			s.sealed[f.number] = f.end
+			s.sealed[f.number] = sealedFile{f.on, f.end}
 		}
 		return ended[f]
 	})
@@ -168,8 +180,8 @@ func (s *Store) rewriteFailed(ctx context.Context) error {
 func (s *Store) drop(f *file) error {
 	s.mu.Lock()
 	s.unsynced = slices.DeleteFunc(s.unsynced, func(other *file) bool { return other == f })
-	if f.indexed { // the next compaction removes it
-		s.sealed[f.number] = f.end
+	if f.indexed && !f.on.Fenced() { // the next compaction removes it
+		s.sealed[f.number] = sealedFile{f.on, f.end}
 	}
 	s.mu.Unlock()
 	if f.indexed {

@@ -36,6 +36,10 @@ var kinds = []Kind{
 	{Name: "disk_low", Summary: "PEER is low on space",
 		Meaning: "Less than 5% is free, or 4 GiB of a large disk.",
 		Remedy:  addSpace},
+	{Name: "disk", Summary: "a disk of PEER needs attention",
+		Meaning: "A disk of `ipfs.disks` is missing, failed, refused, read-only or no longer listed, or its retirement is stuck.",
+		Remedy:  "Check its state with 'cluster-ctl disks ls', then mount, replace or retire it.",
+		Guide:   "disks.md#a-disk-fails"},
 	{Name: "clock", Summary: "the clock of PEER is wrong",
 		Meaning: "The clock is more than 30 s off the other peers', jumped on a lone peer, " +
 			"or is [implausible at start](../internals/decisions/writes.md#time). `cluster.trust_clock` overrides the last.",

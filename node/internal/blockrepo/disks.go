@@ -1,0 +1,155 @@
+package blockrepo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
+)
+
+// ConfigureDisks sets the directories that get the new packs of the repository in dir, which must not
+// be open. See diskset.Configure for id.
+func ConfigureDisks(dir, id string, listed []string) error {
+	if spec, ok := readSpec(dir); ok && len(listed) > 0 && (spec.Type != "pebbleds" || filepath.Dir(spec.Path) != ".") {
+		return api.Errorf(api.CodeInvalid, "ipfs.disks needs a repository that keeps its blocks in a Pebble database in its own directory, "+
+			"but %s has another layout, such as flatfs; remove the setting, or replace the peer with a new one", dir)
+	}
+	listed = slices.Clone(listed)
+	for i, path := range listed {
+		listed[i] = filepath.Clean(path)
+		if own, err := filepath.Abs(dir); err == nil && isWithin(listed[i], own) {
+			return api.Errorf(api.CodeInvalid, "ipfs.disks: %s is in the IPFS repository; to use that disk too, name a directory beside it", path)
+		}
+	}
+	return diskset.Configure(vfs.Default, dir, id, listed)
+}
+
+func isWithin(path, dir string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+// hybridKey is the context key that makes GetSize return the hybridStore itself; see headKey.
+type hybridKey struct{}
+
+// Disks applies the changes of a repository's disks to its blocks.
+type Disks struct {
+	*diskset.Set
+	store   *hybridStore
+	corrupt *CorruptBlocks
+}
+
+// Disks returns the disks of the store, or nil if its datastore has no packs.
+func (s *Store) Disks() *Disks { return s.disks }
+
+// findDisks returns the disks of a datastore that Kubo has wrapped, or nil.
+func findDisks(wrapped ds.Datastore, corrupt *CorruptBlocks) *Disks {
+	var found *hybridStore
+	_, _ = wrapped.GetSize(context.WithValue(context.Background(), hybridKey{}, &found), RepoIDKey)
+	if found == nil {
+		return nil
+	}
+	return &Disks{Set: found.disks, store: found, corrupt: corrupt}
+}
+
+// Losses is diskset.Set.Losses, or 0 if d is nil.
+func (d *Disks) Losses() uint64 {
+	if d == nil {
+		return 0
+	}
+	return d.Set.Losses()
+}
+
+// Reconcile does for the open store what recordLostBlocks does at start: it records the blocks of
+// fenced disks as lost, or calls renewID if there are too many, so that all pins are checked. It
+// also drops the records of blocks that are back.
+func (d *Disks) Reconcile(ctx context.Context, renewID func(context.Context) error) error {
+	packs := d.store.packs.Load()
+	if packs == nil {
+		return nil
+	}
+	if err := d.corrupt.clearReturned(ctx); err != nil {
+		return err
+	}
+	missing, err := packs.FindMissing()
+	if err != nil {
+		return err
+	}
+	lost, unknown := missing.Blocks(ctx, maxCorruptBlocks+1)
+	recorded := unknown == nil && len(lost) <= maxCorruptBlocks
+	if recorded {
+		recorded, err = d.corrupt.recordLost(ctx, slices.DeleteFunc(lost, func(block ds.Key) bool {
+			has, _ := d.store.Has(ctx, block)
+			return has
+		}))
+	}
+	if !recorded || err != nil {
+		if err := renewID(ctx); err != nil {
+			return err
+		}
+	}
+	return missing.Forget()
+}
+
+// MoveRetiring moves the packs of the retiring disks to the others, and retires those that it empties.
+func (d *Disks) MoveRetiring(ctx context.Context) (failed error) {
+	for _, v := range d.Retiring() {
+		packs, err := d.store.ensurePacks()
+		if err == nil {
+			err = packs.Evacuate(ctx, v, d.corrupt)
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err = d.Moved(v, err); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("retire %s: %w", v.Dir, err))
+		}
+	}
+	return failed
+}
+
+// recordLost durably records absent blocks as lost, with one sync. It records none, and returns
+// false, if the set would exceed maxCorruptBlocks.
+func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (fit bool, err error) {
+	d.recordsMu.Lock()
+	defer d.recordsMu.Unlock()
+	blocks = slices.DeleteFunc(blocks, func(block ds.Key) bool { return d.Check(block) != nil })
+	if len(blocks) == 0 || int(d.count.Load())+len(blocks) > maxCorruptBlocks {
+		return len(blocks) == 0, nil
+	}
+	defer signal(d.changed)
+	for _, block := range blocks {
+		d.mu.Lock()
+		d.reasons[block], d.listed = reasonLost, nil
+		d.count.Store(int64(len(d.reasons)))
+		d.mu.Unlock()
+		d.found.Add(1)
+		if err := d.store.Put(ctx, recordKey(block), []byte(reasonLost)); err != nil {
+			return true, fmt.Errorf("record the blocks of a lost disk: %w", err)
+		}
+		// A writer that stored the block again before it was recorded did not clear the record.
+		if has, _ := d.store.Has(ctx, block); has && d.store.Delete(ctx, recordKey(block)) == nil {
+			d.remove(block, false)
+		}
+	}
+	d.logger.Warn("blocks were lost with a disk; those that pins need will be fetched again", "blocks", len(blocks))
+	return true, d.store.Sync(ctx, corruptPrefix)
+}
+
+// clearReturned drops the records of lost blocks that are present again.
+func (d *CorruptBlocks) clearReturned(ctx context.Context) error {
+	var back []ds.Key
+	for _, c := range d.List() {
+		if has, _ := d.store.Has(ctx, Key(c)); has && d.isLost(Key(c)) {
+			back = append(back, Key(c))
+		}
+	}
+	return d.clear(ctx, false, back...)
+}
