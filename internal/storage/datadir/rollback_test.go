@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -53,5 +54,34 @@ func TestGuardRollback(t *testing.T) {
 				t.Error("refused with explicit settings")
 			}
 		})
+	}
+}
+
+// Earlier releases refuse the directory from when a disk is listed until the last one is retired.
+func TestGuardRollbackWithDisks(t *testing.T) {
+	dir := t.TempDir()
+	repository := filepath.Join(dir, "ipfs")
+	write := func(name string) func() error {
+		return func() error { return os.WriteFile(filepath.Join(repository, name), nil, 0o600) }
+	}
+	for i, step := range []struct {
+		change func() error
+		disks  string
+		format int
+	}{
+		{func() error { return os.Mkdir(repository, 0o700) }, "", formatVersion},
+		{write("config"), "/mnt/a", formatDisks},
+		{write(disksFile), "", formatDisks},
+		{func() error { return os.Rename(repository, repository+".unmounted") }, "", formatDisks},
+		{func() error { return os.Rename(repository+".unmounted", repository) }, "", formatDisks},
+		{func() error { return os.Remove(filepath.Join(repository, disksFile)) }, "", formatVersion},
+	} {
+		settings, err := LoadSettings(dir, func(string) (string, bool) { return "", false }, map[string]string{"ipfs.disks": step.disks})
+		if err = errors.Join(err, step.change(), GuardRollback(dir, settings)); err != nil {
+			t.Fatal(err)
+		}
+		if format, err := readFormat(dir); err != nil || format != step.format {
+			t.Errorf("step %d: the format is %d, %v; want %d", i, format, err, step.format)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package blockrepo
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -25,6 +26,7 @@ import (
 	"github.com/ipfs/go-ds-flatfs"
 	pebbleds "github.com/ipfs/go-ds-pebble"
 
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -58,6 +60,13 @@ func BenchmarkBlockStore(b *testing.B) {
 		"pair": func(dir string) (ds.Batching, error) {
 			return openHybrid(vfs.Default, filepath.Join(dir, "db"), 0, pack.FileBytes)
 		},
+		"listed": func(dir string) (ds.Batching, error) { // "pair" with one directory in ipfs.disks
+			disk := filepath.Join(dir, "disk")
+			if err := errors.Join(os.Mkdir(disk, 0o700), diskset.Configure(vfs.Default, dir, "bench", []string{disk})); err != nil {
+				return nil, err
+			}
+			return openHybrid(vfs.Default, filepath.Join(dir, "db"), 0, pack.FileBytes)
+		},
 	}
 	for _, load := range []struct {
 		name        string
@@ -67,7 +76,7 @@ func BenchmarkBlockStore(b *testing.B) {
 		if bytes, err := strconv.Atoi(os.Getenv("BENCH_BYTES")); err == nil { // instead of a gibibyte
 			load.count = max(load.count>>10*(bytes>>10)>>10, 1)
 		}
-		for _, kind := range []string{"flatfs", "pebble-default", "pebble", "pair"} {
+		for _, kind := range []string{"flatfs", "pebble-default", "pebble", "pair", "listed"} {
 			b.Run(load.name+"/"+kind, func(b *testing.B) {
 				for b.Loop() {
 					benchBlocks(b, open[kind], load.size, load.count, load.batch)
