@@ -72,12 +72,19 @@ func backupVerifyCommand(p *program) *cli.Command {
 
 func (p *program) backupVerify(c *cli.Context) error {
 	options := archive.VerifyOptions{Quick: c.Bool("quick"), Repair: c.Bool("repair")}
+	undecrypted := 0
 	if c.IsSet("identity") {
 		identities, err := secrets.ReadIdentities(c.String("identity"))
 		if err != nil {
 			return usagef("--identity: %v", err)
 		}
-		options.Decrypt = func(sealed io.Reader) error { _, err := secrets.Open(sealed, identities); return err }
+		options.Decrypt = func(sealed io.Reader) error {
+			_, err := secrets.Open(sealed, identities)
+			if err != nil {
+				undecrypted++
+			}
+			return err
+		}
 	}
 	backup, err := p.openArchive(c, false)
 	if err != nil {
@@ -96,6 +103,8 @@ func (p *program) backupVerify(c *cli.Context) error {
 	case slices.ContainsFunc(report.Damaged, func(d archive.DamagedSnapshot) bool { return d.Lost > 0 }):
 		return errors.New("snapshots lack content; 'cluster-ctl backup run' copies what the cluster still has, " +
 			"and 'cluster-ctl backup prune --forget SNAPSHOT' removes a snapshot that stays damaged")
+	case undecrypted > 0:
+		return errors.New("the key of --identity does not open every snapshot; 'cluster-ctl --enc json backup ls' shows their recipients")
 	}
 	return errors.New("snapshots have unusable files; make a new one with 'cluster-ctl backup run', " +
 		"and remove one that stays damaged with 'cluster-ctl backup prune --forget SNAPSHOT'")
