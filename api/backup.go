@@ -33,7 +33,7 @@ type BackupFiles struct {
 	Secrets    string `json:"secrets,omitempty"`
 }
 
-// BackupRetention says which snapshots of a cluster to keep: all that any field selects, and the newest.
+// BackupRetention says which snapshots of a cluster to keep: all that any field selects, the newest, and the newest with secrets.
 // The zero value keeps every snapshot. Periods are in UTC, and only those with a snapshot count.
 type BackupRetention struct {
 	Last    uint32        `json:"last,omitempty"`    // this many of the newest

@@ -94,10 +94,14 @@ func (p *program) backupVerify(c *cli.Context) error {
 	options.Progress, done = p.byteProgress("checked")
 	report, err := backup.Verify(c.Context, options)
 	done()
-	if err := printResult(&p.Screen, report, err, show.BackupReport); err != nil || report.Sound() {
+	if err := printResult(&p.Screen, report, err, show.BackupReport); err != nil {
 		return err
 	}
 	switch {
+	case report.Snapshots == 0:
+		return errors.New("the backup has no snapshot, so nothing can be restored; 'cluster-ctl backup run' makes one")
+	case report.Sound():
+		return nil
 	case slices.ContainsFunc(report.Faults, func(f archive.Fault) bool { return !f.Repaired }):
 		return errors.New("the backup is damaged; check the target's disk, then run 'cluster-ctl backup verify --repair' and 'cluster-ctl backup run'")
 	case slices.ContainsFunc(report.Damaged, func(d archive.DamagedSnapshot) bool { return d.Lost > 0 }):
@@ -114,7 +118,7 @@ func backupPruneCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:  "prune",
 		Usage: "Remove old snapshots and the content that only they need",
-		Description: "A snapshot stays if any --keep flag selects it, or if it is the newest of its cluster. The flags count each " +
+		Description: "A snapshot stays if any --keep flag selects it, or if it is the newest of its cluster or the newest with keys. The flags count each " +
 			"cluster's snapshots separately. Without them and --forget, all snapshots stay, and only what interrupted runs left " +
 			"is removed. The command needs no cluster, and cannot run beside a backup.\n\n" + targetHelp +
 			"\n\nExample:\n  cluster-ctl backup prune --target /mnt/backup --keep-daily 7 --keep-monthly 12",

@@ -19,7 +19,7 @@ func backupRunCommand(p *program) *cli.Command {
 		Description: "Copies only the blocks that the target lacks, so an interrupted run resumes when it is repeated. An empty target " +
 			"becomes a backup. The command needs the scope admin.\n\n" +
 			"Content is not encrypted. The keys of IPNS names and the webhooks are included only with a recipient.\n\n" +
-			"If the cluster cannot supply all blocks of a pin, the snapshot is saved all the same, and the exit code is 4.\n\n" +
+			"If the cluster cannot supply all blocks of a pin, the snapshot is saved all the same, and the exit code is 4, or 5 if a peer that did not answer may have them.\n\n" +
 			targetHelp + "\n\nExample:\n  cluster-ctl backup run --target /mnt/backup --recipients-file backup-key.pub",
 		Flags:  append(targetFlags(), recipientFlags()...),
 		Action: p.backupRun,
@@ -27,7 +27,10 @@ func backupRunCommand(p *program) *cli.Command {
 }
 
 // incompleteBackupError reports a snapshot that was saved with incomplete pins.
-type incompleteBackupError struct{ message string }
+type incompleteBackupError struct {
+	message  string
+	exitCode int
+}
 
 func (e *incompleteBackupError) Error() string { return e.message }
 
@@ -55,7 +58,7 @@ func (p *program) backupRun(c *cli.Context) error {
 	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, Progress: report})
 	done()
 	if err != nil {
-		return fmt.Errorf("no snapshot was saved, and the next run reuses what was copied: %w", err)
+		return fmt.Errorf("the backup failed, and the next run reuses what was copied: %w", err)
 	}
 	if err := show.One(&p.Screen, snapshot, show.SavedSnapshot); err != nil {
 		return err
@@ -82,10 +85,10 @@ func (p *program) reportIncomplete(ctx context.Context, backup *archive.Archive,
 		}
 		show.ArchivedPin(p.Err, pin)
 	}
-	cause := "no peer has the missing blocks, as when a pin is still being fetched"
+	cause, code := "no peer has the missing blocks, as when a pin is still being fetched", exitIncomplete
 	if snapshot.Unreachable > 0 {
-		cause = "some peers did not answer; run the backup again when 'cluster-ctl peers ls' shows them"
+		cause, code = "some peers did not answer; run the backup again when 'cluster-ctl peers ls' shows them", exitUnreachable
 	}
 	return &incompleteBackupError{fmt.Sprintf("the snapshot has %s: %s. 'cluster-ctl backup ls --incomplete %s' lists them",
-		english.Plural(int(snapshot.Incomplete), "incomplete pin", ""), cause, snapshot.ID)}
+		english.Plural(int(snapshot.Incomplete), "incomplete pin", ""), cause, snapshot.ID), code}
 }

@@ -18,6 +18,7 @@ const (
 	exitPeerError      = 2 // the peer returned an error
 	exitUnknownCommand = 3
 	exitIncomplete     = 4   // a backup was saved with incomplete pins
+	exitUnreachable    = 5   // the same, and a peer that did not answer may have their blocks
 	exitTimeout        = 62  // ETIME: --wait-timeout expired
 	exitCanceled       = 125 // ECANCELED: interrupted
 )
@@ -58,6 +59,7 @@ func both(first, second error) error {
 func exitCode(ctx context.Context, err error) int {
 	var unknown *unknownCommandError
 	var timeout *waitTimeoutError
+	var incomplete *incompleteBackupError
 	switch {
 	case err == nil:
 		return exitOK
@@ -65,8 +67,8 @@ func exitCode(ctx context.Context, err error) int {
 		return exitUnknownCommand
 	case errors.As(err, &timeout):
 		return exitTimeout
-	case errors.As(err, new(*incompleteBackupError)):
-		return exitIncomplete
+	case errors.As(err, &incomplete):
+		return incomplete.exitCode
 	case ctx.Err() != nil:
 		return exitCanceled
 	case isPeerError(err):

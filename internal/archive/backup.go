@@ -65,7 +65,10 @@ func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions
 		return snapshot, err
 	}
 	snapshot.Finished = a.options.Now().UTC()
-	return snapshot, a.writeSnapshot(ctx, &snapshot)
+	if err := a.writeSnapshot(ctx, &snapshot); err != nil {
+		return snapshot, err
+	}
+	return snapshot, s.lock.check() // the write may have been retried for minutes
 }
 
 // savePinset copies the export to the cache, and the secrets to the target.
@@ -78,6 +81,9 @@ func (s *session) savePinset(ctx context.Context, from Source, recipients []stri
 			return err
 		}
 		defer body.Close()
+		if err := s.checkNotBehind(ctx, info); err != nil {
+			return err
+		}
 		export, err = s.slot.spool(copyFrom(readerFunc(func(p []byte) (int, error) { alive(); return body.Read(p) })))
 		return err
 	})
@@ -92,6 +98,20 @@ func (s *session) savePinset(ctx context.Context, from Source, recipients []stri
 		}
 	}
 	return export, err
+}
+
+// checkNotBehind keeps the pinset of an isolated peer from becoming the latest snapshot and displacing a newer one.
+func (s *session) checkNotBehind(ctx context.Context, info api.BackupInfo) error {
+	if !info.Stale {
+		return nil
+	}
+	all, _, err := s.readSnapshots(ctx, true)
+	for _, other := range all {
+		if other.Cluster == info.Cluster && other.Index > info.Index {
+			return api.Errorf(api.CodeNoLeader, "the peer has no leader, and its pinset is older than snapshot %s; use another peer", other.ID)
+		}
+	}
+	return err
 }
 
 func (s *session) saveSecrets(ctx context.Context, from Source, recipients []string) (name string, err error) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
@@ -147,12 +148,14 @@ func TestRequestsAreRepeated(t *testing.T) {
 			return api.Errorf(api.CodeUnavailable, "the peer was killed")
 		case 9:
 			block.Data = []byte("corrupt")
+		case 12:
+			block.Missing = api.CodeUnavailable
 		}
 		return nil
 	}
 	wantContent(t, a, run(t, a, c), c.content(t))
-	if c.served != 21+2 {
-		t.Errorf("%d blocks were sent, want each once and two again", c.served)
+	if c.served != 21+3 {
+		t.Errorf("%d blocks were sent, want each once and three again", c.served)
 	}
 }
 
@@ -271,4 +274,19 @@ func TestFind(t *testing.T) {
 	run(t, a, newCluster(2))
 	_, err = a.Find(t.Context(), Latest)
 	wantError(t, err, "several clusters")
+}
+
+func TestIsolatedPeerDoesNotDisplaceANewerSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, a := newCluster(1), open(t, newMemory())
+		c.behind = true
+		if snapshot := run(t, a, c); !snapshot.Stale {
+			t.Errorf("got %+v", snapshot)
+		}
+		c.behind = false
+		newer := run(t, a, c)
+		c.behind = true
+		_, err := a.Backup(t.Context(), c, BackupOptions{})
+		wantError(t, err, "older than snapshot "+newer.ID)
+	})
 }

@@ -26,7 +26,7 @@ type need struct {
 type batch struct {
 	wanted      []api.WantedBlock
 	stored      []location
-	unreachable uint64
+	unreachable []api.WantedBlock
 }
 
 // copier walks all pins at once, and copies the blocks that the catalog lacks. One goroutine walks; the
@@ -166,7 +166,7 @@ func (c *copier) finish(b *batch) error {
 	for _, want := range b.wanted {
 		delete(c.waiting, string(blockKey(want.Cid.Cid)))
 	}
-	c.snapshot.Unreachable += b.unreachable
+	c.snapshot.Unreachable += uint64(len(b.unreachable))
 	return nil
 }
 
@@ -215,10 +215,21 @@ func (c *copier) upload(ctx context.Context, pack *packWriter) error {
 	return c.catalog.commit(id, packInfo{size: size, indexed: true})
 }
 
-// receive adds the blocks of a batch to a pack and to the catalog.
+// receive adds the blocks of a batch to a pack and to the catalog. It asks twice for those whose holder did not answer.
 func (c *copier) receive(ctx context.Context, b *batch, pack *packWriter) error {
-	open := b.wanted
-	err := retry(ctx, func(ctx context.Context, alive func()) error {
+	err := c.request(ctx, b, b.wanted, pack)
+	if again := b.unreachable; err == nil && len(again) > 0 {
+		b.unreachable = nil
+		err = c.request(ctx, b, again, pack)
+	}
+	if err != nil {
+		return err
+	}
+	return c.catalog.addBlocks(b.stored)
+}
+
+func (c *copier) request(ctx context.Context, b *batch, open []api.WantedBlock, pack *packWriter) error {
+	return retry(ctx, func(ctx context.Context, alive func()) error {
 		asked, answered := open, make([]bool, len(open))
 		defer func() { open = unanswered(asked, answered) }()
 		for block, err := range c.source.BackupBlocks(ctx, asked) {
@@ -229,7 +240,7 @@ func (c *copier) receive(ctx context.Context, b *batch, pack *packWriter) error 
 			if block.Wanted < 0 || block.Wanted >= len(asked) || answered[block.Wanted] {
 				return api.Errorf(api.CodeInternal, "the cluster sent a block that was not requested")
 			}
-			if err := b.accept(asked[block.Wanted].Cid.Cid, block, pack); err != nil {
+			if err := b.accept(asked[block.Wanted], block, pack); err != nil {
 				return err
 			}
 			answered[block.Wanted] = true
@@ -239,10 +250,6 @@ func (c *copier) receive(ctx context.Context, b *batch, pack *packWriter) error 
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return c.catalog.addBlocks(b.stored)
 }
 
 func unanswered(asked []api.WantedBlock, answered []bool) (open []api.WantedBlock) {
@@ -254,12 +261,13 @@ func unanswered(asked []api.WantedBlock, answered []bool) (open []api.WantedBloc
 	return open
 }
 
-func (b *batch) accept(id cid.Cid, block api.SuppliedBlock, pack *packWriter) error {
+func (b *batch) accept(want api.WantedBlock, block api.SuppliedBlock, pack *packWriter) error {
+	id := want.Cid.Cid
 	switch {
 	case block.Missing == api.CodeNotFound:
 		return nil
 	case block.Missing != "" || len(block.Data) > maxBlockBytes:
-		b.unreachable++
+		b.unreachable = append(b.unreachable, want)
 		return nil
 	case !matches(id, block.Data):
 		return api.Errorf(api.CodeUnavailable, "block %s arrived corrupt; check the memory of this machine and of the peer", id)

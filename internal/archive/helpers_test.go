@@ -14,7 +14,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -31,6 +33,7 @@ type memory struct {
 	mu       sync.Mutex
 	files    map[string][]byte
 	modified map[string]time.Time
+	badByte  map[string]int64                   // by file; reading it fails
 	before   func(operation, name string) error // may be nil
 }
 
@@ -75,6 +78,9 @@ func (m *memory) Get(_ context.Context, name string, offset, length int64) (body
 		if length < 0 {
 			body = io.NopCloser(bytes.NewReader(data[offset:]))
 		}
+		if at, bad := m.badByte[name]; bad && at >= offset {
+			body = io.NopCloser(io.MultiReader(io.LimitReader(body, at-offset), iotest.ErrReader(syscall.EIO)))
+		}
 		return nil
 	})
 	return body, err
@@ -115,6 +121,7 @@ func (m *memory) flip(name string, at int) {
 // cluster is a Source.
 type cluster struct {
 	id     string
+	behind bool // it has no leader and an older pinset
 	random *rand.ChaCha8
 	pins   []api.Pin
 	blocks map[cid.Cid][]byte
@@ -178,7 +185,11 @@ func (c *cluster) BackupPinset(context.Context) (api.BackupInfo, io.ReadCloser, 
 	for _, pin := range c.pins {
 		err = errors.Join(err, lines.Write(pin))
 	}
-	return api.BackupInfo{Cluster: c.id, Index: 7, Secrets: 1}, io.NopCloser(&export), errors.Join(err, lines.End(), packed.Close())
+	info := api.BackupInfo{Cluster: c.id, Index: 7, Secrets: 1}
+	if c.behind {
+		info.Index, info.Stale = 6, true
+	}
+	return info, io.NopCloser(&export), errors.Join(err, lines.End(), packed.Close())
 }
 
 func (c *cluster) BackupSecrets(_ context.Context, recipients []string) (io.ReadCloser, error) {

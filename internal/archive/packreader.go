@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"syscall"
 
 	"github.com/ipfs/go-cid"
 )
@@ -18,6 +20,7 @@ import (
 type contents struct {
 	entries []entry
 	indexed bool     // the entries are from the pack's index, not from a scan
+	partial bool     // a scan could not follow the pack to its end
 	faults  []string // what is wrong with the pack, each a phrase that follows its name
 }
 
@@ -30,7 +33,9 @@ func (a *Archive) readContents(ctx context.Context, id packID, size int64) (cont
 	if err == nil {
 		entries, expected, err = parseIndex(id, file)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errCorrupt) && !errors.Is(err, errTooLarge) && !concernsOneFile(err) {
+		return contents{}, err
+	} else if err != nil {
 		found, scanErr := a.scan(ctx, id)
 		if !errors.Is(err, fs.ErrNotExist) { // an interrupted writer leaves a pack without an index
 			found.faults = append(found.faults, fmt.Sprintf("has an unusable index, %s: %v", id.indexName(), err))
@@ -44,7 +49,7 @@ func (a *Archive) readContents(ctx context.Context, id packID, size int64) (cont
 	return found, nil
 }
 
-// packStream reads a pack from its start.
+// packStream reads a pack in order.
 type packStream struct {
 	in     *bufio.Reader
 	offset int64
@@ -52,13 +57,13 @@ type packStream struct {
 	err    error // of the target; the end of the file is none
 }
 
-func (a *Archive) stream(ctx context.Context, id packID, read func(*packStream) error) error {
-	body, err := a.target.Get(ctx, id.packName(), 0, -1)
+func (a *Archive) stream(ctx context.Context, id packID, offset int64, read func(*packStream) error) error {
+	body, err := a.target.Get(ctx, id.packName(), offset, -1)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
-	s := &packStream{}
+	s := &packStream{offset: offset, buffer: []byte{}}
 	s.in = bufio.NewReaderSize(readerFunc(func(p []byte) (int, error) {
 		n, err := body.Read(p)
 		if err != nil && err != io.EOF {
@@ -98,13 +103,13 @@ func (s *packStream) nextSection() (c cid.Cid, data []byte, ok bool) {
 
 // scan finds the intact blocks of a pack without its index.
 func (a *Archive) scan(ctx context.Context, id packID) (found contents, err error) {
-	err = a.stream(ctx, id, func(s *packStream) error {
+	err = a.stream(ctx, id, 0, func(s *packStream) error {
 		header, _ := s.next(len(carHeader))
 		intact := string(header) == carHeader
 		for _, err := s.in.Peek(1); err == nil; _, err = s.in.Peek(1) {
 			c, data, ok := s.nextSection()
 			if !ok {
-				intact = false
+				intact, found.partial = false, true
 				break
 			}
 			if !matches(c, data) {
@@ -125,26 +130,64 @@ func (a *Archive) scan(ctx context.Context, id packID) (found contents, err erro
 
 // readBlocks reads a whole pack, and calls each with those of the entries whose blocks are intact. It
 // reports whether everything that it read was intact, also the parts that only other CAR readers need.
+// After a bad sector it continues with the next block, and returns that error at the end.
 func (a *Archive) readBlocks(ctx context.Context, id packID, entries []entry, each func(int, []byte) error) (intact bool, err error) {
-	err = a.stream(ctx, id, func(s *packStream) error {
-		intact = true
-		expected := []byte(carHeader)
-		for i, e := range entries {
-			expected = appendSectionHead(expected, e.cid, e.size)
-			if gap := e.offset - s.offset - int64(len(expected)); gap > 0 { // a scan has left out a corrupt block
-				_, _ = s.in.Discard(int(gap))
-				s.offset, intact = s.offset+gap, false
+	const maxBadReads = 64
+	intact = true
+	next, start := 0, int64(0)
+	for range maxBadReads {
+		failure := a.stream(ctx, id, start, func(s *packStream) error {
+			for ; next < len(entries) && s.err == nil; next++ {
+				data, whole := s.nextEntry(entries[next])
+				if intact = intact && whole; data == nil {
+					continue
+				}
+				if err := each(next, data); err != nil {
+					return err
+				}
 			}
-			head, _ := s.next(int(e.offset - s.offset))
-			intact, expected = intact && bytes.Equal(head, expected), expected[:0]
-			data, ok := s.next(e.size)
-			if !ok || !matches(e.cid, data) {
-				intact = false
-			} else if err := each(i, data); err != nil {
-				return err
-			}
+			return nil
+		})
+		if !errors.Is(failure, syscall.EIO) || next == 0 || next == len(entries) {
+			return intact, cmp.Or(failure, err)
 		}
-		return nil
-	})
-	return intact, err
+		err, start = failure, entries[next-1].end()
+	}
+	return false, err
+}
+
+// nextEntry returns the block of e, or nil if it is corrupt, and whether all bytes up to its end are as expected.
+func (s *packStream) nextEntry(e entry) (data []byte, whole bool) {
+	var expected []byte
+	if s.offset == 0 {
+		expected = []byte(carHeader)
+	}
+	expected = appendSectionHead(expected, e.cid, e.size)
+	gap := max(e.offset-s.offset-int64(len(expected)), 0) // a scan has left out a corrupt block
+	_, _ = s.in.Discard(int(gap))
+	s.offset += gap
+	head, _ := s.next(int(e.offset - s.offset))
+	whole = gap == 0 && bytes.Equal(head, expected)
+	data, ok := s.next(e.size)
+	if !ok || !matches(e.cid, data) {
+		return nil, false
+	}
+	return data, whole
+}
+
+// checkIntact reads a pack, and fails unless it is intact.
+func (a *Archive) checkIntact(ctx context.Context, id packID, size int64) error {
+	found, err := a.readContents(ctx, id, size)
+	intact := len(found.faults) == 0
+	if err == nil && intact && found.indexed {
+		intact, err = a.readBlocks(ctx, id, found.entries, func(int, []byte) error { return nil })
+	}
+	if err == nil && !intact {
+		return errDamagedPack(id)
+	}
+	return err
+}
+
+func errDamagedPack(id packID) error {
+	return fmt.Errorf("%s is damaged; run 'cluster-ctl backup verify --repair'", id.packName())
 }

@@ -85,5 +85,5 @@ func (w *packWriter) upload(ctx context.Context) (id packID, size int64, err err
 func (w *packWriter) close() { w.file.remove() }
 
 func errCache(err error) error {
-	return fmt.Errorf("use the local cache of the backup: %w; it needs about 500 MiB, and 100 bytes for each block", err)
+	return fmt.Errorf("use the local cache of the backup: %w; it needs up to 1 GiB, and 100 bytes for each block", err)
 }

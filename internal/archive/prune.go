@@ -55,6 +55,9 @@ func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result Prune
 	if err != nil {
 		return result, err
 	}
+	if len(s.skipped) > 0 { // it may have links to blocks in other packs
+		return result, errDamagedPack(s.skipped[0])
+	}
 	used, damaged, err := s.checkSnapshots(ctx, kept)
 	if err != nil {
 		return result, err
@@ -66,6 +69,9 @@ func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result Prune
 		FreedBytes: uint64(plan.freed), UnusedBytes: uint64(plan.left)}
 	if options.DryRun {
 		return result, nil
+	}
+	if err := s.checkSurvivors(ctx, plan, used); err != nil {
+		return result, err
 	}
 	for _, id := range removed {
 		if err := s.remove(ctx, snapshotName(id)); err != nil {
@@ -84,9 +90,12 @@ func errDamagedSnapshot(id string) error {
 }
 
 func (s *session) selectSnapshots(ctx context.Context, options PruneOptions) (kept []api.BackupSnapshot, removed []string, err error) {
-	all, corrupt, err := s.readSnapshots(ctx)
+	all, corrupt, err := s.readSnapshots(ctx, true)
 	if err != nil {
 		return nil, nil, err
+	}
+	if len(all)+len(corrupt) == 0 { // as in an unfinished copy of an archive, whose packs must stay
+		return nil, nil, fmt.Errorf("nothing was removed, because %s has no snapshot; to discard what it has, delete its files yourself", s.target)
 	}
 	removed = []string{}
 	for _, part := range options.Forget {
@@ -121,8 +130,7 @@ type prunePlan struct {
 // minSmallPacks is how many small packs, as frequent backups leave them, are worth merging.
 const minSmallPacks = 16
 
-// planPrune rewrites the packs with the largest unused share until at most maxUnused percent is left. It
-// leaves alone the packs that could not be read.
+// planPrune rewrites the packs with the largest unused share until at most maxUnused percent is left.
 func (s *session) planPrune(used *usage, maxUnused uint) prunePlan {
 	plan := prunePlan{sizes: map[packID]int64{}}
 	var partial []packID
@@ -153,6 +161,28 @@ func (s *session) planPrune(used *usage, maxUnused uint) prunePlan {
 // CIDv0 and reached by a CIDv1.
 func (u *usage) unusedIn(id packID, size int64) int64 { return max(size-u.packs[id].stored, 0) }
 
+// checkSurvivors reads the packs with the other copy of a needed block that the plan removes. Concurrent
+// backups and interrupted prunes leave such duplicates.
+func (s *session) checkSurvivors(ctx context.Context, plan prunePlan, used *usage) error {
+	checked := map[packID]bool{}
+	for _, id := range slices.Concat(plan.unused, plan.rewritten) {
+		found, err := s.readContents(ctx, id, plan.sizes[id])
+		if err != nil {
+			return err
+		}
+		for _, e := range found.entries {
+			at, found, err := s.catalog.find(e.cid)
+			if err == nil && found && at.pack != id && !checked[at.pack] && used.needs(at) {
+				checked[at.pack], err = true, s.checkIntact(ctx, at.pack, plan.sizes[at.pack])
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // prunePacks deletes before it rewrites, which makes room in a full target.
 func (s *session) prunePacks(ctx context.Context, plan prunePlan, used *usage, report func(Progress)) error {
 	for _, id := range plan.unused {
@@ -168,12 +198,11 @@ func (s *session) prunePacks(ctx context.Context, plan prunePlan, used *usage, r
 		at, found, err := s.catalog.find(here.cid)
 		return found && at.pack == here.pack && at.offset == here.offset && used.needs(at), err
 	}
-	_, err := s.rewrite(ctx, plan.sizes, plan.rewritten, true, needed, func(id packID) {
+	return s.rewrite(ctx, plan.sizes, plan.rewritten, true, needed, func(id packID) {
 		if progress.Bytes += uint64(plan.sizes[id]); report != nil {
 			report(progress)
 		}
 	})
-	return err
 }
 
 // removeLeftovers deletes the files that no kept snapshot names, and what interrupted writers have left.

@@ -2,7 +2,11 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"io"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -98,7 +102,7 @@ func TestPruneRefusesADamagedSnapshot(t *testing.T) {
 	}
 }
 
-// Each operation is stopped before each of its changes to the target in turn, and then repeated with the same cache.
+// INV-BACKUP: each operation is stopped before each of its changes to the target in turn, and then repeated with the same cache.
 func TestStopAtEveryChange(t *testing.T) {
 	t.Parallel()
 	c, whole, _, kept := history(t)
@@ -174,5 +178,85 @@ func TestRetention(t *testing.T) {
 		if slices.Sort(got); !slices.Equal(got, slices.Sorted(strings.FieldsSeq(want))) {
 			t.Errorf("%+v removes %v, want %s", keep, got, want)
 		}
+	}
+}
+
+func TestPruneKeepsPacksWhoseSnapshotsAreNotSeen(t *testing.T) {
+	t.Parallel()
+	_, whole, first, second := history(t)
+	for _, hide := range []func(*memory){
+		func(m *memory) { delete(m.files, snapshotName(first.ID)); delete(m.files, snapshotName(second.ID)) },
+		func(m *memory) {
+			m.before = func(_, name string) error { return map[string]error{snapshotName(first.ID): fs.ErrNotExist}[name] }
+		},
+	} {
+		m := whole.clone()
+		hide(m)
+		if _, err := open(t, m).Prune(t.Context(), PruneOptions{}); err == nil || !slices.Equal(m.names(packsDir), whole.names(packsDir)) {
+			t.Errorf("packs were removed, or no error: %v", err)
+		}
+	}
+}
+
+// Either copy may be the one that the catalog knows, so both are corrupted in turn.
+func TestPruneKeepsTheIntactDuplicate(t *testing.T) {
+	t.Parallel()
+	c, whole, other := newCluster(1), newMemory(), newMemory()
+	c.pin(c.leaf(500), -1)
+	snapshot := run(t, open(t, whole), c)
+	run(t, open(t, other), c)
+	for _, name := range slices.Concat(other.names(packsDir), other.names(indexDir)) {
+		whole.files[name] = other.files[name]
+	}
+	cached := open(t, whole)
+	run(t, cached, c)
+	for _, name := range whole.names(packsDir) {
+		m := whole.clone()
+		m.flip(name, 400)
+		a, err := Open(t.Context(), m, Options{Cache: t.TempDir()})
+		check(t, errors.Join(err, os.CopyFS(a.options.Cache, os.DirFS(cached.options.Cache))))
+		if _, err := a.Prune(t.Context(), PruneOptions{}); err != nil {
+			wantError(t, err, name+" is damaged")
+			verify(t, a, VerifyOptions{Repair: true})
+		}
+		wantContent(t, a, snapshot, c.content(t))
+	}
+}
+
+// corrupting changes a bit in each pack that it stores.
+type corrupting struct{ *memory }
+
+func (c corrupting) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	err := c.memory.Put(ctx, name, body, size)
+	if strings.HasPrefix(name, packsDir) {
+		c.flip(name, int(size-1))
+	}
+	return err
+}
+
+func TestPruneReadsNewPacksBack(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	for range 2 {
+		c.pin(c.leaf(500), -1)
+	}
+	run(t, open(t, m), c)
+	c.pins = c.pins[:1]
+	kept := run(t, open(t, m), c)
+	_, err := open(t, corrupting{m}).Prune(t.Context(), PruneOptions{Keep: api.BackupRetention{Last: 1}})
+	wantError(t, err, "read a new pack back")
+	verify(t, open(t, m), VerifyOptions{Repair: true})
+	wantContent(t, open(t, m), kept, c.content(t))
+}
+
+func TestRetentionKeepsTheLastSecrets(t *testing.T) {
+	t.Parallel()
+	sealed := api.BackupFiles{Secrets: "files/x.age"}
+	all := []api.BackupSnapshot{{ID: "1", Files: sealed}, {ID: "2", Files: sealed}, {ID: "3"}, {ID: "4"}}
+	for i := range all {
+		all[i].Time = time.Unix(int64(i), 0)
+	}
+	if got := expired(all, api.BackupRetention{Last: 1}, time.Now()); !slices.Equal(got, []string{"1", "3"}) {
+		t.Errorf("%v are removed", got)
 	}
 }

@@ -32,8 +32,9 @@ func expired(all []api.BackupSnapshot, keep api.BackupRetention, now time.Time) 
 
 // policy decides on the snapshots of one cluster, newest first.
 type policy struct {
-	since time.Time
-	rules []periodRule
+	since      time.Time
+	hasSecrets bool // a snapshot with secrets has been kept
+	rules      []periodRule
 }
 
 // periodRule keeps the newest snapshot of a number of periods.
@@ -54,6 +55,9 @@ func newPolicy(keep api.BackupRetention, newest time.Time) *policy {
 
 func (p *policy) keeps(snapshot api.BackupSnapshot) bool {
 	kept := !snapshot.Time.Before(p.since)
+	if snapshot.Files.Secrets != "" && !p.hasSecrets {
+		kept, p.hasSecrets = true, true
+	}
 	for i := range p.rules {
 		rule := &p.rules[i]
 		if period := rule.periodOf(snapshot); rule.left > 0 && period != rule.last {

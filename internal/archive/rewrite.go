@@ -9,40 +9,40 @@ import (
 type rewriter struct {
 	*session
 	pack    *packWriter
+	strict  bool
 	emptied []packID // old packs whose blocks are in pack
-	written int64
 }
 
 // rewrite replaces packs by ones that have their blocks which keep selects. If strict is set, a selected block
-// that is corrupt is an error; otherwise it is dropped. It returns the size of the new packs.
+// that is corrupt is an error. Otherwise it is dropped, but a pack stays if parts of it could not be read.
 func (s *session) rewrite(ctx context.Context, sizes map[packID]int64, ids []packID, strict bool,
-	keep func(location) (bool, error), done func(packID)) (written int64, err error) {
+	keep func(location) (bool, error), done func(packID)) error {
 	pack, err := s.newPackWriter()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer pack.close()
-	r := &rewriter{session: s, pack: pack}
+	r := &rewriter{session: s, pack: pack, strict: strict}
 	for _, id := range ids {
-		if err := r.empty(ctx, id, sizes[id], strict, keep); err != nil {
-			return r.written, err
+		if err := r.empty(ctx, id, sizes[id], keep); err != nil {
+			return err
 		}
 		if pack.full() {
 			if err := r.flush(ctx); err != nil {
-				return r.written, err
+				return err
 			}
 		}
 		done(id)
 	}
-	err = r.flush(ctx)
-	return r.written, err
+	return r.flush(ctx)
 }
 
-func (r *rewriter) empty(ctx context.Context, id packID, size int64, strict bool, keep func(location) (bool, error)) error {
+func (r *rewriter) empty(ctx context.Context, id packID, size int64, keep func(location) (bool, error)) error {
 	found, err := r.readContents(ctx, id, size)
-	if err != nil {
+	if err != nil && (r.strict || !concernsOneFile(err)) {
 		return err
 	}
+	complete := err == nil && !found.partial
 	selected, left := make([]bool, len(found.entries)), 0
 	for i, e := range found.entries {
 		if selected[i], err = keep(location{entry: e, pack: id}); err != nil {
@@ -59,23 +59,26 @@ func (r *rewriter) empty(ctx context.Context, id packID, size int64, strict bool
 		_, err := r.pack.add(describe(found.entries[i].cid, data), data)
 		return err
 	})
-	if err != nil {
+	switch {
+	case err != nil && (r.strict || !concernsOneFile(err)):
 		return err
+	case r.strict && (left > 0 || len(found.faults) > 0):
+		return errDamagedPack(id)
+	case err == nil && complete:
+		r.emptied = append(r.emptied, id)
 	}
-	if strict && (left > 0 || len(found.faults) > 0) {
-		return fmt.Errorf("%s is damaged; run 'cluster-ctl backup verify --repair'", id.packName())
-	}
-	r.emptied = append(r.emptied, id)
 	return nil
 }
 
 func (r *rewriter) flush(ctx context.Context) error {
 	if r.pack.blocks > 0 {
-		_, size, err := r.pack.upload(ctx)
+		id, size, err := r.pack.upload(ctx)
 		if err != nil {
 			return err
 		}
-		r.written += size
+		if err := r.checkIntact(ctx, id, size); err != nil {
+			return fmt.Errorf("read a new pack back: %w", err)
+		}
 	}
 	for _, id := range r.emptied {
 		if err := r.removePack(ctx, id); err != nil {

@@ -16,6 +16,7 @@ type session struct {
 	slot    *slot
 	lock    *lock
 	catalog *catalog // nil until it is loaded
+	skipped []packID // the packs that could not be read for it
 
 	stopLock func()
 }
@@ -81,7 +82,6 @@ func (s *session) load(ctx context.Context) error {
 		return err
 	}
 	var mu sync.Mutex
-	unreadable := 0
 	loading, ctx := errgroup.WithContext(ctx)
 	loading.SetLimit(packReaders)
 	for id, size := range sizes {
@@ -93,7 +93,7 @@ func (s *session) load(ctx context.Context) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				if unreadable++; unreadable > maxUnreadable || ctx.Err() != nil {
+				if s.skipped = append(s.skipped, id); len(s.skipped) > maxUnreadable || ctx.Err() != nil {
 					return errors.Join(err, ctx.Err())
 				}
 				s.options.Warn(fmt.Sprintf("the blocks of %s count as missing: %v", id.packName(), err))
@@ -117,6 +117,8 @@ func (s *session) remove(ctx context.Context, name string) error {
 	if err := s.lock.check(); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, (lockStale-lockValid)/2) // no retry may outlast the lock
+	defer cancel()
 	return s.target.Delete(ctx, name)
 }
 

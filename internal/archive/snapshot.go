@@ -65,8 +65,9 @@ func filesOf(snapshot api.BackupSnapshot) []string {
 	return slices.DeleteFunc(files, func(name string) bool { return name == "" })
 }
 
-// readSnapshots returns the snapshots, oldest first, and the IDs of those whose files are corrupt.
-func (a *Archive) readSnapshots(ctx context.Context) (all []api.BackupSnapshot, corrupt []string, err error) {
+// readSnapshots returns the snapshots, oldest first, and the IDs of those whose files are corrupt. Unless the
+// caller has locked the archive, a prune may remove a snapshot meanwhile.
+func (a *Archive) readSnapshots(ctx context.Context, locked bool) (all []api.BackupSnapshot, corrupt []string, err error) {
 	var ids []string
 	for object, err := range a.target.List(ctx, snapshotsDir) {
 		if err != nil {
@@ -93,7 +94,7 @@ func (a *Archive) readSnapshots(ctx context.Context) (all []api.BackupSnapshot, 
 				all = append(all, snapshot)
 			case errors.Is(err, errCorrupt), errors.Is(err, errTooLarge):
 				corrupt = append(corrupt, id)
-			case !errors.Is(err, fs.ErrNotExist): // it has just been pruned
+			case locked || !errors.Is(err, fs.ErrNotExist):
 				return err
 			}
 			return nil
@@ -107,7 +108,7 @@ func (a *Archive) readSnapshots(ctx context.Context) (all []api.BackupSnapshot, 
 
 // Snapshots returns the snapshots, oldest first. It warns of corrupt ones.
 func (a *Archive) Snapshots(ctx context.Context) ([]api.BackupSnapshot, error) {
-	all, corrupt, err := a.readSnapshots(ctx)
+	all, corrupt, err := a.readSnapshots(ctx, false)
 	for _, id := range corrupt {
 		a.options.Warn(fmt.Sprintf("%s is corrupt, so that snapshot is left out", snapshotName(id)))
 	}

@@ -74,7 +74,7 @@ func (a *Archive) Verify(ctx context.Context, options VerifyOptions) (report Rep
 	}
 	defer s.end()
 	// Writers store packs, indexes and snapshots in this order, so listing in the opposite one misses nothing.
-	snapshots, corrupt, err := a.readSnapshots(ctx)
+	snapshots, corrupt, err := a.readSnapshots(ctx, true)
 	if err != nil {
 		return report, err
 	}
@@ -156,8 +156,9 @@ func (v *verifier) checkPack(ctx context.Context, id packID, size int64) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if err != nil {
-		v.faults[id], v.unreadable = fmt.Sprintf("is unreadable: %v; if that lasts, delete the file and repair again", err), append(v.unreadable, id)
+	if err != nil || found.partial {
+		v.unreadable = append(v.unreadable, id)
+		v.faults[id] = fmt.Sprintf("is unreadable in part: %v; a repair copies the rest, and then you can move the file away", cmp.Or(err, errCorrupt))
 	} else if len(found.faults) > 0 {
 		v.faults[id] = found.faults[0]
 	}
@@ -220,8 +221,7 @@ func (v *verifier) finish(ctx context.Context) (faults []Fault, err error) {
 	if !repair {
 		return faults, nil
 	}
-	readable := slices.DeleteFunc(slices.Collect(maps.Keys(v.faults)), func(id packID) bool { return slices.Contains(v.unreadable, id) })
-	_, err = v.rewrite(ctx, v.sizes, readable, false, func(location) (bool, error) { return true, nil }, func(packID) {})
+	err = v.rewrite(ctx, v.sizes, slices.Collect(maps.Keys(v.faults)), false, func(location) (bool, error) { return true, nil }, func(packID) {})
 	for _, id := range v.lost {
 		err = errors.Join(err, v.remove(ctx, id.indexName()))
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Whatever file is damaged, verify names it. A repair and a backup then make the archive sound again, unless
+// INV-BACKUP: whatever file is damaged, verify names it. A repair and a backup then make the archive sound again, unless
 // the snapshot's own record is lost.
 func TestDamageToEveryFile(t *testing.T) {
 	t.Parallel()
@@ -107,6 +107,42 @@ func TestVerifyTriesTheKey(t *testing.T) {
 		return errors.New(string(text))
 	}})
 	if report.Sound() || !strings.HasSuffix(report.Damaged[0].Problems[0], "cannot be decrypted: sealed for me") {
+		t.Errorf("got %+v", report)
+	}
+}
+
+func TestBadSectorCostsOneBlock(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	for range 10 {
+		c.pin(c.leaf(1000), -1)
+	}
+	a := open(t, m)
+	snapshot, pack := run(t, a, c), m.names(packsDir)[0]
+	m.badByte = map[string]int64{pack: 3500}
+	if report := verify(t, a, VerifyOptions{Repair: true}); report.Damaged[0].Lost != 1 || report.Faults[0].Repaired || m.files[pack] == nil {
+		t.Fatalf("got %+v", report)
+	}
+	delete(m.files, pack)
+	if got, bad := restore(t, a, snapshot); len(got) != 9 || len(bad) > 0 {
+		t.Errorf("%d blocks were saved, with the errors %v", len(got), bad)
+	}
+}
+
+func TestRepairKeepsAPackThatItCannotFollow(t *testing.T) {
+	t.Parallel()
+	c, m := newCluster(1), newMemory()
+	c.pin(c.leaf(1000), -1)
+	a := open(t, m)
+	run(t, a, c)
+	pack, index := m.names(packsDir)[0], m.names(indexDir)[0]
+	m.flip(pack, len(carHeader)+1) // the length of the first block
+	m.before = func(_, name string) error { return map[string]error{index: errors.New("timeout")}[name] }
+	_, err := a.Verify(t.Context(), VerifyOptions{Repair: true})
+	wantError(t, err, "timeout")
+	delete(m.files, index)
+	m.before = nil
+	if report := verify(t, a, VerifyOptions{Repair: true}); report.Sound() || m.files[pack] == nil {
 		t.Errorf("got %+v", report)
 	}
 }

@@ -40,19 +40,19 @@ func TestBackupThroughTheBalancer(t *testing.T) {
 	absent := rawCid(t, 41, 0).String()
 	d.Bob.Run("cluster-ctl", "pin", "add", "--name", "never", absent)
 	d.Admin.Shell(`export CLUSTER_CTL_BACKUP_TARGET=$PWD/backup
-		cluster-ctl backup run 2>problems || test $? = 4
+		cluster-ctl backup run 2>problems || test $? = 5
 		grep '` + absent + ` | bob | never | lacks block' problems; grep 'peers did not answer' problems
 
 		mkdir small; unshare --mount sh -ec 'mount -t tmpfs -o size=8m tmpfs small
 			(! cluster-ctl backup run --target small 2>&1) | grep "is full"
-			cluster-ctl backup prune --target small; cluster-ctl backup verify --target small'
+			(! cluster-ctl backup verify --target small 2>&1) | grep "has no snapshot"'
 
 		pack=$(ls -S backup/packs/*/*.car | head -1)
 		printf corrupt | dd of=$pack bs=1 seek=1000000 conv=notrunc
 		(! cluster-ctl --host /ip4/127.0.0.1/tcp/1 backup verify) >report
 		grep "${pack#backup/} is corrupt in 1 of" report; grep '` + large + ` | alice | video | lacks block' report
 		(! cluster-ctl backup verify --repair) | grep repaired
-		(cluster-ctl backup run || test $? = 4) | grep 'in 1 new block'
+		(cluster-ctl backup run || test $? = 5) | grep 'in 1 new block'
 		cluster-ctl backup verify | grep 'no damage'`)
 
 	d.NewMachine("kubo").Shell(`ipfs init --empty-repo --profile autoconf-off >/dev/null

@@ -114,8 +114,12 @@ func (s Source) BackupBlocks(ctx context.Context, wanted []api.WantedBlock) iter
 	return func(yield func(api.SuppliedBlock, error) bool) {
 		open, pins, certain := map[cid.Cid][]int{}, map[api.Cid]bool{}, true
 		var remote []cid.Cid
+		var data []byte
+		var err error
 		for i, want := range wanted {
-			data, err := s.LocalBlock(ctx, want.Cid.Cid)
+			if api.CodeOf(err) != api.CodeUnavailable { // a node that hangs would take its timeout for each block
+				data, err = s.LocalBlock(ctx, want.Cid.Cid)
+			}
 			if err == nil {
 				if !yield(api.SuppliedBlock{Wanted: i, Data: data}, nil) {
 					return
