@@ -1179,6 +1179,7 @@ paths:
                       - max-rate
                       - max-replication
                       - unpin-guard
+                      - trash
                     path: /namespaces/{name}
                   - method: PATCH
                     parameters:
@@ -1188,6 +1189,7 @@ paths:
                       - max-rate
                       - max-replication
                       - unpin-guard
+                      - trash
                     path: /namespaces/{name}
                   - method: DELETE
                     parameters:
@@ -1364,6 +1366,41 @@ paths:
                   - method: POST
                     parameters: []
                     path: /namespaces/{name}/resume
+                  - method: GET
+                    parameters:
+                      - limit
+                      - cids
+                      - since
+                      - before
+                      - consistent
+                      - wait-index
+                      - namespace
+                    path: /trash
+                  - method: POST
+                    parameters:
+                      - all
+                      - cids
+                      - since
+                      - before
+                      - namespace
+                    path: /trash/restore
+                  - method: DELETE
+                    parameters:
+                      - all
+                      - cids
+                      - since
+                      - before
+                      - namespace
+                    path: /trash
+                  - method: POST
+                    parameters: []
+                    path: /backup/pinset
+                  - method: POST
+                    parameters: []
+                    path: /backup/secrets
+                  - method: POST
+                    parameters: []
+                    path: /backup/blocks
                   - method: POST
                     parameters: []
                     path: /backup/pinset
@@ -3937,6 +3974,7 @@ paths:
         - $ref: '#/components/parameters/namespace-max-rate'
         - $ref: '#/components/parameters/namespace-max-replication'
         - $ref: '#/components/parameters/namespace-unpin-guard'
+        - $ref: '#/components/parameters/namespace-trash'
       responses:
         "200":
           content:
@@ -4004,6 +4042,7 @@ paths:
         - $ref: '#/components/parameters/namespace-max-rate'
         - $ref: '#/components/parameters/namespace-max-replication'
         - $ref: '#/components/parameters/namespace-unpin-guard'
+        - $ref: '#/components/parameters/namespace-trash'
       responses:
         "200":
           content:
@@ -8122,6 +8161,185 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Revokes an API token on all peers, with its upload URLs and the tokens that have it as `parent`. Without the scope `admin`, the caller must have all its rights.
+  /trash:
+    delete:
+      description: 'Scope: `purge`.'
+      operationId: deleteTrash
+      parameters:
+        - description: select every entry; required without a filter
+          in: query
+          name: all
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/trash-cids'
+        - $ref: '#/components/parameters/trash-since'
+        - $ref: '#/components/parameters/trash-before'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 5
+                failed: 0
+                pins: 1
+              schema:
+                $ref: '#/components/schemas/TrashResult'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes entries of the trash for good. The next GC deletes the blocks that nothing else keeps.
+    get:
+      description: 'Scope: `read`.'
+      operationId: getTrash
+      parameters:
+        - description: 'at most this many entries; 0: all'
+          in: query
+          name: limit
+          schema:
+            minimum: 0
+            type: integer
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/trash-cids'
+        - $ref: '#/components/parameters/trash-since'
+        - $ref: '#/components/parameters/trash-before'
+        - $ref: '#/components/parameters/consistency-consistent'
+        - $ref: '#/components/parameters/consistency-wait-index'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 5
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                created: "2026-10-02T09:30:00Z"
+                options:
+                  expire_at: "0001-01-01T00:00:00Z"
+                  metadata: null
+                  mode: recursive
+                  name: report.pdf
+                  origins: null
+                  pin_update: null
+                  replication_factor_max: 3
+                  replication_factor_min: 2
+                  shard_size: 0
+                  user_allocations: null
+                trashed: "2026-11-02T09:30:00Z"
+                until: "2026-11-09T09:30:00Z"
+              schema:
+                $ref: '#/components/schemas/TrashEntry'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Lists the [trash](../guides/trash.md) of a namespace, the last unpin first. For the next page, set `before` to the `trashed` of the last entry.
+  /trash/restore:
+    post:
+      description: 'Scope: `pin`.'
+      operationId: postTrashRestore
+      parameters:
+        - description: select every entry; required without a filter
+          in: query
+          name: all
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/trash-cids'
+        - $ref: '#/components/parameters/trash-since'
+        - $ref: '#/components/parameters/trash-before'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                bytes: 5
+                failed: 0
+                pins: 1
+              schema:
+                $ref: '#/components/schemas/TrashResult'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Pins entries of the trash again, with their options, request IDs and creation times. An entry that is refused stays, and is counted in `failed`.
   /unpins/{token}:
     post:
       description: 'Scope: `unpin`.'
@@ -9390,6 +9608,12 @@ components:
       schema:
         minimum: 0
         type: integer
+    namespace-trash:
+      description: 'keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash. The only setting of `default`'
+      in: query
+      name: trash
+      schema:
+        type: string
     namespace-unpin-guard:
       description: require confirmation of mass unpins
       in: query
@@ -9528,6 +9752,24 @@ components:
       description: peers to prefer as holders
       in: query
       name: user-allocations
+      schema:
+        type: string
+    trash-before:
+      description: only what was unpinned before this time
+      in: query
+      name: before
+      schema:
+        type: string
+    trash-cids:
+      description: only the entries of these CIDs, or of these `requestid`s of the Pinning Service API
+      in: query
+      name: cids
+      schema:
+        type: string
+    trash-since:
+      description: only what was unpinned at or after this time
+      in: query
+      name: since
       schema:
         type: string
     usage-format:
@@ -9958,6 +10200,9 @@ components:
         creator:
           description: the user or token that pinned it, if known
           type: string
+        in_trash:
+          description: it was unpinned and can be restored
+          type: boolean
         key:
           description: distinguishes the namespace's claims, such as Pinning Service API requests
           type: string
@@ -10789,6 +11034,9 @@ components:
         suspension:
           $ref: '#/components/schemas/Suspension'
           description: absent unless the namespace is suspended
+        trash:
+          $ref: '#/components/schemas/Trash'
+          description: absent if it is off and empty
         unpin_guard:
           description: whether mass unpins need confirmation
           type: boolean
@@ -10803,7 +11051,7 @@ components:
     NamespaceUsage:
       properties:
         bytes:
-          description: 'logical bytes: the sum of the claims'' sizes, not counting replicas'
+          description: 'logical bytes: the sum of the claims'' sizes, with the trash, not counting replicas'
           minimum: 0
           type: integer
         pending:
@@ -12246,6 +12494,100 @@ components:
         - namespace
         - scopes
         - created
+      type: object
+    Trash:
+      properties:
+        bytes:
+          description: their logical bytes, which are part of usage.bytes
+          minimum: 0
+          type: integer
+        pins:
+          description: number of entries; they count toward max_pins, but not in usage.pins
+          minimum: 0
+          type: integer
+        retention_seconds:
+          description: how long it keeps a pin; 0 means that it is off
+          minimum: 0
+          type: integer
+      required:
+        - retention_seconds
+        - pins
+        - bytes
+      type: object
+    TrashEntry:
+      properties:
+        bytes:
+          description: logical size; 0 if no holder had reported it at the unpin
+          minimum: 0
+          type: integer
+        cid:
+          type: string
+        created:
+          description: when it was pinned
+          format: date-time
+          type: string
+        key:
+          description: set for a Pinning Service API request, whose requestid is CID.KEY
+          type: string
+        options:
+          $ref: '#/components/schemas/PinOptions'
+          description: as they are restored
+        trashed:
+          description: when it was unpinned
+          format: date-time
+          type: string
+        trashed_by:
+          description: the user or token; absent if anonymous, and for a pin that was replaced
+          type: string
+        until:
+          description: when it leaves the trash for good
+          format: date-time
+          type: string
+      required:
+        - cid
+        - options
+        - created
+        - bytes
+        - trashed
+        - until
+      type: object
+    TrashFailure:
+      properties:
+        cid:
+          type: string
+        error:
+          anyOf:
+            - $ref: '#/components/schemas/Error'
+            - type: "null"
+        key:
+          type: string
+      required:
+        - cid
+        - error
+      type: object
+    TrashResult:
+      properties:
+        bytes:
+          description: their logical bytes
+          minimum: 0
+          type: integer
+        failed:
+          description: entries that were refused, and CIDs that have no entry
+          minimum: 0
+          type: integer
+        failures:
+          description: the first 100 of those
+          items:
+            $ref: '#/components/schemas/TrashFailure'
+          type: array
+        pins:
+          description: entries that were restored or purged
+          minimum: 0
+          type: integer
+      required:
+        - pins
+        - bytes
+        - failed
       type: object
     UnpinPreview:
       properties:

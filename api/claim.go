@@ -24,6 +24,10 @@ type Claim struct {
 	ReplacedBy ClaimID
 	// Fallback keeps this claim, and clears ReplacedBy, if the replacement is removed first.
 	Fallback bool `json:",omitempty" codec:",omitempty"`
+
+	// Trashed is set for an entry of a trash. Namespace is then the owner's name followed by "/trash", Created is
+	// the time of the unpin, and the expiry in Options is when the entry leaves the trash.
+	Trashed *Trashed `json:",omitempty" codec:",omitempty"`
 }
 
 // ClaimID identifies a claim within its namespace.

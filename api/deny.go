@@ -26,7 +26,8 @@ type Claimant struct {
 	Name      string    `json:"name,omitempty"`
 	Protected bool      `json:"protected"`
 	Created   time.Time `json:"created"`
-	Creator   string    `json:"creator,omitempty"` // the user or token that pinned it, if known
+	Creator   string    `json:"creator,omitempty"`                     // the user or token that pinned it, if known
+	InTrash   bool      `json:"in_trash,omitempty" codec:",omitempty"` // it was unpinned and can be restored
 }
 
 // Claimants lists the claims of all namespaces on the CIDs that have one multihash.

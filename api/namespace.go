@@ -36,6 +36,7 @@ type Namespace struct {
 	UnpinGuard bool           `json:"unpin_guard"` // whether mass unpins need confirmation
 	Usage      NamespaceUsage `json:"usage"`
 	Suspension Suspension     `json:"suspension,omitzero" codec:",omitempty"` // absent unless the namespace is suspended
+	Trash      Trash          `json:"trash,omitzero" codec:",omitempty"`      // absent if it is off and empty
 }
 
 // Quota limits a namespace. A limit of 0 means no limit.
@@ -51,7 +52,7 @@ type Quota struct {
 type NamespaceUsage struct {
 	Pins    uint64 `json:"pins"`    // number of claims
 	Pending uint64 `json:"pending"` // claims whose content is not complete yet
-	Bytes   uint64 `json:"bytes"`   // logical bytes: the sum of the claims' sizes, not counting replicas
+	Bytes   uint64 `json:"bytes"`   // logical bytes: the sum of the claims' sizes, with the trash, not counting replicas
 }
 
 // BytesLeft returns how many more bytes the namespace may store, and false if it has no such limit.
@@ -68,6 +69,8 @@ type NamespaceChange struct {
 	MaxRate        *uint32 `json:"max_rate,omitempty"`        // requests per second on each peer; 0 removes the limit
 	MaxReplication *uint32 `json:"max_replication,omitempty"` // highest replication factor; 0 removes the limit
 	UnpinGuard     *bool   `json:"unpin_guard,omitempty"`     // whether mass unpins need confirmation
+	// TrashSeconds is how long later unpins stay in the trash; 0 turns it off. It is the only setting of the default namespace.
+	TrashSeconds *uint64 `json:"trash_seconds,omitempty" codec:",omitempty"`
 }
 
 // UsageReport is the current and past usage of a namespace.

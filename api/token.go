@@ -23,11 +23,12 @@ const (
 	ScopeWebhook Scope = "webhook" // manage the webhooks for the events that the other scopes show
 	ScopeName    Scope = "name"    // manage the namespace's IPNS names
 	ScopeToken   Scope = "token"   // manage the namespace's tokens that have no more rights than this one
+	ScopePurge   Scope = "purge"   // remove pins from the namespace's trash for good
 )
 
 // AllScopes returns every scope. The order defines the bits of Scopes and is stored; only append to it.
 func AllScopes() []Scope {
-	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin, ScopeWebhook, ScopeName, ScopeToken}
+	return []Scope{ScopeRead, ScopePin, ScopeUnpin, ScopeAdd, ScopeMetrics, ScopeNode, ScopeAdmin, ScopeWebhook, ScopeName, ScopeToken, ScopePurge}
 }
 
 // Scopes is a set of scopes. Its text form is a comma-separated list, such as "read,pin".

@@ -64,12 +64,15 @@ func (p *program) parseAuditQuery(c *cli.Context) (query api.AuditQuery, err err
 
 // sinceFlag parses --since, a time or a duration before now. It returns the zero time if the flag is
 // not set.
-func sinceFlag(c *cli.Context) (time.Time, error) {
-	text := c.String("since")
+func sinceFlag(c *cli.Context) (time.Time, error) { return pastTimeFlag(c, "since") }
+
+// pastTimeFlag is sinceFlag for a flag of any name.
+func pastTimeFlag(c *cli.Context, name string) (time.Time, error) {
+	text := c.String(name)
 	if ago, err := syntax.Duration(strings.TrimSuffix(text, " ago")); err == nil && ago > 0 {
 		return time.Now().Add(-ago), nil
 	}
-	at, err := timeFlag(c, "since")
+	at, err := timeFlag(c, name)
 	if err != nil {
 		return at, usagef("%v; a duration such as 24h is also accepted", err)
 	}

@@ -101,7 +101,7 @@ func denyUnpinCommand(p *program) *cli.Command {
 		Name:      "unpin",
 		Usage:     "Unpin a denied CID in all namespaces",
 		ArgsUsage: "CID",
-		Description: "Removes all claims on the CID, also protected ones. Each owner gets an audit record, and the event pin.unpinned with " +
+		Description: "Removes all claims on the CID, also protected ones and those in a trash. Each owner gets an audit record, and the event pin.unpinned with " +
 			"the reason takedown. The blocks stay on disk until 'cluster-ctl ipfs gc'.\n\nExample:\n  cluster-ctl deny unpin --dry-run CID",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the claims that would be removed"}},
 		Action: withClusterWideCid(func(c *cli.Context, id api.Cid) error {

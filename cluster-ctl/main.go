@@ -128,6 +128,7 @@ func (p *program) commands() []*cli.Command {
 		lsCommand(p),
 		group("pin", "Add, remove and list pins",
 			pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
+		trashCommand(p),
 		allocationsCommand(p),
 		statusCommand(p),
 		changesCommand(p),

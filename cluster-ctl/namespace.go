@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
@@ -84,11 +85,11 @@ func namespaceCreateCommand(p *program) *cli.Command {
 func namespaceUpdateCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "update",
-		Usage:     "Change the quota or the unpin guard of a namespace",
+		Usage:     "Change the quota, the trash or the unpin guard of a namespace",
 		ArgsUsage: "NAME",
 		Description: "Settings without a flag stay as they are. A limit below the current usage removes no pins; it only refuses new " +
-			"ones.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
-			"  cluster-ctl namespace update acme --max-pins 0 --unpin-guard=false",
+			"ones. The namespace default has only --trash.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
+			"  cluster-ctl namespace update acme --max-pins 0 --unpin-guard=false\n  cluster-ctl namespace update default --trash 7d",
 		Flags: namespaceSettingFlags(),
 		Action: func(c *cli.Context) error {
 			name, change, err := parseNamespaceChange(c)
@@ -136,12 +137,12 @@ func namespaceRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Remove a namespace with its tokens, webhooks and usage history",
 		ArgsUsage: "NAME",
-		Description: "Fails if the namespace has pins, follows or a publication, " +
+		Description: "Fails if the namespace has pins (also in its trash), follows or a publication, " +
 			"unless --force is set. Content that other namespaces have pinned stays. If you " +
 			"need the usage history for billing, first save the output of 'cluster-ctl usage --namespace NAME'.\n\n" +
 			"Example:\n  cluster-ctl namespace rm acme --force",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "first unpin everything in the namespace, including protected pins"},
+			&cli.BoolFlag{Name: "force", Usage: "first unpin everything in the namespace, including protected pins, and purge its trash"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm --force without prompting"},
 		},
 		Action: func(c *cli.Context) error {
@@ -174,6 +175,9 @@ func (p *program) confirmNamespaceRemoval(c *cli.Context, name string) error {
 		return err
 	}
 	warning := fmt.Sprintf("--force unpins everything in the namespace %s (%s)", name, show.NamespaceContent(namespace.Usage))
+	if namespace.Trash != (api.Trash{}) {
+		warning += fmt.Sprintf(" and purges its trash (%s), so nothing can be restored", show.TrashContent(namespace.Trash.Pins, namespace.Trash.Bytes))
+	}
 	if !p.interactive {
 		return usagef("%s; add --yes to confirm without a prompt", warning)
 	}
@@ -203,6 +207,8 @@ func namespaceSettingFlags() []cli.Flag {
 		&cli.StringFlag{Name: "max-rate", Usage: "limit the `NUMBER` of requests per second on each peer (0: no limit)"},
 		&cli.StringFlag{Name: "max-replication", Usage: "limit the replication `FACTOR` of a pin (0: no limit)"},
 		&cli.BoolFlag{Name: "unpin-guard", Usage: "require confirmation of mass unpins; --unpin-guard=false turns that off"},
+		&cli.StringFlag{Name: "trash", Usage: "keep unpinned pins for `DURATION`, such as 7d, for 'cluster-ctl trash restore' (0: no trash); " +
+			"they count toward the quota, and those already in the trash keep their time"},
 	}
 }
 
@@ -217,6 +223,13 @@ func parseNamespaceChange(c *cli.Context) (name string, change api.NamespaceChan
 			return "", change, usagef("--max-bytes: %v", err)
 		}
 		change.MaxBytes = &size
+	}
+	if c.IsSet("trash") {
+		seconds, err := ops.ParseTrashRetention(c.String("trash"))
+		if err != nil {
+			return "", change, usagef("--trash: %v", err)
+		}
+		change.TrashSeconds = &seconds
 	}
 	if c.IsSet("unpin-guard") {
 		change.UnpinGuard = new(c.Bool("unpin-guard"))

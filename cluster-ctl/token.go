@@ -25,7 +25,7 @@ func tokenCreateCommand(p *program) *cli.Command {
 		Description: "The token is shown once; the cluster stores only its hash. It works on every peer and every API, as a bearer token " +
 			"(--token) or as the password of any user name.\n\n" +
 			"--namespace and --scope are required. The scopes are: read (content, pins, statuses, usage and the audit log; also " +
-			"needed for the --wait of other commands); pin; unpin; add (upload content and pin it); webhook (manage webhooks); " +
+			"needed for the --wait of other commands); pin; unpin; purge (empty the trash); add (upload content and pin it); webhook (manage webhooks); " +
 			"name (manage IPNS names); token (manage tokens with no more rights). Tokens of the namespace " +
 			"'default' can also have metrics, node (MFS, keys, IPNS, the swarm) and admin (everything).\n\n" +
 			"To let a peer join the cluster, use 'cluster-service token create' instead.\n\n" +

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -69,9 +70,10 @@ func (t takedowns) collect(ctx context.Context, id api.Cid, find func(api.Cid) (
 	forms, err := claims.Forms(ctx, t.leader.deps.State, id)
 	for _, form := range forms {
 		found, err := find(form)
-		for _, claim := range found {
+		for _, stored := range found {
+			claim := trash.Original(stored)
 			out.Claims = append(out.Claims, api.Claimant{Namespace: claim.Namespace, Cid: form, Key: claim.ID.Key, Name: claim.Options.Name,
-				Protected: claim.Options.Protect, Created: claim.Created, Creator: claim.Creator})
+				Protected: claim.Options.Protect, Created: claim.Created, Creator: claim.Creator, InTrash: stored.Trashed != nil})
 		}
 		if err != nil {
 			return out, err

@@ -13,12 +13,12 @@ import (
 
 func (c *Cluster) registerCustomerOperations() {
 	l := c.leader
-	c.endpoints = new(c.operations.Register(
+	c.endpoints = new(c.operations.Register(append(c.trashOperations(),
 		ops.SuspendNamespace.Bind(l.suspendNamespace),
 		ops.ResumeNamespace.Bind(l.resumeNamespace),
 		ops.DelegateToken.Bind(operation.NoResponse((&delegation{leader: l}).put)),
 		ops.UseTokens.Bind(operation.NoResponse(l.useTokens)),
-	))
+	)...))
 }
 
 // Endpoints returns the REST routes of the cluster's operations that the interfaces of restapi lack. It is for

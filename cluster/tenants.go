@@ -12,22 +12,41 @@ import (
 // caller from ctx and fails with unsupported while the cluster has peers of an earlier version. Errors:
 // invalid; forbidden; conflict, if it exists.
 func (c *Cluster) CreateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
+	if err := c.allowsTrash(ctx, change); err != nil {
+		return api.Namespace{}, err
+	}
 	return ask(ctx, c, ops.CreateNamespace, ops.NamespaceRequest{Name: name, Change: change})
 }
 
 // UpdateNamespace changes the settings of a namespace. A lower quota removes no pins. Errors: invalid,
 // forbidden, not_found.
 func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
+	if err := c.allowsTrash(ctx, change); err != nil {
+		return api.Namespace{}, err
+	}
 	return ask(ctx, c, ops.UpdateNamespace, ops.NamespaceRequest{Name: name, Change: change})
 }
 
 // ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
-// because they are computed from its pins. It may suspend the namespace, but never resumes it. Errors: invalid, forbidden.
+// because they are computed from its pins. It may suspend the namespace, but never resumes it,
+// and never turns its trash off. Of the default namespace it takes only the trash. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
-	err := tell(ctx, c, ops.ImportNamespace, ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
+	req := ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
 		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
-			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}})
+			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}}
+	if namespace.Name == api.DefaultNamespace && namespace.Trash != (api.Trash{}) {
+		if req = (ops.NamespaceRequest{Name: namespace.Name}); namespace.Trash.RetentionSeconds == 0 {
+			return nil
+		}
+	}
+	if namespace.Trash.RetentionSeconds > 0 {
+		req.Change.TrashSeconds = &namespace.Trash.RetentionSeconds
+	}
+	err := c.allowsTrash(ctx, req.Change)
+	if err == nil {
+		err = tell(ctx, c, ops.ImportNamespace, req)
+	}
 	if err != nil || !namespace.Suspended() {
 		return err
 	}
@@ -36,14 +55,17 @@ func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, 
 }
 
 // RemoveNamespace removes a namespace with its tokens and its usage history. With force it first revokes
-// the tokens and unpins everything, protected or not; if that is interrupted, repeat the call. Errors:
-// invalid; forbidden; not_found; conflict, if the namespace has pins.
+// the tokens, unpins everything, protected or not, and purges the trash; if that is interrupted, repeat the
+// call. Errors: invalid; forbidden; not_found; conflict, if the namespace has pins, also in its trash.
 func (c *Cluster) RemoveNamespace(ctx context.Context, name string, force bool) error {
 	req := ops.NamespaceRemoval{Name: name}
 	err := tell(ctx, c, ops.RemoveNamespace, req)
 	// Requests that were authenticated before the tokens were revoked may still add pins.
 	for attempt := 0; force && errors.Is(err, api.ErrConflict) && attempt < maxEmptyAttempts; attempt++ {
 		if err = c.emptyNamespace(ctx, name); err != nil {
+			return err
+		}
+		if err = c.emptyTrash(ctx, name); err != nil {
 			return err
 		}
 		err = tell(ctx, c, ops.RemoveNamespace, req)
@@ -107,6 +129,11 @@ func (c *Cluster) PutAPIToken(ctx context.Context, token api.StoredToken) error 
 	}
 	if token.Scopes&api.NewScopes(api.ScopeName, api.ScopeToken) != 0 || token.Parent != "" {
 		if err := c.agreement.AllowsVersion(ctx, api.AdministrationSince); err != nil {
+			return err
+		}
+	}
+	if token.Scopes&api.NewScopes(api.ScopePurge) != 0 {
+		if err := c.agreement.AllowsVersion(ctx, api.TrashSince); err != nil {
 			return err
 		}
 	}

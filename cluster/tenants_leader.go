@@ -26,7 +26,7 @@ func (l Leader) commit(ctx context.Context, cmd agreement.Command) error {
 
 func (l Leader) putNamespace(mode state.PutMode) operation.Handler[ops.NamespaceRequest, api.Namespace] {
 	return func(ctx context.Context, req ops.NamespaceRequest) (api.Namespace, error) {
-		if err := checkChangeable(req.Name); err != nil {
+		if err := checkSettings(req, mode); err != nil {
 			return api.Namespace{}, err
 		}
 		cmd := state.PutNamespaceCommand{Mode: mode, Name: req.Name, Change: req.Change,
@@ -47,6 +47,19 @@ func (l Leader) removeNamespace(ctx context.Context, req ops.NamespaceRemoval) e
 		return err
 	}
 	return l.commit(ctx, state.RemoveNamespaceCommand{Name: req.Name, By: caller.Of(ctx), RequestID: operation.RequestID(ctx), At: l.deps.Wall()})
+}
+
+// checkSettings refuses the settings that a namespace cannot have. The default one has only a trash.
+func checkSettings(req ops.NamespaceRequest, mode state.PutMode) error {
+	switch seconds := req.Change.TrashSeconds; {
+	case seconds != nil && *seconds > api.MaxTrashSeconds:
+		return api.Errorf(api.CodeInvalid, "a trash cannot keep pins for %d seconds; the limit is ten years", *seconds)
+	case req.Name != api.DefaultNamespace || seconds == nil || mode == state.PutCreate:
+		return checkChangeable(req.Name)
+	case req.Change != api.NamespaceChange{TrashSeconds: seconds}:
+		return api.Errorf(api.CodeInvalid, "the trash is the only setting of the default namespace; omit the others")
+	}
+	return nil
 }
 
 func checkChangeable(namespace string) error {

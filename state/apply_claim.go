@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -18,6 +20,7 @@ type claimChange struct {
 	old, next *statepb.Claim
 	// The layout.NameExcess of the claim's namespace before and after this change.
 	oldExcess, nextExcess uint64
+	moves                 bool // it is one half of a move into or out of the trash
 }
 
 // applyTo makes the change to the claims on its CID, in place, and returns it with its effect on the excess.
@@ -57,7 +60,7 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 		return reject(api.CodeInvalid, "cannot claim an invalid CID: %w", s.invalid), nil
 	}
 	// A command that marks a claim as replaced counts as an unpin; its retry may find the claim gone.
-	unpin := len(op.Put) == 0 || len(op.Put[len(op.Put)-1].ReplacedBy) > 0
+	unpin := len(op.Put) == 0 || len(op.Put[len(op.Put)-1].ReplacedBy) > 0 || movesToTrash(op)
 	if first, repeated, err := t.previousResult(op.Request, s, unpin); repeated || err != nil {
 		return first, err
 	}
@@ -163,8 +166,12 @@ func planClaims(c cid.Cid, op *statepb.ClaimOp, before []*statepb.Claim, version
 // checkClaims returns the reason why op is rejected, or nil.
 func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, changes []claimChange, after []*statepb.Claim) *api.Error {
 	for _, claim := range op.Put {
-		if !t.namespaces.exists(string(claim.Namespace)) {
-			return unknownNamespace(string(claim.Namespace))
+		name := string(claim.Namespace)
+		if layout.InTrash(claim) {
+			name = trash.Owner(name)
+		}
+		if !t.namespaces.exists(name) {
+			return unknownNamespace(name)
 		}
 		if err := t.validateClaim(claim); err != nil {
 			return api.Errorf(api.CodeInvalid, "invalid claim on %s: %w", c, err)
@@ -184,7 +191,7 @@ func (t *tx) checkClaims(c cid.Cid, op *statepb.ClaimOp, old *statepb.Pin, chang
 		if len(claimsIn(op.Put[:n], claim.Namespace)) > 0 {
 			continue // this namespace's quota was already checked
 		}
-		if refused := t.checkQuota(string(claim.Namespace), changes, op.NoQuota); refused != nil {
+		if refused := t.checkQuota(trash.Owner(string(claim.Namespace)), changes, op.NoQuota); refused != nil {
 			return refused
 		}
 	}
@@ -198,13 +205,13 @@ func (t *tx) validateClaim(claim *statepb.Claim) error {
 			return fmt.Errorf("parse the CID of the claim that replaces it: %w", err)
 		}
 	}
-	return t.validatePin(claim.Options)
+	return cmp.Or(validateTrashed(claim), t.validatePin(claim.Options))
 }
 
 // writeClaims carries out a ClaimOp that has passed its checks.
 func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan claimPlan) (Result, error) {
 	subject := plan.changes[0].old
-	if len(op.Put) > 0 {
+	if len(op.Put) > 0 && !movesToTrash(op) {
 		subject = op.Put[len(op.Put)-1]
 	}
 	if old != nil && !old.Claimed {
@@ -212,18 +219,8 @@ func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan c
 			return Result{}, err
 		}
 	}
-	for _, change := range plan.changes {
-		t.claimChanged(s.cidBytes(), change, op, change.next == subject && !plan.unpin)
-		differs, err := t.writeClaim(s.cidBytes(), change, op.At)
-		if err != nil {
-			return Result{}, err
-		}
-		if claim := change.claim(); differs || claim == subject {
-			t.markChangedFor(s, string(claim.Namespace))
-			if change.next == nil || bytes.Equal(claim.Namespace, subject.Namespace) {
-				t.audit.add(op.By, string(claim.Namespace), op.At, s.cidBytes(), claim.Key)
-			}
-		}
+	if err := t.writeChangedClaims(op, s, plan, subject); err != nil {
+		return Result{}, err
 	}
 	t.countCIDs(plan)
 	s.owners = make([]layout.ClaimRef, len(plan.after))
@@ -248,6 +245,31 @@ func (t *tx) writeClaims(op *statepb.ClaimOp, s *txPin, old *statepb.Pin, plan c
 	t.requests.record(op.Request, s, s.value, subject, plan.unpin)
 	result.peers = t.peers.ids
 	return result, nil
+}
+
+// writeChangedClaims makes the changes of a plan, with their events, audit records and entries in the change feeds.
+func (t *tx) writeChangedClaims(op *statepb.ClaimOp, s *txPin, plan claimPlan, subject *statepb.Claim) error {
+	// A move into or out of the trash is one change for the quota and the audit log.
+	moves, owner := movesClaims(op, plan.changes), trash.Owner(string(subject.Namespace))
+	if moves {
+		before := t.quotasOf(owner)
+		defer func() { t.quotasChanged(owner, before, t.quotasOf(owner), op.At) }()
+	}
+	for _, change := range plan.changes {
+		change.moves = moves
+		t.claimChanged(s.cidBytes(), change, op, change.next == subject && !plan.unpin)
+		differs, err := t.writeClaim(s.cidBytes(), change, op.At)
+		if err != nil {
+			return err
+		}
+		if claim := change.claim(); (differs || claim == subject) && !(moves && layout.InTrash(claim)) {
+			t.markChangedFor(s, string(claim.Namespace))
+			if change.next == nil || bytes.Equal(claim.Namespace, subject.Namespace) {
+				t.audit.add(op.By, trash.Owner(string(claim.Namespace)), op.At, s.cidBytes(), claim.Key)
+			}
+		}
+	}
+	return nil
 }
 
 // writeClaim stores or deletes a claim on the binary CID c and updates its indexes and usage

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -34,6 +35,7 @@ func isNewOrRecreated(old, next *statepb.Pin) bool {
 // claim; the leader also rewrites claims by itself, to store their limits and sizes.
 func (t *tx) claimChanged(c []byte, change claimChange, op *statepb.ClaimOp, requested bool) {
 	switch ref := layout.RefOf(change.claim()); {
+	case layout.InTrash(change.claim()): // subscribers have seen the unpin
 	case change.next == nil:
 		t.pinRemoved(c, ref, change.old.Options, op.By, op.At)
 	case requested && op.By != nil || isNewOrRecreated(change.old.GetOptions(), change.next.Options):
@@ -84,8 +86,10 @@ type quotaUse struct {
 
 // quotasOf returns the quotas that have events. max_pending has none, because a busy client reaches and
 // leaves it all the time.
-func quotasOf(n *statepb.Namespace) [2]quotaUse {
-	return [2]quotaUse{{"max_bytes", n.Bytes, n.MaxBytes}, {"max_pins", n.Claims, n.MaxPins}}
+func (t *tx) quotasOf(name string) [2]quotaUse {
+	n := t.namespaces.get(name)
+	pins := n.GetClaims() + t.namespaces.get(trash.Of(name)).GetClaims()
+	return [2]quotaUse{{"max_bytes", n.GetBytes(), n.GetMaxBytes()}, {"max_pins", pins, n.GetMaxPins()}}
 }
 
 // level returns the type of the event with which a quota gets to this use.

@@ -53,9 +53,9 @@ func (t *tx) discountNames() error {
 		}
 		if discount > 0 {
 			namespace := t.namespaces.edit(name)
-			before := quotasOf(namespace)
+			before := t.quotasOf(name)
 			namespace.Bytes -= discount
-			t.quotasChanged(name, before, quotasOf(namespace), namespace.AccruedAt)
+			t.quotasChanged(name, before, t.quotasOf(name), namespace.AccruedAt)
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -27,7 +28,7 @@ func (n *namespaceTable) get(name string) *statepb.Namespace {
 }
 
 func (n *namespaceTable) exists(name string) bool {
-	return name == api.DefaultNamespace || n.get(name) != nil
+	return name == api.DefaultNamespace || n.get(name) != nil && !trash.Is(name)
 }
 
 // edit returns a copy of the named namespace that is stored with this log entry, including the
@@ -92,16 +93,18 @@ func (t *tx) putNamespaceOnce(op *statepb.PutNamespaceOp) (Result, error) {
 	name := string(op.Name)
 	result, err := once(t, op, "put namespace "+name, t.putNamespace)
 	if err == nil && result.Err == nil {
-		result.namespace = &api.Namespace{Name: name}
-		if stored := t.namespaces.get(name); stored != nil {
-			*result.namespace = layout.NamespaceFromProto(name, stored)
-		}
+		result.namespace = new(describe(name, t.namespaces.get))
 	}
 	return result, err
 }
 
 func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	name := string(op.Name)
+	if name == api.DefaultNamespace && setsOnlyTrash(op) {
+		t.putTrash(op)
+		t.audit.add(op.By, name, op.At, nil, op.Detail)
+		return Result{}, nil
+	}
 	if refused := checkNamespaceName(name); refused != nil {
 		return Result{Err: refused}, nil
 	}
@@ -122,7 +125,7 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 		}
 	}
 	namespace := t.namespaces.edit(name)
-	before := quotasOf(namespace)
+	before := t.quotasOf(name)
 	setIfPresent(&namespace.Created, op.Created)
 	setIfPresent(&namespace.MaxBytes, op.MaxBytes)
 	setIfPresent(&namespace.MaxPins, op.MaxPins)
@@ -130,8 +133,9 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	setIfPresent(&namespace.MaxRate, op.MaxRate)
 	setIfPresent(&namespace.MaxReplication, op.MaxReplication)
 	setIfPresent(&namespace.UnpinGuard, op.UnpinGuard)
+	t.putTrash(op)
 	t.audit.add(op.By, name, op.At, nil, op.Detail)
-	t.quotasChanged(name, before, quotasOf(namespace), op.At)
+	t.quotasChanged(name, before, t.quotasOf(name), op.At)
 	if string(op.By.GetAction()) == actionRewind && layout.EnabledVersion(t.meta) >= api.IsolationSince {
 		return Result{}, t.rewindUsage(name, op.At)
 	}
@@ -176,6 +180,11 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 		return reject(api.CodeConflict, "namespace %s still has %d pins; unpin them first, or remove it with --force",
 			name, namespace.Claims), nil
 	}
+	held := t.namespaces.get(trash.Of(name))
+	if held.GetClaims() > 0 {
+		return reject(api.CodeConflict, "namespace %s still has %d pins in its trash; purge them first, or remove it with --force",
+			name, held.Claims), nil
+	}
 	if kinds, err := t.recordKindsOf(name); err != nil {
 		return Result{}, err
 	} else if len(kinds) > 0 {
@@ -194,7 +203,9 @@ func (t *tx) removeNamespace(op *statepb.RemoveNamespaceOp) (Result, error) {
 	if _, err := t.records.removePrefix(layout.Scope(layout.PrefixRetained, name)); err != nil {
 		return Result{}, err
 	}
-	t.namespaces.set(name, nil)
+	if t.namespaces.set(name, nil); held != nil {
+		t.namespaces.set(trash.Of(name), nil)
+	}
 	t.audit.add(op.By, name, op.At, nil, nil)
 	return Result{}, t.removeFeed(name)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -37,10 +38,13 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 	next := api.NamespaceUsage{Pins: now.Claims, Pending: now.Pending, Bytes: now.Bytes}
 	fetches := false // a claim becomes pending, so content of unknown size will be fetched
 	for _, change := range changes {
-		if string(change.claim().Namespace) != name {
+		if trash.Owner(string(change.claim().Namespace)) != name {
 			continue
 		}
 		removed, added := change.usage(t.version())
+		if layout.InTrash(change.claim()) {
+			removed.Pins, added.Pins = 0, 0
+		}
 		total, overflow := bits.Add64(next.Bytes-removed.Bytes, added.Bytes, 0)
 		if overflow != 0 {
 			return api.Errorf(api.CodeInvalid, "namespace %s cannot count %d more bytes", name, added.Bytes)
@@ -50,7 +54,6 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 		next.Bytes = total
 		fetches = fetches || added.Pending > removed.Pending
 	}
-	exceeds := func(now, next, limit uint64) bool { return limit > 0 && next > now && next > limit }
 	switch {
 	case noQuota:
 	case exceeds(now.Claims, next.Pins, now.MaxPins):
@@ -61,19 +64,30 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 			"wait for them or unpin them, or ask for a higher max-pending", name, now.Pending, now.MaxPending)
 	case exceeds(now.Bytes, next.Bytes, now.MaxBytes):
 		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes, and this pin needs %d more; "+
-			"unpin some content, or ask for a higher max-bytes", name, now.Bytes, now.MaxBytes, next.Bytes-now.Bytes)
+			"unpin some content, or ask for a higher max-bytes%s", name, now.Bytes, now.MaxBytes, next.Bytes-now.Bytes, t.trashHint(name))
 	case fetches && now.MaxBytes > 0 && min(now.Bytes, next.Bytes) >= now.MaxBytes:
-		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes; unpin some content, or ask for a higher max-bytes",
-			name, now.Bytes, now.MaxBytes)
+		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes; unpin some content, or ask for a higher max-bytes%s",
+			name, now.Bytes, now.MaxBytes, t.trashHint(name))
+	case t.namespaces.get(trash.Of(name)).GetClaims() > 0:
+		return t.checkTrashQuota(name, changes)
 	}
 	return nil
 }
+
+// exceeds reports whether a counter grows beyond a limit. A limit of 0 means none.
+func exceeds(now, next, limit uint64) bool { return limit > 0 && next > now && next > limit }
 
 // countClaim updates the claim and byte counters of the named namespace for a changed claim
 // (INV-USAGE). at is the time of the change in Unix seconds.
 func (t *tx) countClaim(name string, change claimChange, at int64) error {
 	removed, added := change.usage(t.version())
 	t.meta.Claims += added.Pins - removed.Pins
+	inTrash, name := trash.Is(name), trash.Owner(name)
+	before := t.quotasOf(name)
+	if inTrash {
+		t.countTrashed(name, removed, added)
+		removed.Pins, added.Pins = 0, 0
+	}
 	namespace := t.namespaces.edit(name)
 	if namespace == nil {
 		t.meta.DefaultClaims += added.Pins - removed.Pins
@@ -82,11 +96,12 @@ func (t *tx) countClaim(name string, change claimChange, at int64) error {
 	if err := t.addUsage(name, accrue(namespace, at)); err != nil {
 		return err
 	}
-	before := quotasOf(namespace)
 	namespace.Claims += added.Pins - removed.Pins
 	namespace.Pending += added.Pending - removed.Pending
 	namespace.Bytes += added.Bytes - removed.Bytes
-	t.quotasChanged(name, before, quotasOf(namespace), at)
+	if !change.moves {
+		t.quotasChanged(name, before, t.quotasOf(name), at)
+	}
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -23,7 +24,7 @@ func (t *tx) markChangedFor(s *txPin, namespace string) {
 		s.changedForDefault = true
 		return
 	}
-	if slices.Contains(s.changedFor, namespace) {
+	if slices.Contains(s.changedFor, namespace) || trash.Is(namespace) {
 		return
 	}
 	if t.feeds == nil {

@@ -16,7 +16,7 @@ import (
 // CommandVersion is the highest command version that this release supports. Old log entries must
 // keep their effect forever, so any change to what Apply does with an existing command needs a new
 // version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
-const CommandVersion uint32 = 13
+const CommandVersion uint32 = 14
 
 // firstVersion is always enabled. A command that it can express is always encoded in it, with the
 // same bytes, so that all releases can share one log.
@@ -306,7 +306,9 @@ func requiredVersion(c *statepb.Command) uint32 {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Claim:
 		return claimRequiredVersion(op.Claim)
-	case *statepb.Command_SetSizes, *statepb.Command_PutNamespace, *statepb.Command_RemoveNamespace,
+	case *statepb.Command_PutNamespace:
+		return namespaceRequiredVersion(op.PutNamespace != nil && op.PutNamespace.TrashSeconds != nil)
+	case *statepb.Command_SetSizes, *statepb.Command_RemoveNamespace,
 		*statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
 	case *statepb.Command_PutApiToken:

@@ -97,7 +97,9 @@ func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Mes
 			parts = appendPin(parts, op.Claim.Pin)
 		}
 		for _, claim := range op.Claim.Put {
-			parts = appendPin(append(parts, claim), claim.Options)
+			if parts = appendPin(append(parts, claim), claim.Options); claim.Trashed != nil {
+				parts = append(parts, claim.Trashed)
+			}
 		}
 	case *statepb.Command_Record:
 		if parts = appendActor(append(parts, op.Record), op.Record.By); op.Record.Unclaim != nil {

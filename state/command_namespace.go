@@ -28,7 +28,8 @@ type ClaimCommand struct {
 	//
 	// The command's subject is the last claim in Put or, if Put is empty, the first in Delete. Result.Claim
 	// and Result.View describe it. The audit log records every deleted claim, and the claims written in the
-	// subject's namespace.
+	// subject's namespace. If Put ends with an entry of a trash and Delete is not empty, the command is an unpin,
+	// whose subject is the first in Delete.
 	Put       []api.Claim
 	Delete    []ClaimRef
 	Action    string // for the audit log; if empty, nothing is recorded
@@ -75,7 +76,7 @@ const (
 	PutRewind                // like PutUpdate, and drop the usage after At; see Pinset.UsageAhead
 )
 
-// PutNamespaceCommand creates or changes a namespace other than the default one. It fails with conflict
+// PutNamespaceCommand creates or changes a namespace; of the default one, only the trash. It fails with conflict
 // if it may only create an existing one, and with not_found if it may only update a missing one.
 type PutNamespaceCommand struct {
 	Name      string
@@ -137,6 +138,9 @@ type TrimAuditCommand struct {
 
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
+	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Trashed != nil }) {
+		return api.TrashSince
+	}
 	if c.Successor.Defined() || slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Fallback && claim.ReplacedBy.Defined() }) {
 		return api.FallbackSince
 	}
@@ -145,6 +149,9 @@ func (c ClaimCommand) Version() uint32 {
 
 // claimRequiredVersion returns the lowest command version that can express op.
 func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
+	if slices.ContainsFunc(op.GetPut(), layout.InTrash) {
+		return api.TrashSince
+	}
 	if len(op.GetSuccessor()) > 0 || op.GetSuccessorRevision() != 0 || slices.ContainsFunc(op.GetPut(), (*statepb.Claim).GetFallback) {
 		return api.FallbackSince
 	}
@@ -154,8 +161,17 @@ func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
 // Version returns the command version that introduced this command.
 func (c SetSizesCommand) Version() uint32 { return api.NamespacesSince }
 
-// Version returns the command version that introduced this command.
-func (c PutNamespaceCommand) Version() uint32 { return api.NamespacesSince }
+// Version returns the lowest command version that can express the command.
+func (c PutNamespaceCommand) Version() uint32 {
+	return namespaceRequiredVersion(c.Change.TrashSeconds != nil)
+}
+
+func namespaceRequiredVersion(setsTrash bool) uint32 {
+	if setsTrash {
+		return api.TrashSince
+	}
+	return api.NamespacesSince
+}
 
 // Version returns the command version that introduced this command.
 func (c RemoveNamespaceCommand) Version() uint32 { return api.NamespacesSince }
@@ -219,7 +235,7 @@ func (c PutNamespaceCommand) Encode() []byte {
 	op := &statepb.PutNamespaceOp{
 		Name: []byte(c.Name), MayCreate: c.Mode != PutUpdate, MayUpdate: c.Mode != PutCreate,
 		MaxBytes: change.MaxBytes, MaxPins: change.MaxPins, MaxPending: change.MaxPending,
-		MaxRate: change.MaxRate, MaxReplication: change.MaxReplication, UnpinGuard: change.UnpinGuard,
+		MaxRate: change.MaxRate, MaxReplication: change.MaxReplication, UnpinGuard: change.UnpinGuard, TrashSeconds: change.TrashSeconds,
 		At: c.At.Unix(), By: actor("namespace_update", c.By), Request: requestID(c.RequestID, c.By),
 		Detail: []byte(describeChange(change)),
 	}
@@ -240,7 +256,8 @@ func (c PutNamespaceCommand) Encode() []byte {
 // describeChange returns the settings in a change as text, such as "max_pins=10 unpin_guard=true".
 func describeChange(c api.NamespaceChange) string {
 	return strings.TrimSpace(setting("max_bytes", c.MaxBytes) + setting("max_pins", c.MaxPins) + setting("max_pending", c.MaxPending) +
-		setting("max_rate", c.MaxRate) + setting("max_replication", c.MaxReplication) + setting("unpin_guard", c.UnpinGuard))
+		setting("max_rate", c.MaxRate) + setting("max_replication", c.MaxReplication) + setting("unpin_guard", c.UnpinGuard) +
+		setting("trash_seconds", c.TrashSeconds))
 }
 
 func setting[T uint64 | uint32 | bool](name string, value *T) string {

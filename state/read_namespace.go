@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/internal/listing"
 )
@@ -23,26 +24,26 @@ func defaultNamespace() api.Namespace {
 // Namespace returns a namespace, from memory, and whether it exists. The default namespace always does,
 // and has no quota and no counters.
 func (r *reader) Namespace(name string) (api.Namespace, bool) {
-	if name == api.DefaultNamespace {
-		return defaultNamespace(), true
-	}
 	g := r.databases.current()
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	stored, exists := g.namespaces[name]
-	if !exists {
+	table := namespaceTable{stored: g.namespaces}
+	if !table.exists(name) {
 		return api.Namespace{}, false
 	}
-	return layout.NamespaceFromProto(name, stored), true
+	return describe(name, table.get), true
 }
 
 // Namespaces returns all namespaces, including the default one, sorted by name.
 func (r *reader) Namespaces() []api.Namespace {
 	g := r.databases.current()
 	g.mu.RLock()
-	out := append(make([]api.Namespace, 0, 1+len(g.namespaces)), defaultNamespace())
-	for name, stored := range g.namespaces {
-		out = append(out, layout.NamespaceFromProto(name, stored))
+	table := namespaceTable{stored: g.namespaces}
+	out := append(make([]api.Namespace, 0, 1+len(g.namespaces)), describe(api.DefaultNamespace, table.get))
+	for name := range g.namespaces {
+		if !trash.Is(name) {
+			out = append(out, describe(name, table.get))
+		}
 	}
 	g.mu.RUnlock()
 	slices.SortFunc(out, func(a, b api.Namespace) int { return cmp.Compare(a.Name, b.Name) })
@@ -110,7 +111,7 @@ func scanAPITokens(r pebble.Reader, each func(api.StoredToken) error) error {
 // Dumper receives the content of a pinset from DumpAll, in the order of its fields. Nil fields are skipped.
 type Dumper struct {
 	Begin     func(applied uint64) error
-	Namespace func(api.Namespace, []api.DailyUsage) error // all but the default namespace
+	Namespace func(api.Namespace, []api.DailyUsage) error // the default namespace only if its trash is on or has entries
 	Token     func(api.StoredToken) error
 	Record    func(Record) error
 	// Pin receives every stored pin with the claim records on it, if any, oldest first.
@@ -151,6 +152,17 @@ func (r *reader) DumpAll(ctx context.Context, now time.Time, to Dumper) error {
 func dumpNamespaces(snapshot pebble.Reader, now time.Time, each func(api.Namespace, []api.DailyUsage) error) error {
 	return layout.Scan(snapshot, []byte{layout.PrefixNamespace}, func(key, _ []byte) error {
 		name := string(key[1:])
+		held, err := layout.LoadNamespace(snapshot, trash.Of(trash.Owner(name)))
+		if err != nil {
+			return err
+		}
+		if trash.Is(name) {
+			namespace := defaultNamespace()
+			if namespace.Trash = layout.TrashFromProto(held); name != trash.Of(namespace.Name) || namespace.Trash == (api.Trash{}) {
+				return nil
+			}
+			return each(namespace, nil)
+		}
 		stored, err := layout.LoadNamespace(snapshot, name)
 		if err != nil {
 			return err
@@ -159,6 +171,8 @@ func dumpNamespaces(snapshot pebble.Reader, now time.Time, each func(api.Namespa
 		if err != nil {
 			return err
 		}
-		return each(layout.NamespaceFromProto(name, stored), days)
+		namespace := layout.NamespaceFromProto(name, stored)
+		namespace.Trash = layout.TrashFromProto(held)
+		return each(namespace, days)
 	})
 }

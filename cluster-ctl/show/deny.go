@@ -32,6 +32,9 @@ func Claimant(w io.Writer, c api.Claimant) {
 	if c.Protected {
 		fmt.Fprint(w, " | protected")
 	}
+	if c.InTrash {
+		fmt.Fprint(w, " | in the trash")
+	}
 	fmt.Fprintln(w)
 }
 
@@ -46,5 +49,6 @@ func ClaimantListing() Listing[api.Claimant] {
 			{"protected", func(c api.Claimant) string { return strconv.FormatBool(c.Protected) }},
 			{"created", func(c api.Claimant) string { return Timestamp(c.Created) }},
 			{"creator", func(c api.Claimant) string { return c.Creator }},
+			{"in_trash", func(c api.Claimant) string { return strconv.FormatBool(c.InTrash) }},
 		}}
 }

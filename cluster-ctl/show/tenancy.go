@@ -15,7 +15,7 @@ import (
 // Namespace writes one line with the usage and settings of a namespace.
 func Namespace(w io.Writer, n api.Namespace) {
 	if n.Name == api.DefaultNamespace {
-		fmt.Fprintf(w, "%s | no quota; see 'cluster-ctl usage'\n", n.Name)
+		fmt.Fprintf(w, "%s | no quota; see 'cluster-ctl usage'%s\n", n.Name, labelled(" | Trash: ", trashState(n.Trash)))
 		return
 	}
 	line := Name(n.Name) + " | " + usageAndQuota(n.Usage, n.Quota)
@@ -25,7 +25,7 @@ func Namespace(w io.Writer, n api.Namespace) {
 	if n.Suspended() {
 		line += " | Suspended since " + utc(n.Suspension.Since) + ": " + cell(n.Suspension.Reason)
 	}
-	fmt.Fprintln(w, line)
+	fmt.Fprintln(w, line+labelled(" | Trash: ", trashState(n.Trash)))
 }
 
 // NamespaceContent summarizes the pins of a namespace, such as "3 pins, 1.5 GiB".

@@ -35,7 +35,7 @@ func NamespaceListing() Listing[api.Namespace] {
 
 func namespaceNotes(n api.Namespace) []string {
 	if n.Name == api.DefaultNamespace {
-		return []string{"no quota; see 'cluster-ctl usage'"}
+		return []string{"no quota; see 'cluster-ctl usage'" + labelled(", trash ", trashState(n.Trash))}
 	}
 	guard := ""
 	if n.UnpinGuard {
@@ -43,7 +43,7 @@ func namespaceNotes(n api.Namespace) []string {
 	}
 	suspension := labelled("suspended since "+utc(n.Suspension.Since)+": ", Name(n.Suspension.Reason))
 	return []string{joinSet(", ", labelled("max requests per second ", limit(uint64(n.Quota.MaxRate))),
-		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, suspension)}
+		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, labelled("trash ", trashState(n.Trash)), suspension)}
 }
 
 func namespaceFields() []Field[api.Namespace] {
@@ -67,6 +67,9 @@ func namespaceFields() []Field[api.Namespace] {
 		{"unpin_guard", func(n api.Namespace) string { return strconv.FormatBool(n.UnpinGuard) }},
 		{"suspended_since", func(n api.Namespace) string { return Timestamp(n.Suspension.Since) }},
 		{"suspension_reason", func(n api.Namespace) string { return n.Suspension.Reason }},
+		{"trash_seconds", func(n api.Namespace) string { return limit(n.Trash.RetentionSeconds) }},
+		{"trash_pins", func(n api.Namespace) string { return Number(n.Trash.Pins) }},
+		{"trash_bytes", func(n api.Namespace) string { return Number(n.Trash.Bytes) }},
 	}
 }
 

@@ -165,7 +165,7 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 			if !ok {
 				return
 			}
-			if !info.Cid.Defined() || !isListed(info, q) {
+			if !info.Cid.Defined() || hides(q.Pins.Namespace, info.Namespace) || !isListed(info, q) {
 				continue
 			}
 			if peers.Mark(info, doubts); !yield(info, nil) {

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -21,14 +22,24 @@ func pinIn(pinset *state.Pinset, namespace string, c cid.Cid) (api.Pin, bool, er
 	if isScoped(namespace) {
 		return pinset.View(namespace, c)
 	}
-	return pinset.Get(c)
+	pin, exists, err := pinset.Get(c)
+	if hides(namespace, pin.Namespace) {
+		return api.Pin{}, false, err
+	}
+	return pin, exists, err
 }
+
+// hides reports whether a query for all namespaces omits a stored pin with this Namespace, because it is only
+// in a trash. The cluster's own queries name no namespace, and include it.
+func hides(queried, stored string) bool { return queried == api.AllNamespaces && trash.Is(stored) }
 
 // pinsIn reads into pins the pin for each CID, as the namespace sees it; the zero Pin if there is none.
 func pinsIn(pinset *state.Pinset, namespace string, cids []cid.Cid, pins []api.Pin) error {
 	err := pinset.GetMany(cids, pins)
-	for i := 0; i < len(pins) && err == nil && isScoped(namespace); i++ {
-		if pins[i].Claimed || namespace != api.DefaultNamespace {
+	for i := 0; i < len(pins) && err == nil; i++ {
+		if hides(namespace, pins[i].Namespace) {
+			pins[i] = api.Pin{}
+		} else if isScoped(namespace) && (pins[i].Claimed || namespace != api.DefaultNamespace) {
 			var exists bool
 			if pins[i], exists, err = pinset.View(namespace, cids[i]); !exists {
 				pins[i] = api.Pin{}
@@ -48,7 +59,7 @@ func asPlaced(view api.Pin) api.Pin {
 }
 
 // hasAllPins reports whether a query for namespace covers the entire pinset: it means all
-// namespaces, or it is the default one and no other has pins.
+// namespaces, or it is the default one and neither another nor a trash has pins.
 func (c *Statuses) hasAllPins(ctx context.Context, namespace string) bool {
 	if namespace != api.DefaultNamespace {
 		return !isScoped(namespace)
@@ -57,7 +68,7 @@ func (c *Statuses) hasAllPins(ctx context.Context, namespace string) bool {
 	if !c.state.HasClaims() {
 		return true
 	}
-	return !slices.ContainsFunc(c.state.Namespaces(), func(n api.Namespace) bool { return n.Name != namespace && n.Usage.Pins > 0 })
+	return !slices.ContainsFunc(c.state.Namespaces(), func(n api.Namespace) bool { return n.Name != namespace && n.Usage.Pins > 0 || n.Trash.Pins > 0 })
 }
 
 // mergeAdvantage is about how many times cheaper a status is in a full listing than in a request by CID.
@@ -89,7 +100,11 @@ func (c *Statuses) RecoverIn(ctx context.Context, namespace string, id api.Cid, 
 func (c *Statuses) callHoldersIn(ctx context.Context, namespace string, id api.Cid, local bool,
 	call func(context.Context, api.Cid, bool) (api.GlobalPinInfo, error)) (api.GlobalPinInfo, error) {
 	if !isScoped(namespace) {
-		return call(ctx, id, local)
+		info, err := call(ctx, id, local)
+		if hides(namespace, info.Namespace) {
+			return c.unpinnedStatus(id, local), err
+		}
+		return info, err
 	}
 	c.agreement.CatchUp(ctx)
 	if namespace != api.DefaultNamespace || c.state.HasClaims() {

@@ -192,8 +192,8 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 	case line.Unpin && line.Revision != 0 && line.Revision != current.Revision:
 		return nil, false, agreement.ErrNothingToDo
 	case line.Unpin:
-		cmd, err = d.c.planUnpin(api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
-			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, &d.counted[i])
+		cmd, err = d.c.planUnpin(ctx, api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
+			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, d.place, &d.counted[i])
 		return cmd, false, err
 	case isPlain(d.by, "", current) && (line.Import == nil || line.Import.Claim == nil):
 		cmd, err = d.decidePlain(ctx, line, current, now)
@@ -246,7 +246,7 @@ func (d *bulkDecision) decideClaim(ctx context.Context, line *api.BulkLine, set 
 	}
 	claim := cmd.Put[len(cmd.Put)-1]
 	old, exists := set.Find(claim.Namespace, claim.ID.Key)
-	if exists && len(cmd.Put) == 1 && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
+	if exists && len(cmd.Put) == 1 && len(cmd.Delete) == 0 && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
 		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) {
 		return nil, agreement.ErrNothingToDo
 	}

@@ -74,7 +74,12 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 			return state.ClaimCommand{}, err
 		}
 	}
-	claim = charge(ctx, by, set, namespace, claim, req.Size)
+	entry, set, supersedes := set.Superseded(claim)
+	if supersedes {
+		claim = chargeAs(claim, entry)
+	} else {
+		claim = charge(ctx, by, set, namespace, claim, req.Size)
+	}
 	if !set.ShallowCopies && claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
 		// Another claim on the CID is depth-limited and has no size limit, so the quota could not stop a
 		// fetch of the entire DAG.
@@ -82,6 +87,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	cmd := set.Change(withAdopters(set, claim), nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
+	if supersedes {
+		leaveTrash(&cmd, entry)
+	}
 	if req.Annotate && req.Revision != 0 {
 		cmd.Action = ""
 	}

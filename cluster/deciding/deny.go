@@ -13,21 +13,28 @@ import (
 // checkDenied refuses to pin a denied CID. A request with a revision only maintains an existing pin.
 // Imports are not checked, so that they restore what was exported.
 func (c *Decider) checkDenied(req *api.PinRequest) error {
-	if req.Revision != 0 || !req.Cid.Defined() || !c.denied.HasRules() {
+	if req.Revision != 0 || !req.Cid.Defined() {
 		return nil
 	}
-	denied, err := c.denied.Denies(req.Cid.Hash())
+	denied, err := c.denies(req.Cid)
 	if denied {
 		return api.Errorf(api.CodeForbidden, "%s is on the cluster's denylist and cannot be pinned; ask an administrator if that is a mistake", req.Cid)
 	}
 	return err
 }
 
+func (c *Decider) denies(id api.Cid) (bool, error) {
+	if !c.denied.HasRules() {
+		return false, nil
+	}
+	return c.denied.Denies(id.Hash())
+}
+
 // takedownBatch is the number of claims that one command of TakeDown removes.
 const takedownBatch = 500
 
-// TakeDown removes the claims of all namespaces on a CID, also protected ones, and returns them. The claims
-// that they were about to replace stay. It checks no rights; by is for the audit log.
+// TakeDown removes the claims of all namespaces on a CID, also protected ones and those in a trash, and
+// returns them. The claims that they were about to replace stay. It checks no rights; by is for the audit log.
 func (c *Decider) TakeDown(ctx context.Context, id api.Cid, by api.Caller) (removed []api.Claim, _ error) {
 	for {
 		set, err := claims.Read(c.deps.State, id)

@@ -8,7 +8,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -55,11 +57,11 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 	by placer) (state.ClaimCommand, error) {
 	saved, claim := line.Import.Claim, api.Claim{Creator: caller.Principal()}
 	if saved != nil {
-		if !caller.May(api.ScopeAdmin) {
-			return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "only administrators can import the namespaces' pin records (claims) from a backup")
-		}
-		if err := checkClaimKey(line.Cid, saved.ID.Key); err != nil {
+		if err := checkSavedClaim(line, caller); err != nil {
 			return state.ClaimCommand{}, err
+		}
+		if saved.Trashed != nil {
+			return c.planTrashImport(ctx, line, caller, set, now, by)
 		}
 		claim, caller.Namespace = *saved, saved.Namespace
 		if claim.Fallback && c.deps.State.Version() < api.FallbackSince { // both versions stay
@@ -88,9 +90,14 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 			claim.Created = old.Created
 		}
 	}
-	switch {
-	case saved == nil:
+	if saved == nil {
 		claims.CapReplication(&claim.Options, namespace.Quota)
+	}
+	entry, set, supersedes := set.Superseded(claim)
+	switch {
+	case supersedes:
+		claim = chargeAs(claim, entry)
+	case saved == nil:
 		claim = charge(ctx, by, set, namespace, claim, 0)
 	case namespace.Name == api.DefaultNamespace:
 		claim = claims.Completed(claim, 0)
@@ -99,6 +106,44 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 	}
 	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, saved != nil
+	if supersedes {
+		leaveTrash(&cmd, entry)
+	}
+	return c.placeImported(ctx, cmd, line, set, by)
+}
+
+// checkSavedClaim checks that caller may import the claim that line carries.
+func checkSavedClaim(line *api.BulkLine, caller api.Caller) error {
+	if !caller.May(api.ScopeAdmin) {
+		return api.Errorf(api.CodeForbidden, "only administrators can import the namespaces' pin records (claims) from a backup")
+	}
+	return checkClaimKey(line.Cid, line.Import.Claim.ID.Key)
+}
+
+// planTrashImport returns the command that stores an exported entry of a trash. It does nothing if the pin is
+// back, or was unpinned again later.
+func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
+	by placer) (state.ClaimCommand, error) {
+	entry := *line.Import.Claim
+	caller.Namespace = trash.Owner(entry.Namespace)
+	if _, err := c.namespaceOf(caller); err != nil {
+		return state.ClaimCommand{}, err
+	}
+	entry.ID.Cid, entry.Options, entry.Created = line.Cid, line.Options, truncateForVersion(api.TrashSince, entry.Created)
+	if err := c.applyDefaults(&entry.Options, api.Pin{PinOptions: entry.Options}, now); err != nil {
+		return state.ClaimCommand{}, err
+	}
+	live, pinned := set.Find(caller.Namespace, entry.ID.Key)
+	if old, exists := set.Find(entry.Namespace, entry.ID.Key); pinned && trash.Keeps(live, entry) || exists && old.Created.After(entry.Created) {
+		return state.ClaimCommand{}, agreement.ErrNothingToDo
+	}
+	cmd := set.Change([]api.Claim{entry}, nil, by.members, now)
+	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, true
+	return c.placeImported(ctx, cmd, line, set, by)
+}
+
+// placeImported returns cmd, which stores the claim of line, with the holders of its pin.
+func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, line *api.BulkLine, set claims.Set, by placer) (_ state.ClaimCommand, err error) {
 	if !cmd.Pin.IsEverywhere() {
 		cmd.Pin.Allocations, err = c.placeImport(ctx, *cmd.Pin, line.Import.Allocations, set.Pin, by)
 	}

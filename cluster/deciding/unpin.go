@@ -25,12 +25,12 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 			c.Unpins.release(req.By, 1)
 		}
 	}()
-	result, err := c.Decide(ctx, req.Cid, func(context.Context) (agreement.Command, error) {
+	result, err := c.Decide(ctx, req.Cid, func(ctx context.Context) (agreement.Command, error) {
 		current, _, err := c.deps.State.Get(req.Cid.Cid)
 		if err != nil {
 			return nil, err
 		}
-		return c.planUnpin(req, current, c.deps.Wall(), &counted)
+		return c.planUnpin(ctx, req, current, c.deps.Wall(), placer{holders: c.holderStatuses}, &counted)
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return c.unchanged(ctx, req)
@@ -46,7 +46,8 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 // planUnpin returns the command for an unpin. There is one even if nothing is pinned, because the
 // request may be a retry, whose result the log remembers. An unpin may be decided several times;
 // counted records whether the guard has already counted it.
-func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
+	counted *bool) (agreement.Command, error) {
 	if err := checkMFSScope(req.By, current); err != nil {
 		return nil, err
 	}
@@ -54,8 +55,8 @@ func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time
 	if req.Claim != nil {
 		key = *req.Claim
 	}
-	if !isPlain(req.By, key, current) || req.After != nil {
-		return c.planUnclaim(req, key, current, now, counted)
+	if !isPlain(req.By, key, current) || req.After != nil || current.Revision != 0 && c.retention(api.DefaultNamespace) > 0 {
+		return c.planUnclaim(ctx, req, key, current, now, by, counted)
 	}
 	if current.Revision != 0 {
 		if err := c.admitUnpin(req, current.Revision, current.Protect, true, now, counted); err != nil {
@@ -69,7 +70,8 @@ func (c *Decider) planUnpin(req api.UnpinRequest, current api.Pin, now time.Time
 
 // planUnclaim returns the command that removes the caller's claims on a CID or, with req.After,
 // marks them for removal once that replacement is pinned.
-func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin, now time.Time, counted *bool) (agreement.Command, error) {
+func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key string, current api.Pin, now time.Time, by placer,
+	counted *bool) (agreement.Command, error) {
 	namespace, err := c.namespaceOf(req.By)
 	if err != nil {
 		return nil, err
@@ -99,18 +101,20 @@ func (c *Decider) planUnclaim(req api.UnpinRequest, key string, current api.Pin,
 			return nil, err
 		}
 	}
+	var cmd state.ClaimCommand
 	switch _, exists := set.Find(namespace.Name, key); {
 	case len(selected) == 0 && exists:
 		return nil, api.Errorf(api.CodeInvalid, "pin request %s cannot replace itself", req.After)
 	case len(selected) == 0:
-		selected = []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}
+		cmd = set.Change(nil, []api.Claim{{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: key}}}, c.members, now)
 	case req.After != nil:
 		return c.planReplace(req, set, selected, now)
+	default:
+		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, by: req.By, now: now, holders: by.holders})
 	}
-	cmd := set.Change(nil, selected, c.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
 	c.overReplicated.trackCommand(cmd)
-	return cmd, nil
+	return cmd, err
 }
 
 // admitUnpin checks an unpin against the pin's revision, its protection and the mass-unpin guard.
@@ -131,13 +135,14 @@ func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, l
 
 // RemoveClaim removes a claim for one of the leader's loops and records action in the audit log. It
 // does nothing, and returns false, if the claim is gone or its owner has changed it since it was read.
+// Only a replaced claim goes to the trash.
 func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error) {
 	if action != claims.ActionReplaced && (claim.Pending || claim.ReplacedBy.Defined()) {
 		if err := c.releasePredecessors(ctx, claim); err != nil {
 			return false, err
 		}
 	}
-	_, err = c.Decide(ctx, claim.ID.Cid, func(context.Context) (agreement.Command, error) {
+	_, err = c.Decide(ctx, claim.ID.Cid, func(ctx context.Context) (agreement.Command, error) {
 		set, err := claims.Read(c.deps.State, claim.ID.Cid)
 		if err != nil {
 			return nil, err
@@ -147,8 +152,11 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 			return nil, agreement.ErrNothingToDo
 		}
 		cmd := set.Change(nil, []api.Claim{current}, c.members, c.deps.Wall())
+		if action == claims.ActionReplaced {
+			cmd, err = c.planRemoval(ctx, removal{set: set, claims: []api.Claim{current}, replaced: true, now: cmd.At, holders: c.holderStatuses})
+		}
 		cmd.Action, cmd.By = action, api.Caller{Namespace: claim.Namespace}
-		if action == claims.ActionReplaced && claim.Fallback {
+		if err == nil && action == claims.ActionReplaced && claim.Fallback {
 			err = c.requireSuccessor(&cmd, claim)
 		}
 		c.overReplicated.trackCommand(cmd)

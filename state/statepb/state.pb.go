@@ -361,7 +361,7 @@ func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookStatus_State.Descriptor instead.
 func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{62, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{63, 0}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -1922,6 +1922,7 @@ type PutNamespaceOp struct {
 	By             *Actor                 `protobuf:"bytes,13,opt,name=by,proto3" json:"by,omitempty"`
 	Detail         []byte                 `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"` // for the audit log
 	Request        []byte                 `protobuf:"bytes,15,opt,name=request,proto3" json:"request,omitempty"`
+	TrashSeconds   *uint64                `protobuf:"varint,16,opt,name=trash_seconds,json=trashSeconds,proto3,oneof" json:"trash_seconds,omitempty"` // since version 14
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2059,6 +2060,13 @@ func (x *PutNamespaceOp) GetRequest() []byte {
 		return x.Request
 	}
 	return nil
+}
+
+func (x *PutNamespaceOp) GetTrashSeconds() uint64 {
+	if x != nil && x.TrashSeconds != nil {
+		return *x.TrashSeconds
+	}
+	return 0
 }
 
 type RemoveNamespaceOp struct {
@@ -2973,6 +2981,7 @@ type Claim struct {
 	ReplacedBy    []byte                 `protobuf:"bytes,8,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // CID, followed by the key
 	Measured      bool                   `protobuf:"varint,9,opt,name=measured,proto3" json:"measured,omitempty"`                      // values only; a SetSizesOp set bytes
 	Fallback      bool                   `protobuf:"varint,10,opt,name=fallback,proto3" json:"fallback,omitempty"`                     // since version 11; it stays if the claim in replaced_by is removed first
+	Trashed       *Trashed               `protobuf:"bytes,11,opt,name=trashed,proto3" json:"trashed,omitempty"`                        // since version 14; present if and only if the namespace is a trash
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3077,6 +3086,74 @@ func (x *Claim) GetFallback() bool {
 	return false
 }
 
+func (x *Claim) GetTrashed() *Trashed {
+	if x != nil {
+		return x.Trashed
+	}
+	return nil
+}
+
+// Trashed is what a claim in a trash was before.
+type Trashed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CreatedMicros int64                  `protobuf:"zigzag64,1,opt,name=created_micros,json=createdMicros,proto3" json:"created_micros,omitempty"` // unix microseconds
+	ExpireAt      *int64                 `protobuf:"zigzag64,2,opt,name=expire_at,json=expireAt,proto3,oneof" json:"expire_at,omitempty"`          // unix seconds
+	By            []byte                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                                               // who unpinned it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trashed) Reset() {
+	*x = Trashed{}
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trashed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trashed) ProtoMessage() {}
+
+func (x *Trashed) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trashed.ProtoReflect.Descriptor instead.
+func (*Trashed) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Trashed) GetCreatedMicros() int64 {
+	if x != nil {
+		return x.CreatedMicros
+	}
+	return 0
+}
+
+func (x *Trashed) GetExpireAt() int64 {
+	if x != nil && x.ExpireAt != nil {
+		return *x.ExpireAt
+	}
+	return 0
+}
+
+func (x *Trashed) GetBy() []byte {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
 // Namespace holds the settings and counters of a namespace other than the default one.
 type Namespace struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -3098,13 +3175,14 @@ type Namespace struct {
 	CreatedIndex   uint64                 `protobuf:"varint,16,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"` // since version 9; events up to this log index are those of an earlier namespace with this name
 	SuspendedFor   []byte                 `protobuf:"bytes,17,opt,name=suspended_for,json=suspendedFor,proto3" json:"suspended_for,omitempty"`  // since version 12; the reason, or empty if it is not suspended
 	SuspendedAt    int64                  `protobuf:"zigzag64,18,opt,name=suspended_at,json=suspendedAt,proto3" json:"suspended_at,omitempty"`  // since version 12; unix seconds
+	TrashSeconds   uint64                 `protobuf:"varint,19,opt,name=trash_seconds,json=trashSeconds,proto3" json:"trash_seconds,omitempty"` // since version 14; only in the record of a trash
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3194,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3207,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Namespace) GetCreated() int64 {
@@ -3258,6 +3336,13 @@ func (x *Namespace) GetSuspendedAt() int64 {
 	return 0
 }
 
+func (x *Namespace) GetTrashSeconds() uint64 {
+	if x != nil {
+		return x.TrashSeconds
+	}
+	return 0
+}
+
 // UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
 type UsageDays struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3268,7 +3353,7 @@ type UsageDays struct {
 
 func (x *UsageDays) Reset() {
 	*x = UsageDays{}
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3280,7 +3365,7 @@ func (x *UsageDays) String() string {
 func (*UsageDays) ProtoMessage() {}
 
 func (x *UsageDays) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3293,7 +3378,7 @@ func (x *UsageDays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDays.ProtoReflect.Descriptor instead.
 func (*UsageDays) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UsageDays) GetDays() []*UsageDay {
@@ -3314,7 +3399,7 @@ type UsageDay struct {
 
 func (x *UsageDay) Reset() {
 	*x = UsageDay{}
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3411,7 @@ func (x *UsageDay) String() string {
 func (*UsageDay) ProtoMessage() {}
 
 func (x *UsageDay) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3424,7 @@ func (x *UsageDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDay.ProtoReflect.Descriptor instead.
 func (*UsageDay) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UsageDay) GetDay() int64 {
@@ -3382,7 +3467,7 @@ type APIToken struct {
 
 func (x *APIToken) Reset() {
 	*x = APIToken{}
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3479,7 @@ func (x *APIToken) String() string {
 func (*APIToken) ProtoMessage() {}
 
 func (x *APIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3492,7 @@ func (x *APIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
 func (*APIToken) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *APIToken) GetNamespace() []byte {
@@ -3491,7 +3576,7 @@ type UploadGrant struct {
 
 func (x *UploadGrant) Reset() {
 	*x = UploadGrant{}
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3503,7 +3588,7 @@ func (x *UploadGrant) String() string {
 func (*UploadGrant) ProtoMessage() {}
 
 func (x *UploadGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3516,7 +3601,7 @@ func (x *UploadGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadGrant.ProtoReflect.Descriptor instead.
 func (*UploadGrant) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UploadGrant) GetMaxBytes() uint64 {
@@ -3552,7 +3637,7 @@ type AuditEntry struct {
 
 func (x *AuditEntry) Reset() {
 	*x = AuditEntry{}
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3649,7 @@ func (x *AuditEntry) String() string {
 func (*AuditEntry) ProtoMessage() {}
 
 func (x *AuditEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +3662,7 @@ func (x *AuditEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
 func (*AuditEntry) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AuditEntry) GetLatest() int64 {
@@ -3613,7 +3698,7 @@ type AuditGroup struct {
 
 func (x *AuditGroup) Reset() {
 	*x = AuditGroup{}
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3625,7 +3710,7 @@ func (x *AuditGroup) String() string {
 func (*AuditGroup) ProtoMessage() {}
 
 func (x *AuditGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3638,7 +3723,7 @@ func (x *AuditGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGroup.ProtoReflect.Descriptor instead.
 func (*AuditGroup) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AuditGroup) GetBy() *Actor {
@@ -3673,7 +3758,7 @@ type AuditItem struct {
 
 func (x *AuditItem) Reset() {
 	*x = AuditItem{}
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3685,7 +3770,7 @@ func (x *AuditItem) String() string {
 func (*AuditItem) ProtoMessage() {}
 
 func (x *AuditItem) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3698,7 +3783,7 @@ func (x *AuditItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditItem.ProtoReflect.Descriptor instead.
 func (*AuditItem) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AuditItem) GetGroup() uint32 {
@@ -3732,7 +3817,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3829,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +3842,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Events) GetEvents() []*Event {
@@ -3786,7 +3871,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3798,7 +3883,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3811,7 +3896,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Event) GetType() EventType {
@@ -3896,7 +3981,7 @@ type RetainedEvents struct {
 
 func (x *RetainedEvents) Reset() {
 	*x = RetainedEvents{}
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3993,7 @@ func (x *RetainedEvents) String() string {
 func (*RetainedEvents) ProtoMessage() {}
 
 func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +4006,7 @@ func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetainedEvents.ProtoReflect.Descriptor instead.
 func (*RetainedEvents) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RetainedEvents) GetBytes() uint64 {
@@ -3965,7 +4050,7 @@ type EventDetails struct {
 
 func (x *EventDetails) Reset() {
 	*x = EventDetails{}
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4062,7 @@ func (x *EventDetails) String() string {
 func (*EventDetails) ProtoMessage() {}
 
 func (x *EventDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4075,7 @@ func (x *EventDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventDetails.ProtoReflect.Descriptor instead.
 func (*EventDetails) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *EventDetails) GetReason() []byte {
@@ -4087,7 +4172,7 @@ type AwaitedPins struct {
 
 func (x *AwaitedPins) Reset() {
 	*x = AwaitedPins{}
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4099,7 +4184,7 @@ func (x *AwaitedPins) String() string {
 func (*AwaitedPins) ProtoMessage() {}
 
 func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4112,7 +4197,7 @@ func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPins.ProtoReflect.Descriptor instead.
 func (*AwaitedPins) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AwaitedPins) GetPins() []*AwaitedPin {
@@ -4138,7 +4223,7 @@ type AwaitedPin struct {
 
 func (x *AwaitedPin) Reset() {
 	*x = AwaitedPin{}
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4235,7 @@ func (x *AwaitedPin) String() string {
 func (*AwaitedPin) ProtoMessage() {}
 
 func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4248,7 @@ func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPin.ProtoReflect.Descriptor instead.
 func (*AwaitedPin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *AwaitedPin) GetPosition() uint32 {
@@ -4239,7 +4324,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4251,7 +4336,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4264,7 +4349,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Member) GetId() []byte {
@@ -4334,7 +4419,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4431,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4444,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Span) GetSince() int64 {
@@ -4388,7 +4473,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4485,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4498,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -4448,7 +4533,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4460,7 +4545,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4473,7 +4558,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Share) GetId() []byte {
@@ -4508,7 +4593,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4605,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4618,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -4611,7 +4696,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4623,7 +4708,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4636,7 +4721,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -4672,7 +4757,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4684,7 +4769,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4697,7 +4782,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -4733,7 +4818,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +4830,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +4843,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Changes) GetCids() [][]byte {
@@ -4792,7 +4877,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4804,7 +4889,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4817,7 +4902,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -4842,7 +4927,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4854,7 +4939,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4867,7 +4952,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -4948,13 +5033,14 @@ type Meta struct {
 	WebhookRevision    uint64 `protobuf:"varint,30,opt,name=webhook_revision,json=webhookRevision,proto3" json:"webhook_revision,omitempty"` // last log index that created, retried or removed a webhook
 	// Since version 11. record_sum also covers the table of records and its counters.
 	RecordRevision uint64 `protobuf:"varint,40,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"` // last revision that a change to that table took
+	TrashedPins    uint64 `protobuf:"varint,50,opt,name=trashed_pins,json=trashedPins,proto3" json:"trashed_pins,omitempty"`          // since version 14; pins whose claims are all in a trash
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4966,7 +5052,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4979,7 +5065,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -5192,6 +5278,13 @@ func (x *Meta) GetRecordRevision() uint64 {
 	return 0
 }
 
+func (x *Meta) GetTrashedPins() uint64 {
+	if x != nil {
+		return x.TrashedPins
+	}
+	return 0
+}
+
 type RenewEventIDsOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Salt          uint32                 `protobuf:"fixed32,1,opt,name=salt,proto3" json:"salt,omitempty"`
@@ -5201,7 +5294,7 @@ type RenewEventIDsOp struct {
 
 func (x *RenewEventIDsOp) Reset() {
 	*x = RenewEventIDsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5213,7 +5306,7 @@ func (x *RenewEventIDsOp) String() string {
 func (*RenewEventIDsOp) ProtoMessage() {}
 
 func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5226,7 +5319,7 @@ func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewEventIDsOp.ProtoReflect.Descriptor instead.
 func (*RenewEventIDsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RenewEventIDsOp) GetSalt() uint32 {
@@ -5252,7 +5345,7 @@ type PutWebhookOp struct {
 
 func (x *PutWebhookOp) Reset() {
 	*x = PutWebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5264,7 +5357,7 @@ func (x *PutWebhookOp) String() string {
 func (*PutWebhookOp) ProtoMessage() {}
 
 func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5277,7 +5370,7 @@ func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
 func (*PutWebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PutWebhookOp) GetNamespace() []byte {
@@ -5350,7 +5443,7 @@ type WebhookOp struct {
 
 func (x *WebhookOp) Reset() {
 	*x = WebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5362,7 +5455,7 @@ func (x *WebhookOp) String() string {
 func (*WebhookOp) ProtoMessage() {}
 
 func (x *WebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5375,7 +5468,7 @@ func (x *WebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
 func (*WebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WebhookOp) GetNamespace() []byte {
@@ -5422,7 +5515,7 @@ type WebhookProgressOp struct {
 
 func (x *WebhookProgressOp) Reset() {
 	*x = WebhookProgressOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5527,7 @@ func (x *WebhookProgressOp) String() string {
 func (*WebhookProgressOp) ProtoMessage() {}
 
 func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5540,7 @@ func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
 func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
@@ -5471,7 +5564,7 @@ type WebhookProgress struct {
 
 func (x *WebhookProgress) Reset() {
 	*x = WebhookProgress{}
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5576,7 @@ func (x *WebhookProgress) String() string {
 func (*WebhookProgress) ProtoMessage() {}
 
 func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5589,7 @@ func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
 func (*WebhookProgress) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WebhookProgress) GetNamespace() []byte {
@@ -5553,7 +5646,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5565,7 +5658,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5578,7 +5671,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Webhook) GetTarget() *WebhookTarget {
@@ -5618,7 +5711,7 @@ type WebhookTarget struct {
 
 func (x *WebhookTarget) Reset() {
 	*x = WebhookTarget{}
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5630,7 +5723,7 @@ func (x *WebhookTarget) String() string {
 func (*WebhookTarget) ProtoMessage() {}
 
 func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5643,7 +5736,7 @@ func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
 func (*WebhookTarget) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WebhookTarget) GetUrl() []byte {
@@ -5714,7 +5807,7 @@ type WebhookStatus struct {
 
 func (x *WebhookStatus) Reset() {
 	*x = WebhookStatus{}
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5726,7 +5819,7 @@ func (x *WebhookStatus) String() string {
 func (*WebhookStatus) ProtoMessage() {}
 
 func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5739,7 +5832,7 @@ func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
 func (*WebhookStatus) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WebhookStatus) GetState() WebhookStatus_State {
@@ -5839,7 +5932,7 @@ type WebhookFailure struct {
 
 func (x *WebhookFailure) Reset() {
 	*x = WebhookFailure{}
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5851,7 +5944,7 @@ func (x *WebhookFailure) String() string {
 func (*WebhookFailure) ProtoMessage() {}
 
 func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5864,7 +5957,7 @@ func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
 func (*WebhookFailure) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WebhookFailure) GetId() []byte {
@@ -5965,7 +6058,7 @@ type RecordOp struct {
 
 func (x *RecordOp) Reset() {
 	*x = RecordOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6070,7 @@ func (x *RecordOp) String() string {
 func (*RecordOp) ProtoMessage() {}
 
 func (x *RecordOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6083,7 @@ func (x *RecordOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordOp.ProtoReflect.Descriptor instead.
 func (*RecordOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RecordOp) GetKind() []byte {
@@ -6089,7 +6182,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6194,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6207,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Record) GetValue() []byte {
@@ -6153,7 +6246,7 @@ type SuspendNamespaceOp struct {
 
 func (x *SuspendNamespaceOp) Reset() {
 	*x = SuspendNamespaceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6165,7 +6258,7 @@ func (x *SuspendNamespaceOp) String() string {
 func (*SuspendNamespaceOp) ProtoMessage() {}
 
 func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6178,7 +6271,7 @@ func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendNamespaceOp.ProtoReflect.Descriptor instead.
 func (*SuspendNamespaceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SuspendNamespaceOp) GetName() []byte {
@@ -6234,7 +6327,7 @@ type UseAPITokensOp struct {
 
 func (x *UseAPITokensOp) Reset() {
 	*x = UseAPITokensOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6246,7 +6339,7 @@ func (x *UseAPITokensOp) String() string {
 func (*UseAPITokensOp) ProtoMessage() {}
 
 func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6259,7 +6352,7 @@ func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseAPITokensOp.ProtoReflect.Descriptor instead.
 func (*UseAPITokensOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *UseAPITokensOp) GetIds() [][]byte {
@@ -6390,7 +6483,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
 	"\x04mode\x18\x04 \x01(\x0e2\x14.holdfast.state.ModeR\x04mode\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\xdc\x04\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\x98\x05\n" +
 	"\x0ePutNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x1d\n" +
 	"\n" +
@@ -6411,7 +6504,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x02at\x18\f \x01(\x12R\x02at\x12%\n" +
 	"\x02by\x18\r \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x16\n" +
 	"\x06detail\x18\x0e \x01(\fR\x06detail\x12\x18\n" +
-	"\arequest\x18\x0f \x01(\fR\arequestB\f\n" +
+	"\arequest\x18\x0f \x01(\fR\arequest\x12(\n" +
+	"\rtrash_seconds\x18\x10 \x01(\x04H\aR\ftrashSeconds\x88\x01\x01B\f\n" +
 	"\n" +
 	"_max_bytesB\v\n" +
 	"\t_max_pinsB\x0e\n" +
@@ -6420,7 +6514,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x10_max_replicationB\x0e\n" +
 	"\f_unpin_guardB\n" +
 	"\n" +
-	"\b_created\"x\n" +
+	"\b_createdB\x10\n" +
+	"\x0e_trash_seconds\"x\n" +
 	"\x11RemoveNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
@@ -6501,7 +6596,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\x9f\x02\n" +
+	"_timestamp\"\xd2\x02\n" +
 	"\x05Claim\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12-\n" +
@@ -6514,7 +6609,14 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"replacedBy\x12\x1a\n" +
 	"\bmeasured\x18\t \x01(\bR\bmeasured\x12\x1a\n" +
 	"\bfallback\x18\n" +
-	" \x01(\bR\bfallback\"\xb2\x04\n" +
+	" \x01(\bR\bfallback\x121\n" +
+	"\atrashed\x18\v \x01(\v2\x17.holdfast.state.TrashedR\atrashed\"p\n" +
+	"\aTrashed\x12%\n" +
+	"\x0ecreated_micros\x18\x01 \x01(\x12R\rcreatedMicros\x12 \n" +
+	"\texpire_at\x18\x02 \x01(\x12H\x00R\bexpireAt\x88\x01\x01\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\fR\x02byB\f\n" +
+	"\n" +
+	"_expire_at\"\xd7\x04\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -6538,7 +6640,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\fchange_floor\x18\x0f \x01(\x04R\vchangeFloor\x12#\n" +
 	"\rcreated_index\x18\x10 \x01(\x04R\fcreatedIndex\x12#\n" +
 	"\rsuspended_for\x18\x11 \x01(\fR\fsuspendedFor\x12!\n" +
-	"\fsuspended_at\x18\x12 \x01(\x12R\vsuspendedAt\"9\n" +
+	"\fsuspended_at\x18\x12 \x01(\x12R\vsuspendedAt\x12#\n" +
+	"\rtrash_seconds\x18\x13 \x01(\x04R\ftrashSeconds\"9\n" +
 	"\tUsageDays\x12,\n" +
 	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
 	"\bUsageDay\x12\x10\n" +
@@ -6680,7 +6783,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\x87\b\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\xaa\b\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -6719,7 +6822,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x10last_superseding\x18\x1b \x01(\x04R\x0flastSuperseding\x12\"\n" +
 	"\revent_id_salt\x18\x1c \x01(\aR\veventIdSalt\x12)\n" +
 	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\x12'\n" +
-	"\x0frecord_revision\x18( \x01(\x04R\x0erecordRevision\"%\n" +
+	"\x0frecord_revision\x18( \x01(\x04R\x0erecordRevision\x12!\n" +
+	"\ftrashed_pins\x182 \x01(\x04R\vtrashedPins\"%\n" +
 	"\x0fRenewEventIDsOp\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\aR\x04salt\"\xf2\x01\n" +
 	"\fPutWebhookOp\x12\x1c\n" +
@@ -6878,7 +6982,7 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                  // 0: holdfast.state.Type
 	(Mode)(0),                  // 1: holdfast.state.Mode
@@ -6916,49 +7020,50 @@ var file_state_statepb_state_proto_goTypes = []any{
 	(*KeyValue)(nil),           // 33: holdfast.state.KeyValue
 	(*Pin)(nil),                // 34: holdfast.state.Pin
 	(*Claim)(nil),              // 35: holdfast.state.Claim
-	(*Namespace)(nil),          // 36: holdfast.state.Namespace
-	(*UsageDays)(nil),          // 37: holdfast.state.UsageDays
-	(*UsageDay)(nil),           // 38: holdfast.state.UsageDay
-	(*APIToken)(nil),           // 39: holdfast.state.APIToken
-	(*UploadGrant)(nil),        // 40: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),         // 41: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),         // 42: holdfast.state.AuditGroup
-	(*AuditItem)(nil),          // 43: holdfast.state.AuditItem
-	(*Events)(nil),             // 44: holdfast.state.Events
-	(*Event)(nil),              // 45: holdfast.state.Event
-	(*RetainedEvents)(nil),     // 46: holdfast.state.RetainedEvents
-	(*EventDetails)(nil),       // 47: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),        // 48: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),         // 49: holdfast.state.AwaitedPin
-	(*Member)(nil),             // 50: holdfast.state.Member
-	(*Span)(nil),               // 51: holdfast.state.Span
-	(*Rebalance)(nil),          // 52: holdfast.state.Rebalance
-	(*Share)(nil),              // 53: holdfast.state.Share
-	(*Policy)(nil),             // 54: holdfast.state.Policy
-	(*Orders)(nil),             // 55: holdfast.state.Orders
-	(*Token)(nil),              // 56: holdfast.state.Token
-	(*Changes)(nil),            // 57: holdfast.state.Changes
-	(*Outcomes)(nil),           // 58: holdfast.state.Outcomes
-	(*Outcome)(nil),            // 59: holdfast.state.Outcome
-	(*Meta)(nil),               // 60: holdfast.state.Meta
-	(*RenewEventIDsOp)(nil),    // 61: holdfast.state.RenewEventIDsOp
-	(*PutWebhookOp)(nil),       // 62: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),          // 63: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil),  // 64: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),    // 65: holdfast.state.WebhookProgress
-	(*Webhook)(nil),            // 66: holdfast.state.Webhook
-	(*WebhookTarget)(nil),      // 67: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),      // 68: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),     // 69: holdfast.state.WebhookFailure
-	(*RecordOp)(nil),           // 70: holdfast.state.RecordOp
-	(*Record)(nil),             // 71: holdfast.state.Record
-	(*SuspendNamespaceOp)(nil), // 72: holdfast.state.SuspendNamespaceOp
-	(*UseAPITokensOp)(nil),     // 73: holdfast.state.UseAPITokensOp
+	(*Trashed)(nil),            // 36: holdfast.state.Trashed
+	(*Namespace)(nil),          // 37: holdfast.state.Namespace
+	(*UsageDays)(nil),          // 38: holdfast.state.UsageDays
+	(*UsageDay)(nil),           // 39: holdfast.state.UsageDay
+	(*APIToken)(nil),           // 40: holdfast.state.APIToken
+	(*UploadGrant)(nil),        // 41: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),         // 42: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),         // 43: holdfast.state.AuditGroup
+	(*AuditItem)(nil),          // 44: holdfast.state.AuditItem
+	(*Events)(nil),             // 45: holdfast.state.Events
+	(*Event)(nil),              // 46: holdfast.state.Event
+	(*RetainedEvents)(nil),     // 47: holdfast.state.RetainedEvents
+	(*EventDetails)(nil),       // 48: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),        // 49: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),         // 50: holdfast.state.AwaitedPin
+	(*Member)(nil),             // 51: holdfast.state.Member
+	(*Span)(nil),               // 52: holdfast.state.Span
+	(*Rebalance)(nil),          // 53: holdfast.state.Rebalance
+	(*Share)(nil),              // 54: holdfast.state.Share
+	(*Policy)(nil),             // 55: holdfast.state.Policy
+	(*Orders)(nil),             // 56: holdfast.state.Orders
+	(*Token)(nil),              // 57: holdfast.state.Token
+	(*Changes)(nil),            // 58: holdfast.state.Changes
+	(*Outcomes)(nil),           // 59: holdfast.state.Outcomes
+	(*Outcome)(nil),            // 60: holdfast.state.Outcome
+	(*Meta)(nil),               // 61: holdfast.state.Meta
+	(*RenewEventIDsOp)(nil),    // 62: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),       // 63: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),          // 64: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil),  // 65: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),    // 66: holdfast.state.WebhookProgress
+	(*Webhook)(nil),            // 67: holdfast.state.Webhook
+	(*WebhookTarget)(nil),      // 68: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),      // 69: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),     // 70: holdfast.state.WebhookFailure
+	(*RecordOp)(nil),           // 71: holdfast.state.RecordOp
+	(*Record)(nil),             // 72: holdfast.state.Record
+	(*SuspendNamespaceOp)(nil), // 73: holdfast.state.SuspendNamespaceOp
+	(*UseAPITokensOp)(nil),     // 74: holdfast.state.UseAPITokensOp
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
 	8,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	50, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	51, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
 	9,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
 	10, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
 	11, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
@@ -6979,77 +7084,78 @@ var file_state_statepb_state_proto_depIdxs = []int32{
 	28, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
 	29, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
 	31, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	61, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
-	62, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
-	63, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
-	63, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
-	64, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
-	70, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
-	72, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
-	73, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
+	62, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
+	63, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	64, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	64, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	65, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	71, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
+	73, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
+	74, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
 	34, // 31: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
 	32, // 32: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
 	32, // 33: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	50, // 34: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	50, // 35: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	51, // 34: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	51, // 35: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
 	4,  // 36: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	51, // 37: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	52, // 38: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 39: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	52, // 37: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	53, // 38: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	55, // 39: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
 	34, // 40: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
 	35, // 41: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
 	20, // 42: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
 	32, // 43: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
 	22, // 44: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
 	1,  // 45: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	38, // 46: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	39, // 46: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
 	32, // 47: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
 	32, // 48: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	39, // 49: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	40, // 49: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
 	32, // 50: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
 	32, // 51: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
 	32, // 52: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
 	30, // 53: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
 	3,  // 54: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	45, // 55: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	46, // 55: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
 	0,  // 56: holdfast.state.Pin.type:type_name -> holdfast.state.Type
 	1,  // 57: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
 	33, // 58: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
 	2,  // 59: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
 	34, // 60: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	38, // 61: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	40, // 62: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	42, // 63: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	43, // 64: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	32, // 65: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	45, // 66: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 67: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	47, // 68: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	49, // 69: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 70: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	51, // 71: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	53, // 72: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	51, // 73: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	52, // 74: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	54, // 75: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	59, // 76: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	67, // 77: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	32, // 78: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	32, // 79: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	65, // 80: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	68, // 81: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	69, // 82: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	67, // 83: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	68, // 84: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	5,  // 85: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	19, // 86: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
-	32, // 87: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
-	32, // 88: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	36, // 61: holdfast.state.Claim.trashed:type_name -> holdfast.state.Trashed
+	39, // 62: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	41, // 63: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	43, // 64: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	44, // 65: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	32, // 66: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	46, // 67: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 68: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	48, // 69: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	50, // 70: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 71: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	52, // 72: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	54, // 73: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	52, // 74: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	53, // 75: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	55, // 76: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	60, // 77: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	68, // 78: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	32, // 79: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	32, // 80: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	66, // 81: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	69, // 82: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	70, // 83: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	68, // 84: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	69, // 85: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	5,  // 86: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	19, // 87: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
+	32, // 88: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
+	32, // 89: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
+	90, // [90:90] is the sub-list for method output_type
+	90, // [90:90] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -7092,19 +7198,20 @@ func file_state_statepb_state_proto_init() {
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[33].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[40].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[44].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[61].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[30].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[34].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[41].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[45].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[62].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[63].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[64].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   68,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

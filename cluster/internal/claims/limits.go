@@ -38,6 +38,12 @@ func acceptedSize(claim api.Claim) api.Bytes {
 	return min(own, quota)
 }
 
+// Accepts reports whether a pending claim's max-size and quota allow a size.
+func Accepts(claim api.Claim, bytes uint64) bool {
+	limit := acceptedSize(claim)
+	return limit == 0 || api.Bytes(bytes) <= limit
+}
+
 // Allowance returns the largest size in bytes that a claim may have within its namespace's quota,
 // given the bytes already counted for it. limited is false if the namespace has no byte quota.
 func Allowance(namespace api.Namespace, charged uint64) (bytes uint64, limited bool) {

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -143,10 +144,16 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 		return pin
 	}
 	pin.Name, pin.Metadata, pin.Protect, pin.Namespace = "", nil, false, claims[0].Namespace
+	if first := slices.IndexFunc(claims, func(claim api.Claim) bool { return claim.Trashed == nil }); first >= 0 {
+		pin.Namespace = claims[first].Namespace
+	}
 	// Holders verify their blocks when the pin's timestamp changes, so removing the newest claim must
-	// not change it.
-	if pin.Timestamp = claims[len(claims)-1].Created; s.Pin.Timestamp.After(pin.Timestamp) {
-		pin.Timestamp = s.Pin.Timestamp
+	// not change it. Nor must a move to the trash.
+	pin.Timestamp = s.Pin.Timestamp
+	for i := range claims {
+		if created := trash.Original(claims[i]).Created; created.After(pin.Timestamp) {
+			pin.Timestamp = created
+		}
 	}
 	return pin
 }

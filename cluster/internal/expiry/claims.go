@@ -25,11 +25,15 @@ func (e *Expirer) expireClaims(ctx context.Context, group *errgroup.Group, now t
 			return err
 		}
 		group.Go(func() error {
-			removed, err := e.Claims.RemoveClaim(ctx, claim, actionExpire)
+			action := actionExpire
+			if claim.Trashed != nil {
+				action = actionTrashExpire
+			}
+			removed, err := e.Claims.RemoveClaim(ctx, claim, action)
 			if err != nil {
 				return fmt.Errorf("unpin %s in namespace %s: %w", claim.ID, claim.Namespace, err)
 			}
-			if removed {
+			if removed && claim.Trashed == nil {
 				e.Logger.Info("pin expired", "cid", claim.ID.Cid, "namespace", claim.Namespace, "expire_at", claim.Options.ExpireAt)
 			}
 			return nil

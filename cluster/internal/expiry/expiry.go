@@ -23,8 +23,11 @@ const (
 	startDelay  = 8 * time.Second // gives every peer time to report its clock to a new leader
 )
 
-// actionExpire is the action of an expiry in the audit log.
-const actionExpire = "expire"
+// The actions of an expiry in the audit log.
+const (
+	actionExpire      = "expire"
+	actionTrashExpire = "trash_expire"
+)
 
 // Claims removes claims, the namespaces' requests to pin a CID.
 type Claims interface {

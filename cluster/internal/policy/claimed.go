@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -31,7 +32,7 @@ func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, err
 		if !changes {
 			continue
 		}
-		if namespace, _ := e.State.Namespace(claim.Namespace); next.Inherited.Replication {
+		if namespace, _ := e.State.Namespace(trash.Owner(claim.Namespace)); next.Inherited.Replication {
 			claims.CapReplication(&next.PinOptions, namespace.Quota)
 		}
 		if !next.Same(claim.Options) {

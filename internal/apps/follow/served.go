@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
@@ -120,7 +121,7 @@ func (d *Deps) pinnedRecursively(c api.Cid) bool {
 		return false
 	}
 	pin, exists, err := d.Pinset.Get(c.Cid)
-	return err == nil && exists && pin.Mode.MaxDepth() < 0
+	return err == nil && exists && pin.Mode.MaxDepth() < 0 && !trash.Is(pin.Namespace)
 }
 
 // candidate is a version in the record of one follow.

@@ -12,6 +12,7 @@ import (
 	p2p "github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
 
 // Kubo stops searching at ten providers. A response for a CID that the cluster may not have stays
@@ -74,7 +75,9 @@ func (r *router) holders(c cid.Cid) ([]peer.ID, error) {
 		if err != nil {
 			return nil, err
 		}
-		holders = append(holders, pin.Allocations...)
+		if !trash.Is(pin.Namespace) {
+			holders = append(holders, pin.Allocations...)
+		}
 	}
 	slices.Sort(holders)
 	return slices.Compact(holders), nil

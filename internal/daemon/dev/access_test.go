@@ -29,7 +29,7 @@ var (
 		"any":      "GET /id, GET /version, GET /capabilities",
 		"password": "POST /token",
 		"read": "GET /allocations, GET /pinlist, GET /allocations/{cid}, GET /pins, GET /pins/{cid}, GET /changes, GET /usage, " +
-			"GET /sorted-pins, POST /download-links, GET /download-links, DELETE /download-links/{id}, " +
+			"GET /trash, GET /sorted-pins, POST /download-links, GET /download-links, DELETE /download-links/{id}, " +
 			"GET /orbitdb, GET /orbitdb/{manifest}, " +
 			"GET /content/stat/ipfs/{path...}, GET /content/stat/ipns/{path...}, " +
 			"GET /content/ls/ipfs/{path...}, GET /content/ls/ipns/{path...}, " +
@@ -40,11 +40,12 @@ var (
 			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
-			"POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
+			"POST /trash/restore, POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
 			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
 		"unpin": "DELETE /pins/{cid}, DELETE /pins/ipfs/{path...}, DELETE /pins/ipns/{path...}, DELETE /pins/ipld/{path...}, " +
 			"DELETE /orbitdb/{manifest}, DELETE /follows/ipns/{follow}, " +
 			"POST /unpins/{token}",
+		"purge":     "DELETE /trash",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
 			"DELETE /uploads/{id}",
@@ -403,7 +404,7 @@ func TestAccess(t *testing.T) {
 		}
 	}
 	credentials := []credential{{}, other}
-	for _, scope := range []string{"read", "pin", "unpin", "add", "webhook", "token"} {
+	for _, scope := range []string{"read", "pin", "unpin", "add", "webhook", "token", "purge"} {
 		credentials = append(credentials, f.token("other", scope), f.token("default", scope))
 	}
 	for _, c := range append(credentials, f.token("default", "metrics"), f.token("default", "node"), f.token("default", "admin")) {

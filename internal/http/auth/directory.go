@@ -98,7 +98,8 @@ func (t *apiTokens) authenticate(r *http.Request, id string, hash [32]byte) (api
 	}
 	caller := api.Caller{From: origin(r), Namespace: token.Namespace, Token: id, Scopes: token.Scopes}
 	if caller.In() != api.DefaultNamespace {
-		caller.Scopes &= api.NewScopes(api.ScopeRead, api.ScopePin, api.ScopeUnpin, api.ScopeAdd, api.ScopeWebhook, api.ScopeName, api.ScopeToken)
+		caller.Scopes &= api.NewScopes(api.ScopeRead, api.ScopePin, api.ScopeUnpin, api.ScopeAdd, api.ScopeWebhook, api.ScopeName, api.ScopeToken,
+			api.ScopePurge)
 	}
 	return caller, nil
 }

@@ -114,6 +114,11 @@ func clusterRoutes() map[string]handler {
 		"GET /ui/upload":              v.uploadPage,
 		"POST /ui/upload":             v.upload,
 
+		"GET /ui/trash":          v.trash,
+		"POST /ui/trash":         form(v.setTrash, v.trash),
+		"POST /ui/trash/restore": form(v.restoreTrash, v.trash),
+		"POST /ui/trash/purge":   form(v.purgeTrash, v.trash),
+
 		"GET /ui/pins/{cid}/links":              v.pinLinks,
 		"POST /ui/pins/{cid}/links":             form(v.createLink, v.pinLinks),
 		"POST /ui/pins/{cid}/links/{id}/revoke": form(v.revokeLink, v.pinLinks),

@@ -198,13 +198,18 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /namespaces/{name}/usage": respond(report),
 		"GET /usage/namespaces":        respondAll(fullPage(func(int) api.UsageReport { return report })...),
 		"GET /usage":                   respond(api.Usage{Peers: []api.PeerUsage{{Peer: testPeer(0), PeerName: name, Error: name}}}),
-		"GET /denylist":                respondAll(rule),
-		"POST /denylist/{cid}":         respond(rule),
-		"DELETE /denylist/{cid}":       respond(struct{}{}),
-		"GET /claims/{cid}":            respond(claimants),
-		"DELETE /claims/{cid}":         respond(claimants),
-		"GET /tokens":                  respondAll(fullPage(func(int) api.Token { return token })...),
-		"POST /tokens":                 respond(token),
+		"GET /trash": respondAll(fullPage(func(n int) api.TrashEntry {
+			return api.TrashEntry{Cid: testCid(n), Options: api.PinOptions{Name: name}, Trashed: now, TrashedBy: name, Until: now}
+		})...),
+		"POST /trash/restore":    respond(api.TrashResult{Pins: 1}),
+		"DELETE /trash":          respond(api.TrashResult{Pins: 1}),
+		"GET /denylist":          respondAll(rule),
+		"POST /denylist/{cid}":   respond(rule),
+		"DELETE /denylist/{cid}": respond(struct{}{}),
+		"GET /claims/{cid}":      respond(claimants),
+		"DELETE /claims/{cid}":   respond(claimants),
+		"GET /tokens":            respondAll(fullPage(func(int) api.Token { return token })...),
+		"POST /tokens":           respond(token),
 		"GET /audit": respondAll(fullPage(func(n int) api.AuditRecord {
 			return api.AuditRecord{Index: 1000, Time: now, Action: "pin", Namespace: "acme", Cid: testCid(n), Detail: name, User: name}
 		})...),

@@ -25,6 +25,7 @@ func (v *request) menu() (groups []menuGroup) {
 			{"upload", "Upload", "/ui/upload", api.ScopeAdd},
 			{"follows", "Follows", "/ui/follows", api.ScopeRead},
 			{"names", "Names", "/ui/names", api.ScopeRead},
+			{"trash", "Trash", "/ui/trash", api.ScopeRead},
 			{"usage", "Usage", "/ui/usage", api.ScopeRead}}},
 		{"Manage", []menuEntry{
 			{"namespaces", "Namespaces", "/ui/namespaces", api.ScopeAdmin},

@@ -98,6 +98,7 @@ type unpinData struct {
 	KeptBy          *api.Cid
 	Last, Unchecked bool     // the content loses its last copy; that could not be checked
 	SharedWith      []string // other namespaces that pin the CID
+	HasTrash        bool
 }
 
 func (v *request) unpinPreview() error {
@@ -116,7 +117,9 @@ func (v *request) unpinPreview() error {
 	if err := json.NewDecoder(response.Body).Decode(&p); err != nil {
 		return err
 	}
-	data := unpinData{pinHeader{p.Pin, v.namespace(), "/unpin"}, p.Protected, p.KeptBy, p.LastCopy != nil && *p.LastCopy, p.LastCopy == nil, p.OtherNamespaces}
+	namespace, _ := v.client.Namespace(ctx, v.namespace()) // without it, the page warns of a permanent loss
+	data := unpinData{pinHeader{p.Pin, v.namespace(), "/unpin"}, p.Protected, p.KeptBy, p.LastCopy != nil && *p.LastCopy, p.LastCopy == nil, p.OtherNamespaces,
+		namespace.Trash.RetentionSeconds > 0}
 	return render(v, data.view("unpin"), data)
 }
 

@@ -155,6 +155,8 @@ func noticeText(key string) string {
 		"retry":             "The holders were asked to retry.",
 		"link-revoke":       "The download link was revoked.",
 		"unpin":             "The pin was removed.",
+		"trash-restore":     "The pins were restored.",
+		"trash-purge":       "The trash was emptied.",
 		"namespace-create":  "The namespace was created. It needs a token before a client can use it.",
 		"namespace-update":  "The settings were saved.",
 		"namespace-remove":  "The namespace was removed.",

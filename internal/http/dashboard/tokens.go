@@ -43,6 +43,7 @@ func (v *request) showTokens(created api.Token) error {
 	}
 	help := map[api.Scope]string{
 		api.ScopeRead: "List pins, read content", api.ScopePin: "Pin CIDs", api.ScopeUnpin: "Unpin CIDs", api.ScopeAdd: "Upload content",
+		api.ScopePurge:   "Empty the trash",
 		api.ScopeWebhook: "Manage webhooks", api.ScopeMetrics: "Read metrics and alerts", api.ScopeNode: "Use the IPFS node",
 		api.ScopeName: "Manage IPNS names", api.ScopeToken: "Manage tokens with no more rights",
 		api.ScopeAdmin: "Everything, in every namespace"}

@@ -30,7 +30,7 @@ func (s *Service) otherNamespaces(ctx context.Context, own string, c api.Cid) ([
 	}
 	var names []string
 	for _, claim := range claims {
-		if claim.Namespace != own {
+		if claim.Namespace != own && claim.Trashed == nil {
 			names = append(names, claim.Namespace)
 		}
 	}
@@ -89,9 +89,9 @@ func (s *Service) previewShared(ctx context.Context, namespace string, lines ite
 }
 
 // addKeepers corrects a preview for the claims of other namespaces on its CID. A claim that a size limit may
-// stop, there or on the pin that contains the content, leaves the outcome unknown.
+// stop, there or on the pin that contains the content, leaves the outcome unknown. So does a containing pin in a trash.
 func (s *Service) addKeepers(ctx context.Context, namespace string, p *api.UnpinPreview) error {
-	mayStop := func(c api.Claim) bool { return c.Pending && (c.Limit > 0 || c.Options.MaxSize > 0) }
+	mayStop := func(c api.Claim) bool { return c.Pending && (c.Limit > 0 || c.Options.MaxSize > 0) || c.Trashed != nil }
 	if p.KeptBy != nil {
 		claims, err := s.pinset.ClaimsOn(p.KeptBy.Cid)
 		if err != nil {
@@ -107,7 +107,7 @@ func (s *Service) addKeepers(ctx context.Context, namespace string, p *api.Unpin
 	}
 	for _, claim := range claims {
 		switch {
-		case claim.Namespace == namespace || !claim.Options.Mode.Covers(p.Pin.Mode):
+		case claim.Namespace == namespace || claim.Trashed != nil || !claim.Options.Mode.Covers(p.Pin.Mode):
 		case !mayStop(claim):
 			p.LastCopy, p.KeeperPending = new(false), false
 		case p.LastCopy == nil || *p.LastCopy:

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -18,16 +19,24 @@ func isOperator(ctx context.Context) bool {
 
 // inspectScope returns the namespace in which to look up the state of one CID. For an operator,
 // that is api.AllNamespaces if the default namespace lacks the CID, because alerts name the CIDs of
-// all namespaces.
+// all namespaces. It is "", the stored pins, if an alert names a pin that is only in a trash.
 func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
 	namespace, err := s.readScope(ctx)
 	if err != nil || !isOperator(ctx) || !s.pinset.HasClaims() {
 		return namespace, err
 	}
-	if _, err = s.cluster.AllocationIn(ctx, namespace, c); errors.Is(err, api.ErrNotFound) {
-		return api.AllNamespaces, nil
+	if _, err = s.cluster.AllocationIn(ctx, namespace, c); !errors.Is(err, api.ErrNotFound) {
+		return namespace, err
 	}
-	return namespace, err
+	pin, _, err := s.pinset.Get(c.Cid)
+	if trash.Is(pin.Namespace) && s.alertNames(c) {
+		return "", err
+	}
+	return api.AllNamespaces, err
+}
+
+func (s *Service) alertNames(c api.Cid) bool {
+	return slices.ContainsFunc(s.cluster.Alerts(), func(alert api.Alert) bool { return alert.Cids.Contains(c) })
 }
 
 // statusScope is like inspectScope, but widens the lookup to all namespaces only for a CID that an
@@ -38,7 +47,7 @@ func (s *Service) statusScope(ctx context.Context, c api.Cid) (string, error) {
 	if err != nil || namespace != api.AllNamespaces {
 		return namespace, err
 	}
-	if slices.ContainsFunc(s.cluster.Alerts(), func(alert api.Alert) bool { return alert.Cids.Contains(c) }) {
+	if s.alertNames(c) {
 		return namespace, nil
 	}
 	return s.readScope(ctx)

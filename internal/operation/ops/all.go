@@ -14,6 +14,7 @@ var All = []operation.Declaration{
 	Alerts, ConnectGraph, Bandwidth, MetricNames, Metrics, CheckHealth, Overview, Workers, DebugBundle,
 	Namespaces, Namespace, CreateNamespace, UpdateNamespace, ImportNamespace, RemoveNamespace, UsageReport, UsageReports,
 	SuspendNamespace, ResumeNamespace,
+	Trash, RestoreTrash, PurgeTrash, RestoreEntries, PurgeEntries,
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken, DelegateToken, UseTokens,
 	Audit, RecordAudit,
 	ChangeRecord,

@@ -35,6 +35,8 @@ var namespaceParams = param.List[NamespaceRequest]{
 			"limit on the replication factor of a pin; 0: none"),
 		param.Query("unpin-guard", param.Optional(param.Bool), func(r *NamespaceRequest) **bool { return &r.Change.UnpinGuard },
 			"require confirmation of mass unpins"),
+		param.Query("trash", trashRetention, func(r *NamespaceRequest) **uint64 { return &r.Change.TrashSeconds },
+			"keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash. The only setting of `default`"),
 	),
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -45,6 +44,7 @@ type namespaceLine struct {
 	Usage      api.NamespaceUsage `json:"usage"` // ignored on import, which recomputes it from the claims
 	Days       []api.DailyUsage   `json:"days,omitempty"`
 	Suspension *suspensionFields  `json:"suspension,omitempty"`
+	Trash      api.Trash          `json:"trash,omitzero"` // its counters are ignored on import
 }
 
 type suspensionFields struct {
@@ -59,7 +59,7 @@ func newNamespaceLine(n *Namespace) namespaceLine {
 	}
 	return namespaceLine{
 		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: jsonTime{n.Created}},
-		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days, Suspension: suspension,
+		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days, Suspension: suspension, Trash: n.Trash,
 	}
 }
 
@@ -71,8 +71,8 @@ func parseNamespace(text []byte) (*Namespace, error) {
 	if err := api.ValidateNamespace(line.Namespace); err != nil {
 		return nil, err
 	}
-	if line.Namespace == api.DefaultNamespace {
-		return nil, errors.New("the default namespace has no settings; remove this line")
+	if err := line.checkTrash(); err != nil {
+		return nil, err
 	}
 	for _, usage := range line.Days {
 		if day, err := time.Parse(time.DateOnly, usage.Day); err != nil || day.Unix() < 0 {
@@ -86,7 +86,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 		}
 		suspension = api.Suspension{Since: saved.Since.Time, Reason: saved.Reason}
 	}
-	return &Namespace{Days: line.Days, Namespace: api.Namespace{Suspension: suspension,
+	return &Namespace{Days: line.Days, Namespace: api.Namespace{Suspension: suspension, Trash: line.Trash,
 		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 
@@ -152,6 +152,7 @@ type claimFields struct {
 	FallbackFor string          `json:"fallback_for,omitempty"`
 	Inherited   inheritedFields `json:"inherited,omitzero"`
 	Options     *claimOptions   `json:"options,omitempty"` // nil if they equal the pin options on the same line
+	Trashed     *trashedFields  `json:"trashed,omitempty"`
 }
 
 // claimOptions are options that are read in the same formats as those of a pin.
@@ -206,7 +207,10 @@ func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, e
 	if f.Options != nil {
 		claim.Options = api.PinOptions(*f.Options)
 	}
-	return claim, claim.Options.Validate()
+	if err := claim.Options.Validate(); err != nil {
+		return claim, err
+	}
+	return f.Trashed.join(claim)
 }
 
 // decodeStrictly rejects unknown fields. Ignoring a misspelt or newer one could lift a limit.

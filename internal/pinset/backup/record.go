@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -20,7 +21,7 @@ type Record struct {
 	Stored    *state.Record    `json:",omitempty"`
 	Pin       api.Pin          `json:",omitzero"`
 	// Claims are claim records on the pin's CID, oldest first. A plain pin has none. If there are any,
-	// only the CID and the allocations of Pin count.
+	// only the CID and the allocations of Pin count. Entries of a trash are in their stored form; see package trash.
 	Claims []api.Claim `json:",omitempty"`
 }
 
@@ -39,7 +40,7 @@ func newNamespace(namespace api.Namespace, days []api.DailyUsage) *Namespace {
 	return &Namespace{namespace, slices.DeleteFunc(slices.Clone(days), func(day api.DailyUsage) bool { return day.ByteHours == 0 })}
 }
 
-// Tenants holds namespaces other than the default one, API tokens and replicated records.
+// Tenants holds namespaces, API tokens and replicated records. It has the default namespace only for its trash.
 type Tenants struct {
 	Namespaces []Namespace
 	Tokens     []api.StoredToken
@@ -129,7 +130,7 @@ type NamespaceSource interface {
 }
 
 // DumpNamespace is like Dump for one namespace. Its claims are a snapshot taken at or after the
-// index that begin receives. For the default namespace only pins and records are listed, because its API
+// index that begin receives. For the default namespace only the trash, pins and records are listed, because its API
 // tokens may grant access to the entire cluster.
 func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now time.Time,
 	begin func(index uint64) error, each func(Record) error) error {
@@ -140,8 +141,14 @@ func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now t
 			}
 			return dumpRecord(record, each)
 		}
-		return from.DumpAll(ctx, now, state.Dumper{Begin: begin, Record: ownRecord, Pin: func(pin api.Pin, claims []api.Claim) error {
-			own, _ := splitClaims(claims)
+		ownTrash := func(namespace api.Namespace, _ []api.DailyUsage) error {
+			if namespace.Name != name {
+				return nil
+			}
+			return each(Record{Namespace: &Namespace{Namespace: namespace}})
+		}
+		return from.DumpAll(ctx, now, state.Dumper{Begin: begin, Namespace: ownTrash, Record: ownRecord, Pin: func(pin api.Pin, claims []api.Claim) error {
+			own := slices.DeleteFunc(slices.Clone(claims), func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != name })
 			if len(claims) > 0 && len(own) == 0 {
 				return ctx.Err()
 			}
@@ -159,6 +166,13 @@ func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now t
 	if err := tenant.Each(each); err != nil {
 		return err
 	}
+	if err := dumpClaims(ctx, from, name, each); err != nil {
+		return err
+	}
+	return dumpClaims(ctx, from, trash.Of(name), each)
+}
+
+func dumpClaims(ctx context.Context, from NamespaceSource, name string, each func(Record) error) error {
 	for claim, err := range from.NewestClaims(ctx, api.PinFilter{Namespace: name}) {
 		if err != nil {
 			return err

@@ -67,8 +67,10 @@ func (w *Writer) WriteRecord(record Record) error {
 			return err
 		}
 	}
-	for _, claim := range separate {
+	for _, stored := range separate {
+		claim, trashed := splitTrashed(stored)
 		fields := newClaimFields(claim)
+		fields.Trashed = trashed
 		line := pinLine{Pin: claimPin(claim, record.Pin), Claim: &fields}
 		line.Type, line.Namespace = pinlist.TypeClaim, claim.Namespace
 		if err := w.writePin(line); err != nil {

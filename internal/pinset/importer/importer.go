@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -62,6 +63,7 @@ type Importer struct {
 	records      []backup.Record          // the replicated records to store
 	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
 	hasClaims    bool                     // the input has claim records
+	hasTrash     bool                     // some of them are entries of a trash
 	total        uint64                   // pins and claims in the input, including those outside the scope
 
 	// The following fields are set by planTenants and compare, which read the cluster's state.
@@ -230,13 +232,17 @@ func (i *Importer) scan() (backup.Summary, error) {
 func (i *Importer) note(e backup.Entry) error {
 	namespace, id := namespaceOf(e), api.ClaimID{Cid: e.Pin.Cid}
 	i.scope.pinsIn[namespace]++
-	key := pinKey(namespace, id.Cid)
+	stored := namespace
+	if inTrash(e) { // it duplicates no pin
+		stored, i.hasTrash = trash.Of(namespace), true
+	}
+	key := pinKey(stored, id.Cid)
 	first := i.lineOf[key]
 	if e.Claim != nil {
 		if id = e.Claim.ID; id.Key != "" {
 			first = 0 // a claim with a key (a Pinning Service request) does not duplicate a plain pin of its CID
 		}
-		key, i.hasClaims = claimKey(namespace, id), true
+		key, i.hasClaims = claimKey(stored, id), true
 		if saved, ok := records.FromClaim(*e.Claim); ok {
 			if err := i.noteRecord(saved); err != nil {
 				return err
@@ -244,7 +250,7 @@ func (i *Importer) note(e backup.Entry) error {
 		}
 	}
 	if i.hasClaims {
-		first = max(first, i.lineOf[claimKey(namespace, id)])
+		first = max(first, i.lineOf[claimKey(stored, id)])
 	}
 	if !i.Trusted {
 		i.lineOf[key] = e.Line

@@ -32,6 +32,9 @@ func (i *Importer) compare(ctx context.Context) error {
 			if stored, ok := records.FromClaim(claim); ok && i.keepsRecord(stored.RecordKey) {
 				continue
 			}
+			if claim.Trashed != nil { // a second run must not purge what the first has removed
+				continue
+			}
 			if i.compareClaim(claim.Namespace, claim.ID) && !claim.ID.IsName() { // names stay, and release their own pins
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)

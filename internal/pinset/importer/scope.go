@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
 
 // importScope says which namespaces of a file are imported, and into which. The zero value imports
@@ -73,10 +74,13 @@ func (s importScope) total() (n uint64) {
 }
 
 // tenants returns the namespaces and API tokens to import. It returns none if pins are imported
-// into a different namespace, or only into the default one, whose tokens may have cluster-wide scopes.
+// into a different namespace, and no tokens if only into the default one, where they may have cluster-wide scopes.
 func (s importScope) tenants(all backup.Tenants) backup.Tenants {
-	if s.moves() || s.into == api.DefaultNamespace {
+	if s.moves() {
 		return backup.Tenants{}
+	}
+	if s.into == api.DefaultNamespace {
+		all = backup.Tenants{Namespaces: all.Namespaces}
 	}
 	all.Namespaces = slices.DeleteFunc(all.Namespaces, func(n backup.Namespace) bool { return !s.selects(n.Name) })
 	all.Tokens = slices.DeleteFunc(all.Tokens, func(t api.StoredToken) bool { return !s.selects(t.Namespace) })
@@ -92,6 +96,10 @@ func (s importScope) record(e backup.Entry) backup.Record {
 	if e.Claim == nil && into == api.DefaultNamespace || e.Claim != nil && from == into {
 		return e.Record()
 	}
+	if inTrash(e) {
+		e.Claim.Namespace = trash.Of(into)
+		return e.Record()
+	}
 	// The pin is new to the namespace, so its size is measured there.
 	claim := api.Claim{Namespace: into, ID: api.ClaimID{Cid: e.Pin.Cid}, Options: e.Pin.PinOptions, Created: e.Pin.Timestamp,
 		Pending: into != api.DefaultNamespace}
@@ -104,7 +112,12 @@ func (s importScope) record(e backup.Entry) backup.Record {
 }
 
 // namespaceOf returns the namespace that an entry has in the file.
-func namespaceOf(e backup.Entry) string { return cmp.Or(e.Pin.Namespace, api.DefaultNamespace) }
+func namespaceOf(e backup.Entry) string {
+	return cmp.Or(trash.Owner(e.Pin.Namespace), api.DefaultNamespace)
+}
+
+// inTrash reports whether an entry of the file is one of a trash.
+func inTrash(e backup.Entry) bool { return e.Claim != nil && e.Claim.Trashed != nil }
 
 // entryKey identifies a pin or a claim of the file. It is a hash, to save memory.
 type entryKey [16]byte

@@ -18,7 +18,7 @@ func (i *Importer) planTenants(ctx context.Context) error {
 	if i.SkipTokens {
 		i.tenants.Tokens = nil
 	}
-	if len(needed) == 0 && len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims {
+	if len(needed) == 0 && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims {
 		return nil
 	}
 	current, err := i.pinset.Tenants(ctx)
@@ -36,6 +36,10 @@ func (i *Importer) planTenants(ctx context.Context) error {
 		return api.Errorf(api.CodeUnsupported, "suspended namespaces and the scopes name and token need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.AdministrationSince)
 	}
+	if current.CommandVersion < api.TrashSince && (i.hasTrash || needsTrash(i.tenants)) {
+		return api.Errorf(api.CodeUnsupported, "the trash and the scope purge need command version %d; "+
+			"upgrade all peers and turn off cluster.hold_version", api.TrashSince)
+	}
 	for _, token := range i.tenants.Tokens {
 		needed = append(needed, token.Namespace)
 	}
@@ -51,10 +55,15 @@ func needsAdministration(tenants backup.Tenants) bool {
 	})
 }
 
+func needsTrash(tenants backup.Tenants) bool {
+	return slices.ContainsFunc(tenants.Namespaces, func(n backup.Namespace) bool { return n.Trash.RetentionSeconds > 0 }) ||
+		slices.ContainsFunc(tenants.Tokens, func(t api.StoredToken) bool { return t.Scopes&api.NewScopes(api.ScopePurge) != 0 })
+}
+
 // planNamespaces reduces i.tenants.Namespaces to those that are new or differ from current. It
 // fails if one may belong to another customer, or if a namespace in needed would not exist.
 func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) error {
-	existing := map[string]backup.Namespace{}
+	existing := map[string]backup.Namespace{api.DefaultNamespace: {Namespace: api.Namespace{UnpinGuard: true}}}
 	known := map[string]bool{api.DefaultNamespace: true}
 	for _, namespace := range current {
 		existing[namespace.Name], known[namespace.Name] = namespace, true
@@ -76,7 +85,8 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 		case i.Only != nil:
 			return true
 		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
-			saved.Suspended() && !now.Suspended():
+			saved.Suspended() && !now.Suspended(),
+			saved.Trash.RetentionSeconds > 0 && saved.Trash.RetentionSeconds != now.Trash.RetentionSeconds:
 			i.updated = append(i.updated, saved.Name)
 		default:
 			return true

@@ -196,7 +196,7 @@ func (w *Tenants) checkQuotas() {
 	for _, p := range w.cluster.Peers() {
 		_ = w.cluster.use(p, requestTimeout, func(_ context.Context, proc *process) error { // fails if p is down
 			for _, n := range proc.daemon.Pinset().Namespaces() {
-				if q := n.Quota; q.MaxPins > 0 && n.Usage.Pins > q.MaxPins || q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
+				if q := n.Quota; q.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins > q.MaxPins || q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
 					w.cluster.fail("INV-USAGE", "on %s, namespace %s uses %+v with the quota %+v", p.Name, n.Name, n.Usage, q)
 				}
 			}
@@ -299,6 +299,11 @@ func (w *Tenants) checkSettled() error {
 
 func (w *Tenants) checkPinset(pinset *state.Pinset) error {
 	recount, claimed := map[string]api.NamespaceUsage{}, map[int]bool{}
+	trashed, err := w.checkTrash(pinset, claimed)
+	if err != nil {
+		return err
+	}
+	recount[trashNamespace] = api.NamespaceUsage{Bytes: trashed}
 	for _, client := range w.clients {
 		for _, m := range client.claims {
 			replicas, err := m.check(pinset, true)
@@ -328,7 +333,7 @@ func (w *Tenants) checkPinset(pinset *state.Pinset) error {
 		}
 	}
 	var problems []error
-	_, err := pinset.Check(context.Background(), func(problem string) { problems = append(problems, violated("INV-USAGE", "%s", problem)) })
+	_, err = pinset.Check(context.Background(), func(problem string) { problems = append(problems, violated("INV-USAGE", "%s", problem)) })
 	return errors.Join(append(problems, err)...)
 }
 

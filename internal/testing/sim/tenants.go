@@ -28,11 +28,11 @@ var quotas = []api.Namespace{
 	{Name: api.DefaultNamespace},
 	{Name: "few-pins", Quota: api.Quota{MaxPins: 4}},
 	{Name: "few-bytes", Quota: api.Quota{MaxBytes: 5 * blockBytes, MaxPending: 2}},
-	{Name: "few-replicas", Quota: api.Quota{MaxPins: 12, MaxReplication: 2}},
+	{Name: trashNamespace, Quota: api.Quota{MaxPins: 12, MaxReplication: 2}},
 }
 
 // Tenants is a workload in which clients of several namespaces pin, unpin and replace the same CIDs
-// and let them expire. It checks INV-CLAIM and INV-USAGE.
+// and let them expire. It checks INV-CLAIM, INV-USAGE and INV-TRASH.
 type Tenants struct {
 	cluster *Cluster
 	clients []*tenant
@@ -76,6 +76,9 @@ func (c *Cluster) createNamespace(namespace api.Namespace) {
 	}
 	q := namespace.Quota
 	change := api.NamespaceChange{MaxBytes: &q.MaxBytes, MaxPins: &q.MaxPins, MaxPending: &q.MaxPending, MaxReplication: &q.MaxReplication}
+	if namespace.Name == trashNamespace {
+		change.TrashSeconds = new(uint64(api.MaxTrashSeconds))
+	}
 	c.until("namespace "+namespace.Name, func() error {
 		return c.Use(c.members()[0], requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
 			_, err := via.CreateNamespace(ctx, namespace.Name, change)
@@ -147,7 +150,7 @@ func (t *tenant) step() {
 			t.replace(old, next)
 		}
 	case roll < 19:
-		t.unpin(old)
+		t.unpinAndRestore(old)
 	default:
 		t.unpinAll(content)
 	}

@@ -192,6 +192,7 @@ func (k *checker) checkClaimCounts() error {
 		{"claims", []uint64{k.counted.Claims}, []uint64{k.meta.Claims}},
 		{"claims of the default namespace", []uint64{k.counted.DefaultClaims}, []uint64{k.meta.DefaultClaims}},
 		{"claimed pins", []uint64{k.counted.ClaimedPins}, []uint64{k.meta.ClaimedPins}},
+		{"pins that are only in a trash", []uint64{k.counted.TrashedPins}, []uint64{k.meta.TrashedPins}},
 		{"pins of other namespaces by type", k.counted.ForeignTypes, k.meta.ForeignTypes},
 		{"pins of other namespaces by peer number", k.counted.ForeignHolders, k.meta.ForeignHolders},
 	} {

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -25,6 +26,9 @@ func (k *checker) checkNamespaces() error {
 			k.report("namespace %s cannot be decoded: %v", name, err)
 		}
 		k.namespaces[name] = stored
+		if owner := trash.Owner(name); owner != api.DefaultNamespace && k.namespaces[owner] == nil {
+			k.report("namespace %s has a trash but does not exist", owner)
+		}
 		compare := func(what string, got, counted uint64) {
 			if got != counted {
 				k.report("namespace %s has %d %s, the counter says %d", name, got, what, counted)
@@ -32,7 +36,7 @@ func (k *checker) checkNamespaces() error {
 		}
 		compare("claims", recount[name].GetClaims(), stored.Claims)
 		compare("pending claims", recount[name].GetPending(), stored.Pending)
-		compare("bytes", recount[name].GetBytes(), stored.Bytes)
+		compare("bytes", recount[name].GetBytes()+recount[trash.Of(name)].GetBytes(), stored.Bytes) // a trash sorts after its owner
 		compare("CIDs", recount[name].GetCids(), stored.Cids)
 		delete(recount, name)
 		return nil

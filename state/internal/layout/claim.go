@@ -21,7 +21,7 @@ func ClaimToProto(c api.Claim) *statepb.Claim {
 	out := &statepb.Claim{
 		Namespace: []byte(c.Namespace), Key: []byte(c.ID.Key), Creator: []byte(c.Creator),
 		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created}),
-		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit,
+		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit, Trashed: trashedToProto(c.Trashed),
 	}
 	if c.ReplacedBy.Defined() {
 		out.ReplacedBy = append(c.ReplacedBy.Cid.Bytes(), c.ReplacedBy.Key...)
@@ -39,7 +39,7 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	out := api.Claim{
 		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
 		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp,
-		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback,
+		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback, Trashed: trashedFromProto(in.Trashed),
 	}
 	if len(in.ReplacedBy) > 0 {
 		size, by, err := cid.CidFromBytes(in.ReplacedBy)
@@ -204,13 +204,22 @@ func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID)
 }
 
 // OwnerOf returns the value of Pin.Namespace for a pin with the given claims: the namespace of the
-// oldest, or nil if there are none or one is of the default namespace.
+// oldest, or nil if there are none or one is of the default namespace. Entries of a trash count only if there
+// is no other claim.
 func OwnerOf(claims []*statepb.Claim) []byte {
 	isDefault := func(claim *statepb.Claim) bool { return string(claim.Namespace) == api.DefaultNamespace }
 	if len(claims) == 0 || slices.ContainsFunc(claims, isDefault) {
 		return nil
 	}
-	return slices.MinFunc(claims, CompareClaims).Namespace
+	return slices.MinFunc(claims, func(a, b *statepb.Claim) int {
+		switch {
+		case InTrash(a) == InTrash(b):
+			return CompareClaims(a, b)
+		case InTrash(a):
+			return 1
+		}
+		return -1
+	}).Namespace
 }
 
 // Unsatisfied names the first of replication, mode and expiry in which a pin gives less than a claim on it
@@ -240,6 +249,9 @@ func CountClaimed(meta *statepb.Meta, pin *statepb.Pin, by int) {
 	meta.ClaimedPins += uint64(by)
 	if len(pin.Namespace) == 0 {
 		return
+	}
+	if OnlyInTrash(pin) {
+		meta.TrashedPins += uint64(by)
 	}
 	meta.ForeignTypes = addAt(meta.ForeignTypes, int(pin.Type), by)
 	for _, number := range Holders(pin) {

@@ -75,9 +75,12 @@ func (s *Selection) countPins() (uint64, error) {
 	switch {
 	case s.pins == nil:
 		return 0, nil
-	case !s.pins.plainOnly:
+	case !s.pins.plainOnly && !s.pins.noTrash:
 		return s.pins.count()
-	case !s.pins.indexed() && !s.pins.filterTypes:
+	case s.pins.indexed() || s.pins.filterTypes:
+	case s.pins.noTrash:
+		return s.Meta.Pins - s.Meta.TrashedPins, nil
+	default:
 		return s.Meta.Pins - s.Meta.ClaimedPins, nil
 	}
 	all := newTable(s.Source, s.filter, "")
@@ -93,8 +96,10 @@ func (s *Selection) countPins() (uint64, error) {
 		return 0, err
 	}
 	claimed := &claimedPins{index: index}
-	err = all.visit(claimed, func(row) (bool, error) {
-		count--
+	err = all.visit(claimed, func(r row) (bool, error) {
+		if s.pins.plainOnly || layout.OnlyInTrash(r.pin) {
+			count--
+		}
 		return true, nil
 	})
 	return count, errors.Join(err, claimed.close())

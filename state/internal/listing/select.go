@@ -34,6 +34,7 @@ type table struct {
 
 	claimsOf  string // the namespace whose claims are read; empty for pins
 	plainOnly bool   // skip pins that have claim records
+	noTrash   bool   // skip pins whose claims are all in a trash
 
 	number      uint32 // number of filter.Peer, or layout.EveryPeer if it has none
 	filterTypes bool   // the filter excludes the type of some existing pins
@@ -198,7 +199,7 @@ func (s *table) openLists() (*intersection, error) {
 // matches checks every condition, because an index may yield false positives.
 func (s *table) matches(pin *statepb.Pin) bool {
 	f := &s.filter
-	if s.plainOnly && pin.Claimed {
+	if s.plainOnly && pin.Claimed || s.noTrash && layout.OnlyInTrash(pin) {
 		return false
 	}
 	if s.filterTypes && !f.SelectsType(layout.TypeNames[pin.Type]) {
@@ -239,7 +240,7 @@ func hasMeta(pin *statepb.Pin, want map[string]string) bool {
 }
 
 // count returns the number of matching rows. It uses counters or indexes alone where they are
-// exact, and reads the rows otherwise. It must not be used with plainOnly.
+// exact, and reads the rows otherwise. It must not be used with plainOnly or noTrash.
 func (s *table) count() (uint64, error) {
 	switch {
 	case s.claimsOf != "" && !s.indexed():

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// Selection answers queries for a filter. Without a namespace it reads the stored pins. For a
+// Selection answers queries for a filter. Without a namespace it reads the stored pins, and
+// for api.AllNamespaces those that are not only in a trash. For a
 // namespace it reads that namespace's claims, and for the default one also the pins that have no
 // claim records.
 type Selection struct {
@@ -29,6 +30,7 @@ func Select(from Source, filter api.PinFilter) *Selection {
 	switch {
 	case filter.Namespace == "" || filter.Namespace == api.AllNamespaces, isDefault && from.Meta.ClaimedPins == 0:
 		s.pins = newTable(from, filter, "")
+		s.pins.noTrash = filter.Namespace == api.AllNamespaces && from.Meta.TrashedPins > 0
 		return s
 	case isDefault && from.Meta.Pins > from.Meta.ClaimedPins:
 		s.pins = newTable(from, filter, "")

@@ -1,0 +1,46 @@
+package claims
+
+import (
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+)
+
+// orbitDBMetadataKey is how internal/apps/orbitdb marks the pin of an index.
+const orbitDBMetadataKey = "holdfast-orbitdb"
+
+// Restorable reports whether a user made claim and so may want it back. The claims of follows, names and
+// published pinsets have keys of their own. replaced means that a newer version takes its place.
+func Restorable(claim api.Claim, replaced bool) bool {
+	switch pin := (api.Pin{Cid: claim.ID.Cid, PinOptions: claim.Options}); {
+	case claim.ID.Key != "" && !claim.ID.IsRequest(), pin.IsFiles():
+		return false
+	case replaced: // a later index of a database has all its entries, and a later request for the same CID all its blocks
+		return pin.Metadata[orbitDBMetadataKey] == "" && claim.ReplacedBy.Cid != claim.ID.Cid
+	}
+	return true
+}
+
+// Superseded returns the entry of the trash that claim makes needless, and the set without it. ok is false if
+// there is none.
+func (s Set) Superseded(claim api.Claim) (entry api.Claim, rest Set, ok bool) {
+	entry, ok = s.Find(trash.Of(claim.Namespace), claim.ID.Key)
+	if !ok || entry.Options.Mode != claim.Options.Mode || !trash.Keeps(claim, entry) {
+		return api.Claim{}, s, false
+	}
+	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(other api.Claim) bool { return refOf(other) == refOf(entry) })
+	return entry, s, true
+}
+
+// Crowded returns the oldest entries of a tenant's trash that must go so that, with put, it has at most
+// api.MaxClaimsPerCid requests for the CID. The newer ones keep the same content.
+func (s Set) Crowded(put []api.Claim) []api.Claim {
+	if len(put) == 0 || put[0].Namespace == trash.Of(api.DefaultNamespace) {
+		return nil
+	}
+	requests := slices.DeleteFunc(inNamespace(s.after(put, nil), put[0].Namespace), func(entry api.Claim) bool { return entry.ID.Key == "" })
+	return slices.DeleteFunc(requests[:max(0, len(requests)-api.MaxClaimsPerCid)], func(entry api.Claim) bool {
+		return slices.ContainsFunc(put, func(other api.Claim) bool { return other.ID == entry.ID })
+	})
+}
