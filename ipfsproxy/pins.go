@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -215,7 +216,8 @@ const replaceTimeout = 10 * time.Second
 // replace pins the CID to with the options of the pin old and, if unpin is set, removes old once
 // the new pin is stored. With claim, it removes only that request for old.
 func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.Cid, unpin bool) error {
-	if old.Protect && unpin { // checked before anything changes
+	named := p.protectedOnlyByNames(ctx, old)
+	if old.Protect && unpin && !named { // checked before anything changes
 		return api.Errorf(api.CodeProtected, "%s is protected and cannot be unpinned through this API; use unpin=false to keep both pins", old.Cid)
 	}
 	change, err := p.pin(ctx, to, api.PinOptions{PinUpdate: old.Cid})
@@ -226,7 +228,7 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 		return p.await(ctx, []pinChange{change}, true, nil)
 	}
 	timeout := replaceTimeout
-	if p.quickPins {
+	if p.quickPins || named { // a name keeps the old CID listed
 		timeout = 0
 	}
 	if claim != nil || old.Claimed || change.pin.Claimed || api.CallerOf(ctx).In() != api.DefaultNamespace {
@@ -239,6 +241,22 @@ func (p *proxy) replace(ctx context.Context, old api.Pin, claim *string, to api.
 		p.deps.Logger.Info("pin update: old pin not removed yet", "old", old.Cid, "new", to, "reason", reason)
 	}
 	return nil
+}
+
+// claimReader is a Service that can tell the claims behind a pin apart.
+type claimReader interface {
+	ClaimsOn(context.Context, api.Cid) ([]api.Claim, error)
+}
+
+// protectedOnlyByNames reports whether the caller has pinned the target of an IPNS name itself, without protection.
+func (p *proxy) protectedOnlyByNames(ctx context.Context, pin api.Pin) bool {
+	reader, ok := p.deps.Service.(claimReader)
+	if !ok || !pin.Protect || !pin.Claimed {
+		return false
+	}
+	own, _ := reader.ClaimsOn(ctx, pin.Cid) // after an error, the pin counts as protected
+	own = slices.DeleteFunc(own, func(claim api.Claim) bool { return claim.ID.IsName() })
+	return len(own) > 0 && !slices.ContainsFunc(own, func(claim api.Claim) bool { return claim.Options.Protect })
 }
 
 // beginUpdate marks old as being replaced, waits for the new pin, and returns the result of Replacements.Begin. The

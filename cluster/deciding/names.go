@@ -30,6 +30,20 @@ func (c *Decider) explainNamed(by api.Caller, id api.Cid, err error) error {
 	return err
 }
 
+// updateBase returns the pin from which an update inherits its options. The claims of IPNS names, which are
+// protected, count only if there is no other.
+func (c *Decider) updateBase(namespace string, id api.Cid) (api.Pin, bool, error) {
+	pin, exists, err := c.deps.State.View(namespace, id.Cid)
+	if err != nil || !pin.Claimed || !pin.Protect {
+		return pin, exists, err
+	}
+	own, err := c.deps.State.ClaimsOf(namespace, id.Cid)
+	if own = claims.WithoutNames(own); len(own) > 0 {
+		pin.PinOptions, pin.Inherited = api.MergeClaims(own)
+	}
+	return pin, exists, err
+}
+
 // onlyNames returns the caller's claims on a CID if all are those of IPNS names.
 func (c *Decider) onlyNames(by api.Caller, id api.Cid) []api.Claim {
 	own, err := c.deps.State.ClaimsOf(by.In(), id.Cid)

@@ -149,7 +149,7 @@ func (c *Decider) inherit(namespace string, options api.PinOptions, current api.
 	if !options.PinUpdate.Defined() {
 		return options, current.Allocations, api.Inherited{}, nil
 	}
-	from, exists, err := c.deps.State.View(namespace, options.PinUpdate.Cid)
+	from, exists, err := c.updateBase(namespace, options.PinUpdate)
 	if err != nil {
 		return options, nil, api.Inherited{}, err
 	}

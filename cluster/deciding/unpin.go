@@ -84,7 +84,7 @@ func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key str
 	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
-	if req.Claim == nil && req.After == nil {
+	if req.Claim == nil {
 		selected = claims.Removable(c.deps.State, selected, req.Force)
 	}
 	if req.Withdraw && req.After != nil {

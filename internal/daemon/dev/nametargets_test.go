@@ -3,6 +3,7 @@ package dev
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,6 +46,7 @@ func TestTargetsOfNames(t *testing.T) {
 		return c
 	}
 	t.Run("upload", func(t *testing.T) { testPublishedUpload(t, customer(t, "a")) })
+	t.Run("pin update", func(t *testing.T) { testUpdateOfTarget(t, customer(t, "c")) })
 	t.Run("missing path", func(t *testing.T) { testMissingTarget(t, customer(t, "b")) })
 }
 
@@ -93,6 +95,26 @@ func testPublishedUpload(t *testing.T, c tenant) {
 		t.Error("force left an earlier target")
 	}
 	must(0, connectAs(t, c.peer, api.Token{}).RemoveNamespace(ctx, "a", true))(t)
+}
+
+// testUpdateOfTarget updates the customer's own pin of a name's target. The name keeps its pin, and lends no protection.
+func testUpdateOfTarget(t *testing.T, c tenant) {
+	ctx := t.Context()
+	old, next := c.addSite("old version", false), c.store("next version")
+	must(c.publish(old, ""))(t)
+	update := func() (int, string) {
+		return c.call(c.peer.Proxy, "POST", fmt.Sprintf("/api/v0/pin/update?arg=%s&arg=%s", old, next), "")
+	}
+	if status, text := update(); status != http.StatusOK {
+		t.Fatalf("pin/update: %d %s", status, text)
+	}
+	eventually(t, "only the name pins the old version", func() bool { return must(c.Allocation(ctx, old))(t).Name == "name site" })
+	if pin := must(c.Allocation(ctx, next))(t); pin.Protect || pin.Name != "upload" || len(pin.Metadata) > 0 {
+		t.Errorf("the new version is %+v", pin)
+	}
+	if _, text := update(); !strings.Contains(text, "protected") {
+		t.Errorf("an update of the name's own pin: %s", text)
+	}
 }
 
 func testMissingTarget(t *testing.T, c tenant) {
