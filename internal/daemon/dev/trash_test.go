@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 const week = 7 * 24 * 60 * 60
@@ -76,6 +77,7 @@ func (c tenant) unpin(ids ...api.Cid) {
 
 // TestTrash runs its cases through a follower. Each leaves the trash empty.
 func TestTrash(t *testing.T) {
+	slow.Test(t)
 	p := startPeers(t, 2, freeShift(t, 2))[1]
 	for _, namespace := range []string{"a", api.DefaultNamespace} {
 		c := newTenant(t, p, namespace, api.NamespaceChange{})
