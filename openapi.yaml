@@ -1410,6 +1410,21 @@ paths:
                   - method: POST
                     parameters: []
                     path: /backup/blocks
+                  - method: GET
+                    parameters: []
+                    path: /restore/tenants
+                  - method: POST
+                    parameters: []
+                    path: /restore/check
+                  - method: POST
+                    parameters: []
+                    path: /restore/records
+                  - method: POST
+                    parameters: []
+                    path: /restore/content
+                  - method: POST
+                    parameters: []
+                    path: /restore/secrets
                   - method: POST
                     parameters:
                       - reason
@@ -7702,6 +7717,240 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: 'Shows repair progress: the pins waiting to move, how many have moved, the rate, and what is blocking moves.'
+  /restore/check:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postRestoreCheck
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: Up to 10,000 CIDs, one per line.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example: []
+              schema:
+                items:
+                  $ref: '#/components/schemas/RestoreState'
+                type: array
+          description: success
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Returns the state of those CIDs that are pinned or denied.
+  /restore/content:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postRestoreContent
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The placement, the pins and their blocks, each preceded by its length.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                changed: 2
+                unchanged: 0
+              schema:
+                $ref: '#/components/schemas/RestoreResult'
+          description: success
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Chooses holders for a batch of pins, sends them the blocks, and then stores the pins.
+  /restore/records:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postRestoreRecords
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: A batch of the importer, one item per line.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                changed: 2
+                unchanged: 0
+              schema:
+                $ref: '#/components/schemas/RestoreResult'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Stores namespaces, tokens, records, or pins without their content.
+  /restore/secrets:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postRestoreSecrets
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: The decrypted secrets of a snapshot.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                changed: 2
+                unchanged: 0
+              schema:
+                $ref: '#/components/schemas/RestoreResult'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Stores the IPNS names and webhooks that the cluster lacks.
+  /restore/tenants:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getRestoreTenants
+      responses:
+        "200":
+          content:
+            application/octet-stream:
+              example: {}
+              schema:
+                format: binary
+                type: string
+          description: success
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Downloads the namespaces and the hashes of the API tokens.
   /scrub:
     get:
       description: 'Scope: `admin`.'
@@ -12190,6 +12439,71 @@ components:
         - state
         - blocks
         - bytes
+      type: object
+    RestoreFailure:
+      properties:
+        cid:
+          description: absent unless it is a pin
+          type: string
+        key:
+          description: of the claim
+          type: string
+        message:
+          type: string
+        namespace:
+          type: string
+        reason:
+          type: string
+      required:
+        - reason
+        - message
+      type: object
+    RestoreResult:
+      properties:
+        changed:
+          description: items that were stored
+          minimum: 0
+          type: integer
+        failed:
+          items:
+            $ref: '#/components/schemas/RestoreFailure'
+          type: array
+        unchanged:
+          description: items that the cluster already had
+          minimum: 0
+          type: integer
+      required:
+        - changed
+        - unchanged
+      type: object
+    RestoreState:
+      properties:
+        cid:
+          type: string
+        copies:
+          description: holders that have all its blocks
+          type: integer
+        denied:
+          description: a deny rule names it
+          type: boolean
+        holders:
+          description: the peers that it is allocated to
+          items:
+            type: string
+          type: array
+        mode:
+          description: absent if it is not pinned
+          type: string
+        needed:
+          description: copies with which it counts as pinned
+          type: integer
+        pending:
+          description: holders that are fetching it, or have yet to start
+          type: integer
+      required:
+        - cid
+        - copies
+        - needed
       type: object
     RouteCapability:
       properties:

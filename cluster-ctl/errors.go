@@ -17,8 +17,8 @@ const (
 	exitLocalError     = 1 // invalid arguments, connection failure or another local error
 	exitPeerError      = 2 // the peer returned an error
 	exitUnknownCommand = 3
-	exitIncomplete     = 4   // a backup was saved with incomplete pins
-	exitUnreachable    = 5   // the same, and a peer that did not answer may have their blocks
+	exitIncomplete     = 4   // a backup was saved, or restored, with incomplete pins
+	exitUnreachable    = 5   // it was saved so, and a peer that did not answer may have their blocks
 	exitTimeout        = 62  // ETIME: --wait-timeout expired
 	exitCanceled       = 125 // ECANCELED: interrupted
 )

@@ -138,7 +138,7 @@ func responses(s *shapes, r route.Route, example response) object {
 	if r.Stream {
 		description = "one JSON value per line; the schema describes one line"
 	}
-	if value, ok := example.first(); ok {
+	if value, ok := example.first(); ok && r.Media != "application/octet-stream" {
 		content["example"] = value
 	}
 	out["200"] = object{"description": description, "content": object{media(r): content}}

@@ -19,6 +19,7 @@ func (d *Daemon) openOperations() {
 		d.openOwnedNames(),
 		d.debugOperations(),
 		d.backupSource().Bindings(),
+		d.restoreOperations(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

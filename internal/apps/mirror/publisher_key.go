@@ -151,7 +151,7 @@ func (w *worker) announceDerived(ctx context.Context, publication api.Publicatio
 		return err
 	}
 	if derived != publication.Name {
-		return fmt.Errorf("the cluster lacks the key of %s, which is in no backup; add it with 'cluster-ctl name import', "+
+		return fmt.Errorf("the cluster lacks the key of %s, which is in no export; add it with 'cluster-ctl backup restore --identity' or 'name import', "+
 			"or move to a new name with 'cluster-ctl pinset rekey' or by publishing again after 'pinset unpublish'", publication.Name)
 	}
 	if now := w.Wall(); !now.Before(w.importAt) {

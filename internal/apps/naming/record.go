@@ -11,8 +11,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
+// KindName is the kind of the records of names.
+const KindName = "name"
+
 // kind declares the records of names. A record is named /ipns/KEY, so a new label is one write.
-var kind = records.Kind[record]{Name: "name", Limit: 1000}
+var kind = records.Kind[record]{Name: KindName, Limit: 1000}
 
 type entry = records.Entry[record]
 

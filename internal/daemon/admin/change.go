@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -25,7 +26,8 @@ type changer struct {
 	cluster *cluster.Cluster
 	pinset  *state.Pinset
 	kinds   records.Restorers
-	before  uint64 // log index at the start; a result with a higher one counts as changed
+	before  uint64    // log index at the start; a result with a higher one counts as changed
+	holders []peer.ID // if set, they replace the holders that imported pins name
 
 	mu     sync.Mutex
 	result importer.ImportResult
@@ -94,15 +96,18 @@ func (c *changer) importPins(ctx context.Context, pins *importer.Lines) error {
 			rounds[round] = append(rounds[round], record)
 		}
 		slices.Values(slices.Concat(rounds...))(yield)
-	}, importLine)
+	}, c.importLine)
 	if unread != nil {
 		return unread
 	}
 	return c.changeRecords(ctx, stored, c.restoreRecord)
 }
 
-func importLine(record backup.Record) api.BulkLine {
+func (c *changer) importLine(record backup.Record) api.BulkLine {
 	pin := record.Pin
+	if len(c.holders) > 0 {
+		pin.Allocations = c.holders
+	}
 	line := api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations}}
 	if len(record.Claims) > 0 {
 		claim := record.Claims[0]

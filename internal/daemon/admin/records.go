@@ -27,12 +27,12 @@ func omittedNotes(pinset *state.Pinset, namespace string) []string {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		if kind == "name" {
-			notes = append(notes, "an export has no IPNS names or keys, and a restore cannot bring them back; "+
+			notes = append(notes, "an export has no IPNS names or keys; save them with 'cluster-ctl backup run --recipient KEY', or "+
 				"list them with 'cluster-ctl name ls --all-namespaces', and save each with 'cluster-ctl name export'")
 			continue
 		}
 		notes = append(notes, fmt.Sprintf("an export has no records with a secret (%d of kind %s omitted); "+
-			"after a restore into a new cluster, add them again", counts[kind], kind))
+			"after an import into a new cluster, add them again", counts[kind], kind))
 	}
 	return notes
 }

@@ -174,16 +174,12 @@ func (s server) serveDump(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(trailerPins, strconv.Itoa(pins))
 }
 
-// serveTenants sends the namespaces and API tokens. It fails without a leader, because a stale
-// answer could hide that a token was revoked.
+func (s server) importer() Importer {
+	return Importer{Cluster: s.Cluster(), Pinset: s.Pinset(), Kinds: s.RecordKinds()}
+}
+
 func (s server) serveTenants(w http.ResponseWriter, r *http.Request) {
-	var out importer.TenantsResult
-	err := s.barrier(r.Context())
-	if err == nil {
-		out.CommandVersion = s.Pinset().Version()
-		out.Supported = out.CommandVersion >= api.NamespacesSince
-		out.Tenants, err = backup.DumpTenants(r.Context(), s.Pinset(), s.Cluster().Now())
-	}
+	out, err := s.importer().Tenants(r.Context())
 	respond(w, out, err)
 }
 
@@ -196,12 +192,7 @@ func (s server) serveChange(do change) http.HandlerFunc {
 			httpserver.DenyREST(w, api.AsError(errUnreadable(err)))
 			return
 		}
-		before, err := s.Cluster().ReadAt(r.Context(), api.ReadPoint{Consistent: true})
-		if err != nil {
-			httpserver.DenyREST(w, api.AsError(err))
-			return
-		}
-		out, err := do.apply(r.Context(), s.Cluster(), s.Pinset(), s.RecordKinds(), before, importer.LinesOf(body.Bytes()))
+		out, err := s.importer().apply(r.Context(), do, importer.LinesOf(body.Bytes()))
 		respond(w, out, err)
 	}
 }

@@ -18,5 +18,6 @@ func omittedWebhooksNote(pinset *state.Pinset, namespace string) []string {
 	if count == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("an export has no webhooks (%d omitted); after a restore into a new cluster, add them again", count)}
+	return []string{fmt.Sprintf("an export has no webhooks (%d omitted); "+
+		"'cluster-ctl backup run --recipient KEY' saves them", count)}
 }

@@ -19,6 +19,7 @@ var All = []operation.Declaration{
 	Audit, RecordAudit,
 	ChangeRecord,
 	BackupPinset, BackupSecrets, BackupBlocks,
+	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,

@@ -105,6 +105,26 @@ func (l *Lines) Only(failed []ImportFailure) (*Lines, error) {
 // All yields the decoded records, ending at the first error.
 func (l *Lines) All() iter.Seq2[backup.Record, error] { return ReadRecords(bytes.NewReader(l.text)) }
 
+// Line is a record with its text, which AddText takes.
+type Line struct {
+	Record backup.Record
+	Text   []byte
+}
+
+// Split is like All, and also yields the text of each record.
+func (l *Lines) Split() iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		var reader api.PinReader
+		var line Line
+		for text := range bytes.Lines(l.text) {
+			line.Text = bytes.TrimSpace(text)
+			if err := decodeRecord(line.Text, &reader, &line.Record); !yield(line, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
 // ReadRecords yields one record per line until EOF or an error.
 func ReadRecords(body io.Reader) iter.Seq2[backup.Record, error] {
 	return func(yield func(backup.Record, error) bool) {

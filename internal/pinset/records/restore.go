@@ -80,3 +80,14 @@ func (t Table) Restore(ctx context.Context, saved state.Record, kinds Restorers)
 	})
 	return changed && err == nil, err
 }
+
+// RestoreWithSecret stores a record of a backup with its secret unless the record exists, and reports whether it did.
+func (t Table) RestoreWithSecret(ctx context.Context, saved state.Record, secret state.Secret) (changed bool, err error) {
+	err = t.retry(ctx, saved.RecordKey, func(current stored) error {
+		if changed = current.revision() == 0; !changed {
+			return nil
+		}
+		return t.write(ctx, current, state.RecordChange{Value: saved.Value, Secret: secret, Action: saved.Kind + "_import"}, api.PinOptions{})
+	})
+	return changed && err == nil, err
+}

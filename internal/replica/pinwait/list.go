@@ -27,6 +27,8 @@ type List struct {
 	Progress func(unfinished []api.GlobalPinInfo)
 	// Failure receives the error of each pin that cannot reach the target.
 	Failure func(error)
+	// Finished, if not nil, receives each pin that has reached the target, or cannot and has an error.
+	Finished func(api.Cid, error)
 
 	Reached, Failed int // pins that have finished
 	queue           []Pin
@@ -85,6 +87,9 @@ func (l *List) poll(ctx context.Context) error {
 		reached, err := pin.observe(status, l.Target)
 		if err == nil && !reached {
 			err = pin.checkExists(status, l.Target)
+		}
+		if l.Finished != nil && (reached || err != nil) {
+			l.Finished(pin.Cid, err)
 		}
 		switch {
 		case err != nil:

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+	"github.com/urfave/cli/v2"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/restore"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+)
+
+func backupRestoreCommand(p *program) *cli.Command {
+	return &cli.Command{
+		Name:      "restore",
+		Usage:     "Restore the cluster, a namespace or single pins from a snapshot",
+		ArgsUsage: "[SNAPSHOT]",
+		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest. The global flag --namespace restores only that namespace. " +
+			"A restore removes nothing: it adds pins with their content, gives existing ones their saved options, and waits until all are pinned. " +
+			"To resume, run it again.\n\n" +
+			"A pin that is incomplete or corrupt in the snapshot, denied, or without a place does not stop the others. " +
+			"It is named, and the exit code is 4.\n\n" + targetHelp + "\n\nExample:\n" +
+			"  cluster-ctl backup restore --target /mnt/backup --identity key.txt --restore-tokens",
+		Flags: append(targetFlags(),
+			&cli.StringSliceFlag{Name: "cid", Usage: "restore only the pins of `CID`, even if it seems complete; can be repeated"},
+			&cli.StringFlag{Name: "from-namespace", Usage: "with --namespace, take the pins that the snapshot has for the namespace `NAME`"},
+			&cli.StringFlag{Name: "identity", TakesFile: true, Usage: "decrypt the IPNS keys and webhooks with the age or SSH private key in `FILE`"},
+			&cli.BoolFlag{Name: "skip-secrets", Usage: "restore no IPNS names or webhooks"},
+			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the API tokens that the cluster lacks, even though they may have been revoked"},
+			&cli.BoolFlag{Name: "skip-tokens", Usage: "restore no API tokens"},
+			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas (-1: every peer)"},
+			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "override the maximum `NUMBER` of replicas (-1: every peer)"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be restored, and change nothing"},
+			&cli.DurationFlag{Name: "wait-timeout", Usage: "once all content is sent, stop waiting for the holders after `DURATION` (0: no limit)"}),
+		Action: p.backupRestore,
+	}
+}
+
+func checkRestoreArgs(c *cli.Context) error {
+	switch {
+	case c.NArg() > 1:
+		return usagef("expected at most one snapshot; name pins with --cid")
+	case c.NArg() == 1 && strings.TrimSpace(c.Args().First()) == "":
+		return usagef("the snapshot's ID is empty; omit it for the latest")
+	case c.Bool("restore-tokens") && c.Bool("skip-tokens"):
+		return usagef("--restore-tokens cannot be combined with --skip-tokens")
+	case c.IsSet("identity") && c.Bool("skip-secrets"):
+		return usagef("--identity cannot be combined with --skip-secrets")
+	case c.IsSet("from-namespace") && c.String("namespace") == "":
+		return usagef("--from-namespace needs --namespace, which names the namespace to restore into")
+	case c.Duration("wait-timeout") < 0:
+		return usagef("--wait-timeout %s is negative", c.Duration("wait-timeout"))
+	}
+	if err := api.ValidateNamespace(c.String("from-namespace")); err != nil && c.IsSet("from-namespace") {
+		return usagef("--from-namespace: %v", err)
+	}
+	return nil
+}
+
+func restoreOptions(c *cli.Context) (o restore.Options, err error) {
+	if err := checkRestoreArgs(c); err != nil {
+		return o, err
+	}
+	o = restore.Options{From: c.String("from-namespace"), Into: c.String("namespace"), SkipSecrets: c.Bool("skip-secrets"),
+		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"), DryRun: c.Bool("dry-run"), WaitTimeout: c.Duration("wait-timeout")}
+	for _, text := range syntax.List(strings.Join(c.StringSlice("cid"), ",")) {
+		id, err := api.DecodeCid(strings.TrimPrefix(text, "/ipfs/"))
+		if err != nil {
+			return o, usagef("--cid: %v", err)
+		}
+		o.Cids = append(o.Cids, id)
+	}
+	if c.IsSet("cid") && len(o.Cids) == 0 { // as from an unset shell variable
+		return o, usagef("--cid is empty; omit it to restore every pin")
+	}
+	if o.Change, err = importer.Override(c.Int("replication-min"), c.Int("replication-max"), nil); err != nil {
+		return o, usagef("%v", err)
+	}
+	if c.IsSet("identity") {
+		if o.Identities, err = secrets.ReadIdentities(c.String("identity")); err != nil {
+			return o, usagef("--identity: %v", err)
+		}
+	}
+	return o, nil
+}
+
+// restoreReport is the outcome of a restore.
+type restoreReport struct {
+	Snapshot string `json:"snapshot"`
+	DryRun   bool   `json:"dry_run,omitempty"`
+	restore.Summary
+}
+
+func (p *program) backupRestore(c *cli.Context) (err error) {
+	options, err := restoreOptions(c)
+	if err != nil {
+		return err
+	}
+	opened, err := p.openArchive(c, false)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, opened.Close()) }()
+	snapshot, err := opened.Find(c.Context, cmp.Or(c.Args().First(), "latest"))
+	if err != nil {
+		return err
+	}
+	reader, err := opened.Read(c.Context, snapshot)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	display := &restoreDisplay{program: p, bar: &show.Progress{}}
+	options.Log, options.Failure = display, display.failure
+	if p.Draws() && !options.DryRun {
+		options.Progress, options.Waiting = display.progress("restored", p.Bytes), display.progress("pinned", p.Things)
+	}
+	fmt.Fprintf(display, "snapshot %s of %s\n", snapshot.ID, snapshot.Time.UTC().Format("2006-01-02 15:04:05 UTC"))
+	if snapshot.Secrets > 0 && snapshot.Files.Secrets == "" && len(options.Cids) == 0 {
+		p.warn(fmt.Sprintf("the snapshot was made without --recipient, so it lacks the cluster's %d IPNS names and webhooks", snapshot.Secrets))
+	}
+	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
+	display.bar.Close()
+	if errors.Is(err, restore.ErrWaitTimeout) {
+		return &waitTimeoutError{err.Error()}
+	}
+	if err := printResult(&p.Screen, restoreReport{snapshot.ID, options.DryRun, summary}, err, writeRestoreReport); err != nil || summary.Failures == 0 {
+		return err
+	}
+	return &incompleteBackupError{message: english.Plural(int(summary.Failures), "item", "") + " named above cannot be restored completely"}
+}
+
+func writeRestoreReport(w io.Writer, r restoreReport) {
+	verb := "restored"
+	if r.DryRun {
+		verb = "would restore"
+	}
+	fmt.Fprintf(w, "%s %d of %d pins: %d with %s of content, %d whose content the cluster has\n", verb, r.Pinned+r.Complete,
+		r.Pins, r.Pinned, humanize.IBytes(r.Bytes), r.Complete)
+	if r.Namespaces+r.Tokens+r.Records+r.Secrets > 0 {
+		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
+	}
+	if r.Trees > 0 {
+		fmt.Fprintf(w, "MFS trees: %d; find them with 'cluster-ctl pin ls --name \"files of\"', and copy each with 'ipfs files cp /ipfs/CID /restored'\n", r.Trees)
+	}
+}
+
+// restoreDisplay shows the notes, failures and progress of a restore on stderr.
+type restoreDisplay struct {
+	*program
+	bar   *show.Progress
+	label string // of bar
+}
+
+// Write prints a note, except with --enc json.
+func (d *restoreDisplay) Write(text []byte) (int, error) {
+	if d.JSON {
+		return len(text), nil
+	}
+	return len(text), d.bar.Aside(func() error { _, err := d.Err.Write(text); return err })
+}
+
+func (d *restoreDisplay) failure(f api.RestoreFailure) {
+	if d.JSON {
+		_ = show.JSON(d.Err, f) // there is nowhere to report a write error
+		return
+	}
+	text := f.Message
+	if f.Cid.Defined() && !strings.HasPrefix(text, f.Cid.String()) {
+		text = f.Cid.String() + ": " + text
+	}
+	if f.Namespace != "" {
+		text = "namespace " + f.Namespace + ": " + text
+	}
+	fmt.Fprintln(d, show.Sentence(text))
+}
+
+// progress returns a function that draws a bar in place of the one before.
+func (d *restoreDisplay) progress(label string, newBar func(string, int64) *show.Progress) func(done, total uint64) {
+	return func(done, total uint64) {
+		if d.label != label {
+			d.bar.Close()
+			d.bar, d.label = newBar(label, cmp.Or(int64(total), -1)), label
+		}
+		d.bar.Set(int64(done))
+	}
+}

@@ -1,0 +1,112 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+)
+
+var errOnlyAdds = errors.New("a restore only adds to the pinset")
+
+// Dump implements importer.Pinset. Only an import that replaces pins, or reads a bare list, calls it.
+func (*run) Dump(context.Context, string, func(uint64) error, func(backup.Record) error) ([]string, error) {
+	return nil, errOnlyAdds
+}
+
+// Remove implements importer.Pinset.
+func (*run) Remove(context.Context, *importer.Lines) (importer.ImportResult, error) {
+	return importer.ImportResult{}, errOnlyAdds
+}
+
+// Tenants implements importer.Pinset. It is not retried, so that a wrong address is reported at once.
+func (r *run) Tenants(ctx context.Context) (tenants importer.TenantsResult, _ error) {
+	body, err := r.cluster.RestoreTenants(ctx)
+	if err != nil {
+		return tenants, err
+	}
+	defer body.Close()
+	err = json.NewDecoder(body).Decode(&tenants)
+	return tenants, err
+}
+
+// ImportTenants implements importer.Pinset.
+func (r *run) ImportTenants(ctx context.Context, lines *importer.Lines) (importer.ImportResult, error) {
+	return r.conclude(r.sendRecords(ctx, lines))
+}
+
+// Import implements importer.Pinset. It reports the pins that fail itself, so that the import continues.
+func (r *run) Import(ctx context.Context, lines *importer.Lines) (importer.ImportResult, error) {
+	items, others, err := itemsOf(lines)
+	if err != nil {
+		return importer.ImportResult{}, err
+	}
+	var sum api.RestoreResult
+	if len(items) > 0 {
+		sum, err = r.importPins(ctx, items)
+	}
+	if err == nil && others.Pins() > 0 {
+		var result api.RestoreResult
+		result, err = r.sendRecords(ctx, others)
+		add(&sum, result)
+	}
+	return r.conclude(sum, err)
+}
+
+func add(sum *api.RestoreResult, more api.RestoreResult) {
+	sum.Changed += more.Changed
+	sum.Unchanged += more.Unchanged
+	sum.Failed = append(sum.Failed, more.Failed...)
+}
+
+func (r *run) conclude(result api.RestoreResult, err error) (importer.ImportResult, error) {
+	if err != nil {
+		r.stop(err)
+	}
+	for _, failure := range result.Failed {
+		r.fail(failure)
+	}
+	return importer.ImportResult{Changed: result.Changed, Unchanged: result.Unchanged}, err
+}
+
+func (r *run) sendRecords(ctx context.Context, lines *importer.Lines) (api.RestoreResult, error) {
+	if r.DryRun {
+		return api.RestoreResult{}, nil
+	}
+	return r.change(ctx, func() (api.RestoreResult, error) { return r.cluster.RestoreRecords(ctx, lines.Text()) })
+}
+
+// importPins sends the groups of a batch concurrently.
+func (r *run) importPins(ctx context.Context, items []*item) (sum api.RestoreResult, _ error) {
+	cids := make([]api.Cid, len(items))
+	for i, it := range items {
+		cids[i] = it.cid
+	}
+	states, err := r.check(ctx, cids)
+	if err != nil {
+		return sum, err
+	}
+	var sending sync.WaitGroup
+	for g, err := range r.groups(ctx, items, states) {
+		if err != nil {
+			r.stop(err)
+			break
+		}
+		r.slots <- struct{}{}
+		sending.Go(func() {
+			defer func() { <-r.slots }()
+			result, err := r.restoreGroup(ctx, g)
+			if err != nil {
+				r.stop(err)
+				return
+			}
+			r.update(func() { add(&sum, result) })
+		})
+	}
+	sending.Wait()
+	return sum, context.Cause(ctx)
+}

@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Importer applies the batches of an import inside a running peer, for the caller in the context.
+type Importer struct {
+	Cluster *cluster.Cluster
+	Pinset  *state.Pinset
+	Kinds   records.Restorers
+}
+
+// Tenants returns the namespaces and API tokens. It fails without a leader, because a stale answer could
+// hide that a token was revoked.
+func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err error) {
+	bounded, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	if err := i.Cluster.Barrier(bounded); err != nil {
+		return out, err
+	}
+	out.CommandVersion = i.Pinset.Version()
+	out.Supported = out.CommandVersion >= api.NamespacesSince
+	out.Tenants, err = backup.DumpTenants(ctx, i.Pinset, i.Cluster.Now())
+	return out, err
+}
+
+// ImportTenants stores namespaces and API tokens.
+func (i Importer) ImportTenants(ctx context.Context, lines *importer.Lines) (importer.ImportResult, error) {
+	return i.apply(ctx, (*changer).importTenants, lines)
+}
+
+// Import stores pins, claims and records. If there are holders, they replace those that the pins name.
+func (i Importer) Import(ctx context.Context, lines *importer.Lines, holders []peer.ID) (importer.ImportResult, error) {
+	return i.apply(ctx, func(c *changer, ctx context.Context, lines *importer.Lines) error {
+		c.holders = holders
+		return c.importPins(ctx, lines)
+	}, lines)
+}
+
+func (i Importer) apply(ctx context.Context, do change, lines *importer.Lines) (importer.ImportResult, error) {
+	before, err := i.Cluster.ReadAt(ctx, api.ReadPoint{Consistent: true})
+	if err != nil {
+		return importer.ImportResult{}, err
+	}
+	return do.apply(ctx, i.Cluster, i.Pinset, i.Kinds, before, lines)
+}

@@ -1,0 +1,34 @@
+package daemon
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/receiver"
+	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// restoreOperations returns the operations that restore a content backup. The adder and the owned names must be open.
+func (d *Daemon) restoreOperations() []operation.Binding {
+	r := receiver.Receiver{
+		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
+		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: RecordKinds()},
+		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
+			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)
+		},
+		RestoreRecord: func(ctx context.Context, saved state.Record, secret state.Secret) (bool, error) {
+			if saved.Kind == naming.KindName {
+				return d.naming.leader.Restore(ctx, saved, secret)
+			}
+			return d.records().RestoreWithSecret(ctx, saved, secret)
+		},
+	}
+	return append(r.Bindings(), ops.PlaceRestored.Bind(func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
+		return d.cluster.AsLeader().Allocate(ctx, "", placement.PinOptions())
+	}))
+}
