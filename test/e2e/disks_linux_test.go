@@ -46,12 +46,12 @@ func pullDisk(t *testing.T, dir string) {
 	}
 }
 
-// joinWithDisks adds a peer with three mounted disks of the given size.
-func (c *testCluster) joinWithDisks(t *testing.T, megabytes int) (p *testPeer, disks []string) {
+// joinWithDisks adds a peer with three mounted disks of the given sizes.
+func (c *testCluster) joinWithDisks(t *testing.T, megabytes [3]int) (p *testPeer, disks []string) {
 	t.Helper()
-	for _, name := range []string{"a", "b", "c"} {
+	for i, name := range []string{"a", "b", "c"} {
 		disks = append(disks, filepath.Join(c.base, "disk-"+name))
-		mountDisk(t, disks[len(disks)-1], megabytes)
+		mountDisk(t, disks[i], megabytes[i])
 	}
 	p = c.join("disks", map[string]string{"CLUSTER_IPFS_DISKS": strings.Join(disks, ",")})
 	p.waitReady(startTime)
@@ -82,7 +82,7 @@ type storedFile struct {
 	data []byte
 }
 
-// addFiles adds files of 16 MiB through the peer, and waits until it has pinned them.
+// addFiles adds files of 16 MiB, in the smallest blocks that go to packs, through the peer, and waits until it has pinned them.
 func (c *testCluster) addFiles(t *testing.T, p *testPeer, n int, options api.PinOptions) (files []storedFile) {
 	t.Helper()
 	source := rand.NewChaCha8([32]byte{41})
@@ -90,7 +90,7 @@ func (c *testCluster) addFiles(t *testing.T, p *testPeer, n int, options api.Pin
 		data := make([]byte, 16<<20)
 		_, _ = source.Read(data) // it cannot fail
 		params := api.NewAddParams()
-		params.PinOptions = options
+		params.PinOptions, params.Chunker = options, "size-65536"
 		id, err := p.addBytes(t.Context(), data, params)
 		if err != nil {
 			t.Fatal(err)
@@ -169,44 +169,58 @@ func (c *testCluster) repaired(p *testPeer, files []storedFile) map[string]float
 	return metrics
 }
 
-// One of three disks is unmounted under load: an alert follows within 10 s, no read fails, and only its
-// blocks are fetched again. The peer starts without it, takes a replacement, and retires another. (INV-DISK)
-func TestDiskVanishes(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1, nil)
-	other := c.peers[0]
-	p, disks := c.joinWithDisks(t, 500)
-	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
-	files := c.addFiles(t, p, 11, everywhere)
+// loseSecondDisk unmounts a disk while the files are read. An alert must follow within 10 s, no read may
+// fail, and only the disk's blocks may be fetched again. It returns how many bytes the disk had.
+func (c *testCluster) loseSecondDisk(t *testing.T, p *testPeer, disks []string, files []storedFile) (lost uint64) {
+	t.Helper()
 	for _, f := range files {
-		c.pinnedOn(other, p, f.id)
+		c.pinnedOn(c.peers[0], p, f.id)
 	}
-	lost := p.waitDisk(disks[1], api.DiskOK).PackBytes
-	stored := p.waitDisk(disks[0], api.DiskOK).PackBytes + p.waitDisk(disks[2], api.DiskOK).PackBytes
+	remaining := func() uint64 {
+		return p.waitDisk(disks[0], api.DiskOK).PackBytes + p.waitDisk(disks[2], api.DiskOK).PackBytes
+	}
+	lost, stored := p.waitDisk(disks[1], api.DiskOK).PackBytes, remaining()
 	before := c.repaired(p, nil)["holdfast_node_fetched_bytes_total"]
-
 	stop := p.readLoad(t, files)
 	pullDisk(t, disks[1])
 	pulled := time.Now()
 	eventually(t, 10*time.Second, "another peer shows the alert", func(ctx context.Context) error {
-		alerts, err := other.rest.Alerts(ctx)
+		alerts, err := c.peers[0].rest.Alerts(ctx)
 		if err == nil && !slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Name == api.AlertDisk && a.Peer == p.id }) {
 			err = fmt.Errorf("the alerts are %+v", alerts)
 		}
 		return err
 	})
 	alerted := time.Since(pulled)
-	metrics := c.repaired(p, files)
-	fetched := metrics["holdfast_node_fetched_bytes_total"] - before
-	written := p.waitDisk(disks[0], api.DiskOK).PackBytes + p.waitDisk(disks[2], api.DiskOK).PackBytes - stored
+	eventually(t, 3*time.Minute, "the other disks have the blocks", func(context.Context) error {
+		if written := remaining() - stored; written < lost*99/100 {
+			return fmt.Errorf("%d of %d bytes are written", written, lost)
+		}
+		return nil
+	})
+	took, metrics := time.Since(pulled), c.repaired(p, files)
+	fetched, written := metrics["holdfast_node_fetched_bytes_total"]-before, remaining()-stored
 	t.Logf("alert after %s, repaired after %s, %d reads; of %d bytes lost, %.0f were fetched for pins and %d written",
-		alerted, time.Since(pulled), stop(), lost, fetched, written)
-	if limit := 1.05 * float64(lost); lost < 60<<20 || fetched > limit || float64(written) > limit || written < lost*99/100 {
+		alerted, took, stop(), lost, fetched, written)
+	if limit := 1.05 * float64(lost); lost < 60<<20 || fetched > limit || float64(written) > limit {
 		t.Errorf("%d bytes were lost, %.0f fetched and %d written", lost, fetched, written)
 	}
 	if metrics[fmt.Sprintf(`holdfast_disk_state{path=%q,state="missing"}`, disks[1])] != 1 {
 		t.Error("the metrics do not show the missing disk")
 	}
+	return lost
+}
+
+// One of three disks is unmounted under load. The peer then starts without it, takes a replacement, and
+// retires another. (INV-DISK)
+func TestDiskVanishes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	other := c.peers[0]
+	p, disks := c.joinWithDisks(t, [3]int{500, 500, 500})
+	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+	files := c.addFiles(t, p, 11, everywhere)
+	c.loseSecondDisk(t, p, disks, files)
 
 	p.kill()
 	p.startReady()
@@ -220,7 +234,7 @@ func TestDiskVanishes(t *testing.T) {
 	}
 	mountDisk(t, disks[1], 500)
 	other.mustCtl(time.Minute, "disks", "use", p.name, disks[1])
-	stop = p.readLoad(t, files[:2])
+	stop := p.readLoad(t, files[:2])
 	if text := other.mustCtl(2*time.Minute, "disks", "retire", "--wait", p.name, disks[0]); !strings.Contains(text, "can be taken out") {
 		t.Errorf("the retirement says %q", text)
 	}
@@ -239,11 +253,28 @@ func TestDiskVanishes(t *testing.T) {
 	c.noPanic()
 }
 
+// A disk with more than 10,000 blocks is repaired through a check of all pins, at the same cost.
+func TestLargeDiskVanishes(t *testing.T) {
+	if os.Getenv("LARGE_DISKS") == "" {
+		t.Skip("it needs 3 GiB of memory; set LARGE_DISKS=1")
+	}
+	c := newCluster(t, 1, nil)
+	p, disks := c.joinWithDisks(t, [3]int{700, 50_000, 700})
+	files := c.addFiles(t, p, 50, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
+	if lost := c.loseSecondDisk(t, p, disks, files); len(p.logLines("too many blocks to list")) != 1 {
+		t.Errorf("the loss of %d bytes did not cause one check of all pins", lost)
+	}
+	if err := p.hasLocally(t.Context(), files); err != nil {
+		t.Error(err)
+	}
+	c.noPanic()
+}
+
 // Pins that do not fit on the remaining disks move to another peer, and can be read meanwhile.
 func TestRemainingDisksTooSmall(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
-	p, disks := c.joinWithDisks(t, 160+72) // 160 MiB of each stay free
+	p, disks := c.joinWithDisks(t, [3]int{232, 232, 232}) // 160 MiB of each stay free
 	files := c.addFiles(t, p, 8, api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, UserAllocations: []peer.ID{p.id, c.peers[0].id}})
 	for _, f := range files {
 		c.pinnedOn(c.peers[0], p, f.id)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	ds "github.com/ipfs/go-datastore"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
@@ -358,6 +360,52 @@ func TestDiskFailsDuringWrites(t *testing.T) {
 			})
 		}
 	}
+}
+
+// While a disk comes and goes among concurrent writes, reads and compactions, none of the writes or reads
+// fails, and every block that was synced without a loss in between is there in the end. (INV-DISK)
+func TestDiskComesAndGoesUnderLoad(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open(threeDisks...)
+		var next atomic.Int64
+		var acked sync.Map
+		for round := range 4 {
+			dir := threeDisks[round%3]
+			var work errgroup.Group
+			var unmount sync.Once
+			for range 4 {
+				work.Go(func() error {
+					for step := range 6 {
+						if step == 3 {
+							unmount.Do(func() { m.unmount(dir) })
+						}
+						i, losses := int(next.Add(1)-1), m.disks.Losses()
+						key, data := numbered(i)
+						if err := errors.Join(m.store.Put(m.Context(), key, data), m.store.Sync(m.Context(), key)); err != nil {
+							return err
+						}
+						acked.Store(i, m.disks.Losses() == losses)
+						key, data = numbered(i / 2)
+						if got, err := m.store.Get(m.Context(), key); !IsMissing(err) && !bytes.Equal(got, data) {
+							return fmt.Errorf("block %d reads %d bytes, %v", i/2, len(got), err)
+						}
+						_ = m.disks.store.CollectGarbage(m.Context()) // it fails if it meets the loss
+					}
+					return nil
+				})
+			}
+			m.must(work.Wait())
+			m.settle()
+			m.mount(dir, dir)
+			m.wait()
+		}
+		m.blocks = int(next.Load())
+		for _, i := range m.absent() {
+			if was, _ := acked.Load(i); was == true {
+				t.Errorf("block %d was synced and is missing", i)
+			}
+		}
+	})
 }
 
 // Only the first read of a hung disk waits, and the repository opens and closes while it hangs.

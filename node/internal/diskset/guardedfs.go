@@ -1,6 +1,7 @@
 package diskset
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -34,12 +35,22 @@ func (g guardedFS) OpenDir(name string) (vfs.File, error) {
 	return g.open(g.v.afterWrite, func() (vfs.File, error) { return g.FS.OpenDir(name) })
 }
 
-// OpenReadWrite may create the file, so it first checks that the disk is mounted.
+// OpenReadWrite creates a file. It checks before and after that the disk is mounted, so that nothing
+// is left on its mount point.
 func (g guardedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
 	if err := g.v.Verify(); err != nil {
 		return nil, err
 	}
-	return g.open(g.v.afterWrite, func() (vfs.File, error) { return g.FS.OpenReadWrite(name, category, options...) })
+	return g.open(g.v.afterWrite, func() (vfs.File, error) {
+		file, err := g.FS.OpenReadWrite(name, category, options...)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := g.FS.Stat(g.PathJoin(g.v.Dir, MarkerFile)); err != nil {
+			return nil, errors.Join(err, file.Close(), g.FS.Remove(name))
+		}
+		return file, nil
+	})
 }
 
 func (g guardedFS) Remove(name string) error {
@@ -54,6 +65,25 @@ func (g guardedFS) List(dir string) ([]string, error) {
 func (g guardedFS) Stat(name string) (vfs.FileInfo, error) {
 	info, err := call(g.v, func() (vfs.FileInfo, error) { return g.FS.Stat(name) })
 	return info, g.v.afterRead(err)
+}
+
+// ReadAt opens a file, reads from it and closes it, as one call to the disk rather than three.
+func (v *Volume) ReadAt(path string, data []byte, at int64) (int, error) {
+	n, err := call(v, func() (int, error) {
+		file, err := v.raw.Open(path)
+		if err != nil {
+			return 0, err
+		}
+		defer file.Close()
+		return file.ReadAt(data, at)
+	})
+	if v.own {
+		return n, err
+	}
+	if err == nil {
+		v.readErrors.Store(0)
+	}
+	return n, v.afterRead(err)
 }
 
 // guardedFile is a file of a guardedFS.

@@ -1,9 +1,7 @@
 package pack
 
 import (
-	"errors"
 	"fmt"
-	"io"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
@@ -111,11 +109,8 @@ func (h *handle) read(s *Store, at location, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	if n, err := h.file.ReadAt(data, at.offset); n < len(data) {
-		if err == nil || errors.Is(err, io.EOF) {
-			err = io.ErrUnexpectedEOF
-		}
 		h.close() // a retry reopens the file
-		return nil, fmt.Errorf("read %d bytes at offset %d of %s: %w", len(data), at.offset, s.path(at.file), err)
+		return nil, s.readError(at, err)
 	}
 	return data, nil
 }

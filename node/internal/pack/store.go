@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"sync"
@@ -226,9 +227,23 @@ func (s *Store) withLocation(key ds.Key, read func(location) error) error {
 }
 
 func (s *Store) read(at location) ([]byte, error) {
-	var h handle
-	defer h.close()
-	return h.read(s, at, make([]byte, at.size))
+	v := s.volumeOf(at.file)
+	if v == nil {
+		return nil, errNoPack(at.file)
+	}
+	data := make([]byte, at.size)
+	if n, err := v.ReadAt(pathOn(v, at.file), data, at.offset); n < len(data) {
+		return nil, s.readError(at, err)
+	}
+	return data, nil
+}
+
+// readError describes a read that returned too few bytes.
+func (s *Store) readError(at location, err error) error {
+	if err == nil || errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("read %d bytes at offset %d of %s: %w", at.size, at.offset, s.path(at.file), err)
 }
 
 // Apply applies changes in order. They are durable after the next Sync. After an error, some may

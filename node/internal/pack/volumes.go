@@ -86,10 +86,12 @@ func (s *Store) volumeOf(number uint64) *diskset.Volume {
 	return v
 }
 
+func errNoPack(number uint64) error { return fmt.Errorf("%s: %w", nameOf(number), os.ErrNotExist) }
+
 func (s *Store) openPack(number uint64) (vfs.File, *diskset.Volume, error) {
 	v := s.volumeOf(number)
 	if v == nil {
-		return nil, nil, fmt.Errorf("%s: %w", nameOf(number), os.ErrNotExist)
+		return nil, nil, errNoPack(number)
 	}
 	file, err := v.FS.Open(pathOn(v, number))
 	return file, v, err
