@@ -111,6 +111,7 @@ func (stubHandler) AdoptName(context.Context, api.NameAdoption) (api.OwnedName, 
 
 func stubServices() Services {
 	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{},
+		Disks: func(context.Context, api.DiskRequest) ([]api.Disk, error) { return nil, nil },
 		Reads: &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}
 }
 
