@@ -435,7 +435,6 @@ paths:
         "200":
           content:
             application/octet-stream:
-              example: 0
               schema:
                 format: binary
                 type: string
@@ -461,10 +460,6 @@ paths:
         "200":
           content:
             application/octet-stream:
-              example:
-                cluster: demo
-                index: 7
-                secrets: 0
               schema:
                 format: binary
                 type: string
@@ -476,6 +471,172 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: 'Downloads the pinset for a [content backup](../operations/backup.md): a line of JSON with the fields `cluster`, `index`, `stale` and `secrets`, and then a gzipped export. It needs no leader.'
+  /backup/schedule:
+    delete:
+      description: 'Scope: `admin`.'
+      operationId: deleteBackupSchedule
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Removes the schedule with its credentials, and stops its backup. The snapshots stay.
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postBackupSchedule
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: 'A JSON object with the fields of `schedule` in the response and, for a bucket, `credentials`: an object with `access_key`, `secret_key` and optionally `session_token`.'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                next: "2026-01-02T03:04:05Z"
+                overdue: false
+                pending: false
+                schedule:
+                  archive: 5f0c3a9e7b1d4c628e90a1b2c3d4e5f6
+                  every_seconds: 86400
+                  keep:
+                    daily: 7
+                  target: /mnt/backup
+              schema:
+                $ref: '#/components/schemas/BackupStatus'
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Sets or replaces the schedule of content backups, if the leader can write to the archive. The archive must exist. A scheduled backup in progress starts again with the new settings.
+  /backup/schedule/run:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postBackupScheduleRun
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                next: "2026-01-02T03:04:05Z"
+                overdue: false
+                pending: false
+                schedule:
+                  archive: 5f0c3a9e7b1d4c628e90a1b2c3d4e5f6
+                  every_seconds: 86400
+                  keep:
+                    daily: 7
+                  target: /mnt/backup
+              schema:
+                $ref: '#/components/schemas/BackupStatus'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Makes the leader start a scheduled backup now, or after the one in progress. It does not wait for it.
   /backup/secrets:
     post:
       description: 'Scope: `admin`.'
@@ -508,6 +669,46 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Downloads the webhooks and the keys of all namespaces, encrypted with age.
+  /backup/status:
+    get:
+      description: 'Scope: `admin`.'
+      operationId: getBackupStatus
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                next: "2026-01-02T03:04:05Z"
+                overdue: false
+                pending: false
+                schedule:
+                  archive: 5f0c3a9e7b1d4c628e90a1b2c3d4e5f6
+                  every_seconds: 86400
+                  keep:
+                    daily: 7
+                  target: /mnt/backup
+              schema:
+                $ref: '#/components/schemas/BackupStatus'
+          description: success
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Returns the schedule of content backups, its last outcome and its progress.
   /capabilities:
     get:
       description: 'Scope: any.'
@@ -1394,13 +1595,16 @@ paths:
                     path: /trash
                   - method: POST
                     parameters: []
-                    path: /backup/pinset
+                    path: /backup/schedule
+                  - method: DELETE
+                    parameters: []
+                    path: /backup/schedule
                   - method: POST
                     parameters: []
-                    path: /backup/secrets
-                  - method: POST
+                    path: /backup/schedule/run
+                  - method: GET
                     parameters: []
-                    path: /backup/blocks
+                    path: /backup/status
                   - method: POST
                     parameters: []
                     path: /backup/pinset
@@ -7933,7 +8137,6 @@ paths:
         "200":
           content:
             application/octet-stream:
-              example: {}
               schema:
                 format: binary
                 type: string
@@ -10306,6 +10509,212 @@ components:
         - time
         - action
         - namespace
+      type: object
+    BackupFiles:
+      properties:
+        incomplete:
+          type: string
+        pinset:
+          type: string
+        secrets:
+          type: string
+      required:
+        - pinset
+      type: object
+    BackupRetention:
+      properties:
+        daily:
+          description: the newest of each of this many days
+          type: integer
+        last:
+          description: this many of the newest
+          type: integer
+        monthly:
+          description: the newest of each of this many months
+          type: integer
+        weekly:
+          description: the newest of each of this many weeks
+          type: integer
+        within:
+          description: those made this long before the newest, in nanoseconds
+          type: integer
+      type: object
+    BackupRun:
+      properties:
+        bytes:
+          description: content that it has copied
+          minimum: 0
+          type: integer
+        peer:
+          description: the leader
+          type: string
+        peername:
+          description: its name
+          type: string
+        pins:
+          description: pins that a backup has begun
+          minimum: 0
+          type: integer
+        pruning:
+          description: it is a prune
+          type: boolean
+        started:
+          description: when this attempt began
+          format: date-time
+          type: string
+      required:
+        - peer
+        - started
+        - pins
+        - bytes
+      type: object
+    BackupSchedule:
+      properties:
+        archive:
+          description: the ID in the target's holdfast-backup.json; the leader writes to no other
+          type: string
+        bytes_per_second:
+          description: bandwidth limit; 0 means none
+          minimum: 0
+          type: integer
+        ca_cert:
+          description: further trusted certificates, as PEM
+          type: string
+        every_seconds:
+          description: time from the start of one backup to that of the next
+          minimum: 0
+          type: integer
+        keep:
+          $ref: '#/components/schemas/BackupRetention'
+          description: without it nothing is pruned
+        recipients:
+          description: public keys to which the secrets are encrypted; without any they are omitted
+          items:
+            type: string
+          type: array
+        region:
+          description: of the bucket
+          type: string
+        target:
+          description: an absolute path on the leader, or s3:https://HOST[:PORT]/BUCKET[/PREFIX]
+          type: string
+      required:
+        - target
+        - archive
+        - every_seconds
+      type: object
+    BackupSnapshot:
+      properties:
+        blocks:
+          description: distinct blocks of the pins
+          minimum: 0
+          type: integer
+        bytes:
+          description: their size
+          minimum: 0
+          type: integer
+        cluster:
+          description: ID of the cluster
+          type: string
+        files:
+          $ref: '#/components/schemas/BackupFiles'
+        finished:
+          description: when the content had been copied
+          format: date-time
+          type: string
+        id:
+          type: string
+        incomplete:
+          description: pins with a block that the cluster did not supply
+          minimum: 0
+          type: integer
+        index:
+          description: log index of the pinset
+          minimum: 0
+          type: integer
+        new_blocks:
+          description: blocks that this run copied
+          minimum: 0
+          type: integer
+        new_bytes:
+          description: their size
+          minimum: 0
+          type: integer
+        pins:
+          description: in all namespaces
+          minimum: 0
+          type: integer
+        recipients:
+          description: the public keys to which the secrets are encrypted
+          items:
+            type: string
+          type: array
+        secrets:
+          description: counts the cluster's keys and webhooks. The snapshot has them only if it has Recipients
+          type: integer
+        stale:
+          description: the peer had no leader, so its pinset may have been behind
+          type: boolean
+        time:
+          description: when the pinset was read
+          format: date-time
+          type: string
+        unreachable:
+          description: counts the missing blocks that a peer which did not answer may have
+          minimum: 0
+          type: integer
+      required:
+        - time
+        - finished
+        - cluster
+        - index
+        - pins
+        - incomplete
+        - unreachable
+        - blocks
+        - bytes
+        - new_blocks
+        - new_bytes
+        - secrets
+        - files
+      type: object
+    BackupStatus:
+      properties:
+        error:
+          description: why the last backup failed or missed content
+          type: string
+        last:
+          $ref: '#/components/schemas/BackupSnapshot'
+          description: the schedule's newest snapshot
+        last_success:
+          description: when the last backup ended that missed no content because of unreachable peers
+          format: date-time
+          type: string
+        next:
+          description: when the next attempt is due; absent during a backup
+          format: date-time
+          type: string
+        overdue:
+          description: no backup has succeeded for one and a half intervals
+          type: boolean
+        pending:
+          description: a backup was requested or has begun, and has no outcome yet
+          type: boolean
+        prune_error:
+          description: why the last prune failed
+          type: string
+        running:
+          $ref: '#/components/schemas/BackupRun'
+          description: the backup or prune in progress
+        schedule:
+          anyOf:
+            - $ref: '#/components/schemas/BackupSchedule'
+            - type: "null"
+          description: null if there is none
+      required:
+        - schedule
+        - pending
+        - overdue
       type: object
     Bandwidth:
       properties:

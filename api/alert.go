@@ -112,6 +112,8 @@ const (
 	AlertLink          = "link"            // the peer cannot reach another peer that is up
 	AlertNoPublicPeers = "no_public_peers" // a public peer's IPFS node has no connection outside the cluster
 
+	AlertContentBackup = "content_backup" // a scheduled content backup failed, missed pins or is overdue
+
 	AlertSettingsDiffer = "settings_differ" // peers have different values of the setting in the subject
 
 	AlertConnections  = "connections" // an HTTP API has reached its connection limit

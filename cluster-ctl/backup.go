@@ -20,7 +20,8 @@ import (
 
 func backupCommand(p *program) *cli.Command {
 	return group("backup", "Back up the pins and their content to a directory or an S3 bucket, and restore them",
-		backupRunCommand(p), backupLsCommand(p), backupVerifyCommand(p), backupPruneCommand(p), backupRestoreCommand(p))
+		backupRunCommand(p), backupLsCommand(p), backupVerifyCommand(p), backupPruneCommand(p), backupRestoreCommand(p),
+		backupScheduleCommand(p), backupStatusCommand(p))
 }
 
 // targetHelp belongs in the description of a command that has targetFlags.

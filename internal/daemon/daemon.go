@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/schedule"
 	"github.com/holdfast-ipfs/holdfast/internal/content/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
@@ -102,6 +103,7 @@ type Daemon struct {
 	checker       *divergence.Checker
 	files         *files.Keeper
 	gc            gc.Coordinator
+	schedule      *schedule.Scheduler
 	alerts        *alertlog.History
 	alertSources  []func() []api.Condition // all are added before the cluster runs
 	tracer        *tracing.Tracer          // nil unless configured

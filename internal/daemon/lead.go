@@ -16,6 +16,7 @@ func (d *Daemon) leadApplications(ctx context.Context) {
 	workers := []worker.Worker{
 		worker.Loop("webhooks", d.webhooks.Lead),
 		worker.Periodic("record-migration", recordMigrationInterval, d.records().Migrate),
+		worker.Loop("backup-schedule", d.schedule.Lead).After(d.node.Ready()),
 	}
 	if _, ok := d.node.(nameNode); ok {
 		workers = append(workers,

@@ -62,6 +62,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Drain:      &telemetry.Drain{Peers: drains.Peers, PinsLeft: drains.PinsLeft, Moved: drains.Moved, Failed: drains.Failed},
 		Workers:    d.workers.List(),
 		Moves:      moveMetrics(d.cluster),
+		Backup:     d.backupMetrics(),
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
 	}
 	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)

@@ -17,6 +17,7 @@ func (d *Daemon) openOperations() {
 		d.diskOperations(),
 		d.removalOperations(),
 		d.openOwnedNames(),
+		d.openBackupSchedule(),
 		d.debugOperations(),
 		d.backupSource().Bindings(),
 		d.restoreOperations(),

@@ -62,6 +62,7 @@ var (
 			"GET /restore/tenants, POST /restore/check, POST /restore/records, POST /restore/content, POST /restore/secrets, " +
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
+			"POST /backup/schedule, DELETE /backup/schedule, POST /backup/schedule/run, GET /backup/status, " +
 			"GET /maintenance, POST /maintenance, DELETE /maintenance, GET /rebalance, GET /rebalance/plan, POST /rebalance, " +
 			"DELETE /rebalance, GET /scrub, POST /scrub, POST /scrub/pause, GET /policy, GET /policy/diff, POST /policy, DELETE /policy, " +
 			"POST /namespaces/{name}, PATCH /namespaces/{name}, DELETE /namespaces/{name}, " +

@@ -143,6 +143,8 @@ func managementRoutes() map[string]handler {
 		"GET /ui/usage.csv":                  v.usageCSV,
 		"GET /ui/audit":                      v.audit,
 
+		"GET /ui/backups":                v.backups,
+		"POST /ui/backups/run":           form(v.runBackup, v.backups),
 		"GET /ui/denylist":               v.denylist,
 		"POST /ui/denylist":              form(v.findTakedown, v.denylist),
 		"GET /ui/denylist/{cid}":         v.takedown,

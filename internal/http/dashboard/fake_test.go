@@ -136,6 +136,8 @@ func fullPage[T any](item func(n int) T) (items []T) {
 // fakeRoutes returns responses in which every optional field is set, every list is full and all text is name.
 func fakeRoutes(name string) map[string]http.HandlerFunc {
 	rule := api.DenyRule{ID: "abc", Cid: testCid(0), Reason: name, Creator: name}
+	backups := api.BackupStatus{Schedule: &api.BackupSchedule{Target: name, EverySeconds: 3600, BytesPerSecond: 1}, Error: name, PruneError: name,
+		Last: &api.BackupSnapshot{ID: "0123"}, Running: &api.BackupRun{Peer: testPeer(0), PeerName: name}}
 	claimants := api.Claimants{Cid: rule.Cid, Rule: &rule, Claims: []api.Claimant{{Namespace: "acme", Cid: rule.Cid, Name: name, Creator: name, Protected: true}}}
 	now, n, seconds := time.Now(), uint64(1234), 75.0
 	tags := map[string]string{"zone": name, name: name}
@@ -197,6 +199,8 @@ func fakeRoutes(name string) map[string]http.HandlerFunc {
 		"GET /namespaces/{name}":       respond(api.Namespace{Name: "acme", Quota: quota, Usage: api.NamespaceUsage{Pins: 9}, Suspension: api.Suspension{Since: now, Reason: name}}),
 		"GET /namespaces/{name}/usage": respond(report),
 		"GET /usage/namespaces":        respondAll(fullPage(func(int) api.UsageReport { return report })...),
+		"GET /backup/status":           respond(backups),
+		"POST /backup/schedule/run":    respond(backups),
 		"GET /usage":                   respond(api.Usage{Peers: []api.PeerUsage{{Peer: testPeer(0), PeerName: name, Error: name}}}),
 		"GET /trash": respondAll(fullPage(func(n int) api.TrashEntry {
 			return api.TrashEntry{Cid: testCid(n), Options: api.PinOptions{Name: name}, Trashed: now, TrashedBy: name, Until: now}

@@ -19,7 +19,8 @@ func (v *request) menu() (groups []menuGroup) {
 	for _, all := range []menuGroup{
 		{"Cluster", []menuEntry{
 			{"overview", "Overview", "/ui/", ""},
-			{"peers", "Peers", "/ui/peers", api.ScopeAdmin}}},
+			{"peers", "Peers", "/ui/peers", api.ScopeAdmin},
+			{"backups", "Backups", "/ui/backups", api.ScopeAdmin}}},
 		{"Content", []menuEntry{
 			{"pins", "Pins", "/ui/pins", api.ScopeRead},
 			{"upload", "Upload", "/ui/upload", api.ScopeAdd},

@@ -171,6 +171,7 @@ func noticeText(key string) string {
 		"webhook-retry":     "The failed messages will be sent again now.",
 		"webhook-remove":    "The webhook was removed.",
 		"webhook-delivered": "The endpoint accepted the test event.",
+		"backup-run":        "The backup was requested.",
 		"deny":              "The CID is denied.",
 		"deny-remove":       "The rule was removed.",
 		"deny-unpin":        "All claims were removed.",

@@ -17,6 +17,7 @@ var All = []operation.Declaration{
 	Trash, RestoreTrash, PurgeTrash, RestoreEntries, PurgeEntries,
 	CreateToken, Tokens, RevokeToken, PutToken, RemoveToken, DelegateToken, UseTokens,
 	Audit, RecordAudit,
+	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,

@@ -59,3 +59,16 @@ func durationUnit(name string) (unit string, factor time.Duration) {
 	}
 	return "", 0
 }
+
+// DurationText formats a duration briefly, in a form that Duration parses: 90s is 1m30s, 24h is 1d.
+func DurationText(d time.Duration) string {
+	switch {
+	case d == 0 || d%time.Minute != 0:
+		return d.String()
+	case d%(24*time.Hour) == 0:
+		return fmt.Sprintf("%dd", d/(24*time.Hour))
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	}
+	return strings.TrimSuffix(d.String(), "0s")
+}

@@ -17,17 +17,18 @@ import (
 
 // File names in the data directory.
 const (
-	ConfigFile    = "service.json"
-	identityFile  = "identity.json"
-	clusterFile   = "cluster.json"
-	NodesFile     = "nodes.json"
-	ReplacingFile = "replacing.json"
-	ReserveFile   = "reserve" // holds no data; keeps disk space free for when the disk fills up
-	AlertsFile    = "alerts.json"
-	formatFile    = "format"
-	lockFile      = "lock"
-	exitFile      = "ended.json"
-	SocketFile    = "admin.sock"
+	ConfigFile     = "service.json"
+	identityFile   = "identity.json"
+	clusterFile    = "cluster.json"
+	NodesFile      = "nodes.json"
+	ReplacingFile  = "replacing.json"
+	ReserveFile    = "reserve" // holds no data; keeps disk space free for when the disk fills up
+	AlertsFile     = "alerts.json"
+	formatFile     = "format"
+	lockFile       = "lock"
+	exitFile       = "ended.json"
+	BackupCacheDir = "backup-cache"
+	SocketFile     = "admin.sock"
 )
 
 // Versions of the directory layout. Later ones are rejected.

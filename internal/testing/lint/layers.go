@@ -105,6 +105,7 @@ var layers = []layer{
 	{pkg: "internal/archive/receiver", why: whyFeature,
 		may: []string{"state", "internal/archive/restore/wire", "internal/archive/secrets", "internal/pinset/importer"}},
 	{pkg: "internal/archive/secrets", may: []string{"state", "internal/parse/textfile"}, why: whyFeature},
+	{pkg: "internal/archive/schedule", may: []string{"internal/archive", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "internal/content/blocktransfer", may: []string{"node/contract"}, why: whyFeature},
 	{pkg: "internal/replica/capacity", may: []string{"allocator"}, why: whyFeature},
 	{pkg: "internal/pinset/denyrules", may: []string{"state", "internal/denylist", "internal/pinset/records"}, why: whyFeature},

@@ -141,6 +141,10 @@ var kinds = []Kind{
 		Meaning: "Peers have [different values](#settings-that-differ) of the setting in the subject.",
 		Remedy:  "Set the same value on all peers and restart those that change, or list the setting in cluster.may_differ where it is meant to differ."},
 	{Name: "backup", Summary: "the backups of PEER are failing",
-		Meaning: "Scheduled backups fail.",
+		Meaning: "Scheduled backups of the pinset fail.",
 		Remedy:  "Check the peer's backup.folder."},
+	{Name: "content_backup", Summary: "the scheduled content backups need attention", Leader: true,
+		Meaning: "A scheduled content backup failed, missed pins on unreachable peers, or is overdue, or pruning fails.",
+		Remedy:  "See 'cluster-ctl backup status', remove the cause, and run 'cluster-ctl backup schedule run'.",
+		Guide:   "backup-schedule.md#when-a-backup-fails"},
 }

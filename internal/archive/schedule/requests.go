@@ -1,0 +1,130 @@
+package schedule
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+)
+
+const (
+	// checkTimeout is how long the leader may take to reach a new target.
+	checkTimeout = 20 * time.Second
+	// setAttempts allows for a run that records its state while the schedule is being replaced.
+	setAttempts = 5
+)
+
+// Bindings returns the operations, which all run on the leader.
+func (s *Scheduler) Bindings() []operation.Binding {
+	return []operation.Binding{
+		ops.SetBackupSchedule.Bind(func(ctx context.Context, body ops.ScheduleBody) (api.BackupStatus, error) {
+			req, err := body.Decode()
+			if err != nil {
+				return api.BackupStatus{}, err
+			}
+			return s.Set(ctx, req)
+		}),
+		ops.RemoveBackupSchedule.Bind(func(ctx context.Context, _ operation.None) (operation.None, error) {
+			return operation.None{}, s.Remove(ctx)
+		}),
+		ops.RunBackupSchedule.Bind(operation.NoRequest(s.Request)),
+		ops.BackupStatus.Bind(operation.NoRequest(s.Status)),
+	}
+}
+
+// Set stores a valid schedule if this peer can write to its archive.
+func (s *Scheduler) Set(ctx context.Context, req api.BackupScheduleRequest) (api.BackupStatus, error) {
+	if !target.IsS3(req.Target) {
+		req.Credentials, req.Region, req.CACert = api.BackupCredentials{}, "", ""
+	}
+	err := s.check(ctx, req)
+	if err != nil {
+		return api.BackupStatus{}, err
+	}
+	for range setAttempts {
+		if err = s.replace(ctx, req); !errors.Is(err, api.ErrConflict) {
+			break
+		}
+	}
+	if err != nil {
+		return api.BackupStatus{}, err
+	}
+	return s.Status(ctx)
+}
+
+func (s *Scheduler) check(ctx context.Context, req api.BackupScheduleRequest) error {
+	if len(req.Recipients) > 0 {
+		if _, err := secrets.ParseRecipients(req.Recipients); err != nil {
+			return api.Errorf(api.CodeInvalid, "%w", err)
+		}
+	}
+	checking, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	_, err := detached(checking, func() (struct{}, error) { return struct{}{}, s.deps.Engine.Check(checking, req) })
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return ctx.Err()
+	case checking.Err() != nil:
+		return api.Errorf(api.CodeInvalid, "the target did not respond to the leader %s within %s; check its network or mount", s.deps.Name, checkTimeout)
+	case !target.IsS3(req.Target):
+		return api.Errorf(api.CodeInvalid, "the leader %s cannot use the target: %v. The directory must be mounted at this path on every voter, "+
+			"and be writable by the user of cluster-service", s.deps.Name, err)
+	}
+	return api.Errorf(api.CodeInvalid, "the leader %s cannot use the target: %v", s.deps.Name, err)
+}
+
+// replace keeps the history if the archive is the same, so that new settings do not hide a late backup.
+func (s *Scheduler) replace(ctx context.Context, req api.BackupScheduleRequest) error {
+	secret, err := json.Marshal(req.Credentials)
+	if err == nil {
+		err = s.deps.Barrier(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	entry, _, unusable := s.load()
+	r := entry.Value
+	if unusable != nil || r.Schedule.Archive != req.Archive {
+		r = record{Created: s.deps.Wall().UTC(), Requested: true}
+	}
+	r.Schedule, r.Generation = req.BackupSchedule, rand.Text()
+	r.Requested, r.Running, r.Attempts = r.Requested || r.Running || r.Error != "", false, 0
+	if req.Keep == (api.BackupRetention{}) {
+		r.PruneAt, r.PruneAttempts, r.PruneError = time.Time{}, 0, ""
+	} else if !r.PruneAt.IsZero() {
+		r.PruneAt = s.deps.Wall().UTC()
+	}
+	return kind.In(s.deps.Records).PutSecret(ctx, records.Entry[record]{Name: recordName, Value: r, Revision: entry.Revision}, secret)
+}
+
+// Remove removes the schedule. Errors: not_found.
+func (s *Scheduler) Remove(ctx context.Context) error {
+	err := kind.In(s.deps.Records).Remove(ctx, records.ClusterWide, recordName)
+	if errors.Is(err, api.ErrNotFound) {
+		return errNoSchedule
+	}
+	return err
+}
+
+// Request makes a backup due now. One that is running does not count, because it has read its pinset.
+func (s *Scheduler) Request(ctx context.Context) (api.BackupStatus, error) {
+	_, err := s.store.Audited(kind.Name+"_run").Update(ctx, records.ClusterWide, recordName, func(r *record) error {
+		r.Requested = true
+		return nil
+	})
+	if errors.Is(err, api.ErrNotFound) {
+		err = errNoSchedule
+	}
+	if err != nil {
+		return api.BackupStatus{}, err
+	}
+	return s.Status(ctx)
+}
