@@ -128,7 +128,7 @@ func (p *program) runBackupSchedule(c *cli.Context) error {
 		return errors.New("the backup failed: " + status.Error)
 	case status.Last != nil && status.Last.Incomplete > 0:
 		return &incompleteBackupError{fmt.Sprintf("the snapshot has incomplete pins (%d); 'cluster-ctl backup ls --incomplete %s' lists them",
-			status.Last.Incomplete, status.Last.ID)}
+			status.Last.Incomplete, status.Last.ID), exitIncomplete}
 	}
 	return nil
 }
