@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
 )
 
 const trashedPins = 10_000
@@ -30,6 +33,47 @@ func trashedContent(n int) []byte {
 	}
 	_, _ = rand.NewChaCha8([32]byte{byte(n), byte(n >> 8)}).Read(content) // never fails
 	return content
+}
+
+// pinFilesSingly pins each file with two replicas and options of its own, and returns the CIDs. The content
+// arrives as one directory, which is unpinned afterwards.
+func pinFilesSingly(t *testing.T, c *testCluster) []api.Cid {
+	t.Helper()
+	p, dir, cids, lines := c.peers[0], t.TempDir(), make([]api.Cid, trashedPins), []api.BulkLine{}
+	forEachFile(t, func(_ context.Context, n int) error {
+		return os.WriteFile(filepath.Join(dir, strconv.Itoa(n)), trashedContent(n), 0o600)
+	})
+	var root api.Cid
+	params := api.NewAddParams()
+	params.ReplicationFactorMin, params.ReplicationFactorMax = 3, 3
+	err := p.rest.AddPaths(t.Context(), client.Files{Paths: []string{dir}, Recursive: true}, params, func(out api.AddedOutput) error {
+		if _, name, isFile := strings.Cut(out.Name, "/"); isFile && out.Cid.Defined() {
+			n, err := strconv.Atoi(name)
+			cids[n] = out.Cid
+			return err
+		}
+		root = out.Cid
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n, id := range cids {
+		options := api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2, Protect: n%7 == 0,
+			Name: fmt.Sprint("file ", n), Metadata: map[string]string{"order": fmt.Sprint(n), "owner": "Zoë"}}
+		if n%5 == 0 {
+			options.ExpireAt = time.Now().AddDate(1, 0, 0)
+		}
+		lines = append(lines, api.BulkLine{Cid: id, Options: options})
+	}
+	for result, err := range p.rest.Bulk(t.Context(), slices.Values(lines), "files") {
+		if err != nil || result.Err != nil {
+			t.Fatal(err, result.Err)
+		}
+	}
+	c.waitReplicas(t, 2*trashedPins+3)
+	p.mustCtl(time.Minute, "pin", "rm", root.String())
+	return cids
 }
 
 // forEachFile calls do for the number of each file, concurrently.
@@ -85,22 +129,12 @@ func (c *testCluster) waitReplicas(t *testing.T, want uint64) {
 // peer is lost after the restore, so the content can only come from the replicas that were repaired in the trash.
 func TestTrashSurvivesGCAndALostPeer(t *testing.T) {
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MIN_GRACE": "2s", "CLUSTER_REPAIR_PINS_PER_SECOND": "2000"})
-	p, cids := c.peers[0], make([]api.Cid, trashedPins)
+	p, cids := c.peers[0], pinFilesSingly(t, c)
 	timed := func(args ...string) string {
 		start := time.Now()
 		defer func() { t.Logf("%s took %v", strings.Join(args[:2], " "), time.Since(start).Round(time.Millisecond)) }()
 		return p.mustCtl(5*time.Minute, args...)
 	}
-	forEachFile(t, func(ctx context.Context, n int) (err error) {
-		params := api.NewAddParams()
-		params.ReplicationFactorMin, params.ReplicationFactorMax, params.Protect = 2, 2, n%7 == 0
-		params.Name, params.Metadata = fmt.Sprint("file ", n), map[string]string{"order": fmt.Sprint(n), "owner": "Zoë"}
-		if n%5 == 0 {
-			params.ExpireAt = time.Now().AddDate(1, 0, 0)
-		}
-		cids[n], err = c.peers[n%3].addBytes(ctx, trashedContent(n), params)
-		return err
-	})
 	c.waitReplicas(t, 2*trashedPins)
 	p.mustCtl(time.Minute, "namespace", "update", "default", "--trash", "7d")
 	before, list := pinsWithoutPlacement(t, p), filepath.Join(t.TempDir(), "cids")
@@ -109,7 +143,7 @@ func TestTrashSurvivesGCAndALostPeer(t *testing.T) {
 	}
 
 	timed("pin", "rm", "--force", "--yes", "--from", list)
-	if left, entries := len(pinsWithoutPlacement(t, p)), strings.Count(timed("trash", "ls"), "\n"); left > 0 || entries != trashedPins {
+	if left, entries := len(pinsWithoutPlacement(t, p)), strings.Count(timed("trash", "ls"), "kept until"); left > 0 || entries != trashedPins {
 		t.Fatalf("%d pins are left, and the trash has %d", left, entries)
 	}
 	timed("ipfs", "gc")
@@ -179,7 +213,7 @@ func TestTrashInExports(t *testing.T) {
 		t.Errorf("a purge without --yes: %v: %s", err, told)
 	}
 	ctl(from, "trash restore --all")
-	if pins := ctl(from, "pin ls"); strings.Count(pins, "\n") != 3 {
+	if pins := ctl(from, "pin ls"); len(strings.Split(strings.TrimSpace(pins), "\n")) != 3 {
 		t.Errorf("the pins are %s", pins)
 	}
 	ctl(from, "--namespace acme trash purge --all --yes")
