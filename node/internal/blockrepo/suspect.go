@@ -19,6 +19,8 @@ const (
 	// suspectFile names a file of the database that failed to read while the database was open.
 	// Recovery verifies that file, because opening a database reads too little to find the fault again.
 	suspectFile = "SUSPECT"
+	// missingSuffix follows the name in suspectFile if the file was gone when the database needed it.
+	missingSuffix = " is missing"
 	// suspectInterval is the minimum time between two writes of suspectFile.
 	suspectInterval = time.Second
 )
@@ -52,36 +54,46 @@ func (s *suspects) reportError(err error) {
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
 		s.report(info.Path)
 	} else if errors.Is(err, syscall.EIO) && errors.As(err, &failed) && failed.Op == "read" {
-		s.report(failed.Path)
+		s.write(s.fs.PathBase(failed.Path)) // if it is gone by now, a compaction has removed it
 	}
 }
 
-// report is best effort: a later read finds the fault again.
+// report reports a file that the database needs and has found corrupt or missing.
 func (s *suspects) report(path string) {
+	text := s.fs.PathBase(path)
+	if _, err := s.fs.Stat(path); oserror.IsNotExist(err) {
+		text += missingSuffix
+	}
+	s.write(text)
+}
+
+// write is best effort: a later read finds the fault again.
+func (s *suspects) write(text string) {
 	now, last := time.Now().UnixNano(), s.last.Load()
 	if time.Duration(now-last) < suspectInterval || !s.last.CompareAndSwap(last, now) {
 		return
 	}
 	if _, err := s.fs.Stat(s.path(lockFile)); err == nil { // otherwise the disk is not mounted
-		_ = atomicfile.Replace(s.fs, s.path(suspectFile), []byte(s.fs.PathBase(path)))
+		_ = atomicfile.Replace(s.fs, s.path(suspectFile), []byte(text))
 	}
 }
 
 // checkSuspect verifies the file that suspectFile names, if any, and withdraws the report if the file
-// is intact. A missing file counts as corrupt only while the database is open; diagnose finds out
-// whether a closed one needs it.
+// is intact. A missing file counts as corrupt only if the open database has reported it as missing,
+// because a compaction may have removed it since. diagnose finds out whether a closed database needs it.
 func (d database) checkSuspect(open bool) error {
-	name, err := atomicfile.Read(d.fs, d.path(suspectFile))
+	text, err := atomicfile.Read(d.fs, d.path(suspectFile))
 	if oserror.IsNotExist(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if f, ok := parseDataFile(string(name)); ok {
+	name, needed := strings.CutSuffix(string(text), missingSuffix)
+	if f, ok := parseDataFile(name); ok {
 		data, _, err := salvage.ReadFile(d.fs, d.path(f.name))
 		switch {
-		case oserror.IsNotExist(err) && open:
+		case oserror.IsNotExist(err) && open && needed:
 			return &corruption{what: f.name + " is missing"}
 		case oserror.IsNotExist(err):
 		case err != nil:
