@@ -23,10 +23,11 @@ import (
 
 // While a new database is written, it holds temporary keys from scratchStart to scratchEnd.
 const (
-	// versionPrefix is followed by a metadata key, a zero, and the sequence and file number of one of
-	// its writes. The value is empty for a deletion, and otherwise a byte and the value.
+	// versionPrefix is followed by a metadata key, a zero, and the rank, sequence and file number of one
+	// of its writes. The rank is 0 if the write is superseded, and otherwise 1. The value is empty for a
+	// deletion, and otherwise a byte and the value.
 	versionPrefix = "scratch-version"
-	versionSuffix = 1 + 8 + 8
+	versionSuffix = 1 + 1 + 8 + 8
 	// blobKeyPrefix is followed by the key of a block that is in a blob file.
 	blobKeyPrefix            = "scratch-blob"
 	scratchStart, scratchEnd = "scratch-", "scratch."
@@ -38,6 +39,7 @@ const (
 // so that all pins are checked.
 type copier struct {
 	from   database
+	live   manifest
 	to     *pebble.DB
 	fence  *fencefs.Fence
 	report report
@@ -45,7 +47,7 @@ type copier struct {
 }
 
 // build writes a new database and its report to builtDir.
-func (d database) build(ctx context.Context, r report) error {
+func (d database) build(ctx context.Context, live manifest, r report) error {
 	r.dir = d.path(buildingDir)
 	if err := atomicfile.MakeDir(d.fs, r.dir); err != nil {
 		return err
@@ -58,7 +60,7 @@ func (d database) build(ctx context.Context, r report) error {
 	if err != nil {
 		return err
 	}
-	c := &copier{from: d, to: db, fence: fence, report: r, hashes: map[int][]cid.Prefix{}}
+	c := &copier{from: d, live: live, to: db, fence: fence, report: r, hashes: map[int][]cid.Prefix{}}
 	if err := errors.Join(c.run(ctx), db.Close(), fence.Err()); err != nil {
 		return err
 	}
@@ -69,15 +71,14 @@ func (d database) build(ctx context.Context, r report) error {
 }
 
 func (c *copier) run(ctx context.Context) error {
-	for _, kind := range []string{tableKind, logKind, blobKind} { // the tables name the blob files' hash functions
-		files, err := c.from.dataFiles(kind)
-		if err != nil {
+	files, err := c.from.dataFiles(tableKind, logKind, blobKind)
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(files, func(a, b dataFile) int { return c.turn(a) - c.turn(b) })
+	for _, f := range files {
+		if err := errors.Join(c.copyFile(f), c.fence.Err(), ctx.Err()); err != nil {
 			return err
-		}
-		for _, f := range files {
-			if err := errors.Join(c.copyFile(f), c.fence.Err(), ctx.Err()); err != nil {
-				return err
-			}
 		}
 	}
 	if err := c.keepLatest(); err != nil {
@@ -89,6 +90,18 @@ func (c *copier) run(ctx context.Context) error {
 	return errors.Join(c.to.Flush(), c.to.Compact(ctx, []byte(scratchStart), []byte(scratchEnd), false))
 }
 
+// turn orders the files. Obsolete ones follow the live ones, whose losses they may make up for. Blob
+// files come last, because the tables name their hash functions.
+func (c *copier) turn(f dataFile) int {
+	switch {
+	case f.kind == blobKind:
+		return 2
+	case c.live.obsolete(f):
+		return 1
+	}
+	return 0
+}
+
 // copyFile reads an incomplete file a second time, because the fault may not be on the disk.
 func (c *copier) copyFile(f dataFile) error {
 	for last := false; ; last = true {
@@ -98,14 +111,16 @@ func (c *copier) copyFile(f dataFile) error {
 		}
 		entries, complete := c.decode(f, data)
 		for _, e := range entries {
-			if err := c.add(e, f.number); err != nil {
+			if err := c.add(e, f); err != nil {
 				return err
 			}
 		}
 		if !complete && !last {
 			continue
 		}
-		if !complete {
+		if complete {
+			c.live.markRead(f)
+		} else {
 			c.report.Incomplete = append(c.report.Incomplete, f.name)
 		}
 		return nil
@@ -153,7 +168,7 @@ func (c *copier) keysOf(value []byte) (keys [][]byte) {
 	return keys
 }
 
-func (c *copier) add(e salvage.Entry, file uint64) error {
+func (c *copier) add(e salvage.Entry, from dataFile) error {
 	if !bytes.HasPrefix(e.Key, []byte("/")) {
 		return nil // not a datastore key
 	}
@@ -164,12 +179,16 @@ func (c *copier) add(e salvage.Entry, file uint64) error {
 	if e.Unverified || slices.Contains([]ds.Key{RepoIDKey, packedIDKey, legacyIDKey, hasLegacyKey}, key) {
 		return nil
 	}
-	version := binary.BigEndian.AppendUint64(slices.Concat([]byte(versionPrefix), e.Key, []byte{0}), e.Seq)
+	rank := byte(1)
+	if c.live.superseded(from, e) {
+		rank = 0
+	}
+	version := binary.BigEndian.AppendUint64(slices.Concat([]byte(versionPrefix), e.Key, []byte{0, rank}), e.Seq)
 	var value []byte
 	if !e.Deleted && e.BlobSize == 0 { // metadata in a blob file cannot be identified, and is dropped
 		value = append([]byte{1}, e.Value...)
 	}
-	return c.to.Set(binary.BigEndian.AppendUint64(version, file), value, pebble.NoSync)
+	return c.to.Set(binary.BigEndian.AppendUint64(version, from.number), value, pebble.NoSync)
 }
 
 func (c *copier) addBlock(key ds.Key, e salvage.Entry) error {

@@ -113,7 +113,7 @@ func (r *Recovery) recover(ctx context.Context, d database) (rebuilt bool, err e
 	now := time.Now()
 	if err = d.checkRebuildable(now); err == nil {
 		r.logger.Error("the block database is corrupt and is being rebuilt; check the disk", "dir", d.dir, "cause", found.what)
-		err = d.build(ctx, report{Time: now, Cause: found.what})
+		err = d.build(ctx, d.readManifest(lock), report{Time: now, Cause: found.what})
 	}
 	if failed := d.resume(); failed != nil { // installs the new database, or deletes an incomplete one
 		return false, fmt.Errorf("rebuild the block database %s: %w", d.dir, errors.Join(err, failed))
