@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -150,6 +151,24 @@ func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 	return f, g.markError(ctx, err)
 }
 
+// markPartialAgain extends the marks of the DAGs that may be incomplete. It fails if one lacks a block
+// while a disk is absent, because that block may link to blocks on the other disks.
+func (g *gcRun) markPartialAgain(ctx context.Context, partial *mark.Set) (*mark.Set, error) {
+	disks := g.open.store.Disks()
+	losses, absent := disks.Losses(), disks.Absent()
+	kept := mark.New(markStore{g.open}, partial)
+	switch err := g.mark(ctx, kept, g.partialSources()); {
+	case err != nil || !kept.Incomplete():
+		return kept, err
+	case len(absent) > 0:
+		return nil, api.Errorf(api.CodeUnavailable, "MFS or an unfinished pin lacks blocks that may be on a disk that is out of use (%s); "+
+			"mount it or, if it is gone, give it up with 'cluster-ctl disks retire --force', which lets GC run", strings.Join(absent, ", "))
+	case disks.Losses() != losses:
+		return nil, errDiskLost
+	}
+	return kept, nil
+}
+
 // markError wraps an error of the mark phase. If a block is missing, it records the block for
 // repair, which works even on a full disk. GC cannot proceed until then.
 func (g *gcRun) markError(ctx context.Context, err error) error {
@@ -224,8 +243,8 @@ func (g *gcRun) removeBatch(ctx context.Context, found gcMarks, garbage []cid.Ci
 	if err := g.mark(ctx, found.pinned, g.pinnedSources()); err != nil { // pins added since the last listing
 		return 0, g.markError(ctx, err)
 	}
-	kept := mark.New(markStore{o}, found.partial)
-	if err := g.mark(ctx, kept, g.partialSources()); err != nil {
+	kept, err := g.markPartialAgain(ctx, found.partial)
+	if err != nil {
 		return 0, g.markError(ctx, err)
 	}
 	for _, c := range garbage {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
-	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 // recoverAndOpen rebuilds the block database if it is corrupt, and opens the node. Some corruption is
@@ -92,13 +91,13 @@ func (s salvagedRecords) putIfMissing(ctx context.Context, c cid.Cid, record []b
 	return s.store.Put(ctx, recordKey(c), record)
 }
 
-func (s salvagedRecords) Repair(ctx context.Context) error {
+func (s salvagedRecords) Repair(ctx context.Context, mayHaveRoot func(context.Context, cid.Cid) (bool, error)) error {
 	err := s.each(ctx, unbackedPrefix, func(c cid.Cid, record []byte) error { return s.putIfMissing(ctx, c, record) })
 	if err != nil {
 		return err
 	}
 	err = s.each(ctx, recordPrefix, func(c cid.Cid, _ []byte) error {
-		if has, err := blockrepo.HasRoot(ctx, s.store, c); has || err != nil {
+		if has, err := mayHaveRoot(ctx, c); has || err != nil {
 			return err
 		}
 		return errors.Join(s.store.Delete(ctx, unbackedKey(c)), s.store.Delete(ctx, recordKey(c)), announce.DeleteInner(ctx, s.store, c))

@@ -67,6 +67,14 @@ func (d *Disks) Losses() uint64 {
 	return d.Set.Losses()
 }
 
+// Absent is diskset.Set.Absent, or nil if d is nil.
+func (d *Disks) Absent() []string {
+	if d == nil {
+		return nil
+	}
+	return d.Set.Absent()
+}
+
 // Reconcile does for the open store what recordLostBlocks does at start: it records the blocks of
 // fenced disks as lost, or calls renewID if there are too many, so that all pins are checked. It
 // also drops the records of blocks that are back.

@@ -31,20 +31,21 @@ type ClusterRecords interface {
 	Owns(ctx context.Context, c cid.Cid) (bool, error)
 	// Restore writes the record for one of the cluster's Kubo pins, if it is missing.
 	Restore(ctx context.Context, c cid.Cid, recursive bool) error
-	// Repair makes the records consistent, and deletes those whose root block is absent.
-	Repair(ctx context.Context) error
+	// Repair makes the records consistent, and deletes those for whose CID mayHaveRoot returns false.
+	Repair(ctx context.Context, mayHaveRoot func(context.Context, cid.Cid) (bool, error)) error
 }
 
 // RepairPins makes the records in store consistent after a rebuild, and otherwise does nothing. A pin
 // has several keys, and any of them may have been lost. A pin without its root block is dropped: it
-// protects nothing, and its removal may be what was lost. The records of corrupt blocks are dropped
-// too, because those blocks may have been salvaged. Call it before any other use of store.
+// protects nothing, and its removal may be what was lost. While a disk is absent, none is dropped. The
+// records of corrupt blocks are deleted, because those blocks may have been salvaged. Call it before any
+// other use of store.
 func (r *Recovery) RepairPins(ctx context.Context, store ds.Datastore, records ClusterRecords) error {
 	for _, one := range r.current() {
 		if one.PinsRepaired {
 			continue
 		}
-		p := pinRepair{store, records}
+		p := pinRepair{store, records, findDisks(store, nil)}
 		var rootless []storedPin
 		err := p.restoreFromIndexes(ctx)
 		if err == nil {
@@ -60,7 +61,7 @@ func (r *Recovery) RepairPins(ctx context.Context, store ds.Datastore, records C
 			err = r.update(one) // list the pins before they are gone
 		}
 		if err == nil {
-			err = errors.Join(p.drop(ctx, rootless), records.Repair(ctx), p.forgetCorruptBlocks(ctx), store.Sync(ctx, ds.NewKey("/")))
+			err = errors.Join(p.drop(ctx, rootless), records.Repair(ctx, p.mayHaveRoot), p.forgetCorruptBlocks(ctx), store.Sync(ctx, ds.NewKey("/")))
 		}
 		if one.PinsRepaired = true; err == nil {
 			err = r.update(one)
@@ -72,17 +73,19 @@ func (r *Recovery) RepairPins(ctx context.Context, store ds.Datastore, records C
 	return nil
 }
 
-// HasRoot reports whether store has the block c, or c needs none.
-func HasRoot(ctx context.Context, store ds.Read, c cid.Cid) (bool, error) {
+// mayHaveRoot reports whether the block c is stored, may be on an absent disk, or is not needed.
+func (p pinRepair) mayHaveRoot(ctx context.Context, c cid.Cid) (bool, error) {
 	if _, inline := dag.Identity(c); inline || dag.IsEmpty(c) {
 		return true, nil
 	}
-	return store.Has(ctx, Key(c))
+	has, err := p.store.Has(ctx, Key(c))
+	return has || err == nil && len(p.disks.Absent()) > 0, err
 }
 
 type pinRepair struct {
 	store   ds.Datastore
 	records ClusterRecords
+	disks   *Disks // may be nil
 }
 
 // storedPin is one of Kubo's pins.
@@ -164,7 +167,7 @@ func (p pinRepair) restoreFromPins(ctx context.Context) (rootless []storedPin, e
 		if err != nil {
 			continue // it passed its checksum, so it is as Kubo wrote it
 		}
-		has, err := HasRoot(ctx, p.store, pin.root)
+		has, err := p.mayHaveRoot(ctx, pin.root)
 		if has {
 			err = p.restoreKeys(ctx, pin)
 		} else {

@@ -29,21 +29,22 @@ func (s *Set) Start(attach func(*Volume) error) {
 }
 
 // Check starts to examine each disk, without waiting: one in use is measured and tested, and another
-// is opened if it works again. Call it every few seconds.
+// is opened if it works again. The path of a retired disk is examined too, because another disk may be
+// mounted there. Call it every few seconds.
 func (s *Set) Check() { s.startChecks() }
 
 func (s *Set) startChecks() (done []<-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.all() {
-		if s.closed || d.checking != nil || d.Retired || s.attach == nil && d != s.own {
+		if s.closed || d.checking != nil || d.Retired && !d.Listed || s.attach == nil && d != s.own {
 			continue
 		}
 		if v := d.inUse(); v != nil {
 			done = append(done, s.begin(d, v.probe))
 		} else if d.due() {
 			may := claimNone
-			if d.ID == "" {
+			if d.ID == "" && !d.Retired {
 				may = claimEmpty
 			}
 			v := s.replaceVolume(d)
@@ -96,12 +97,13 @@ func (s *Set) replaceVolume(d *disk) *Volume {
 // open takes a volume into use, or fences it with the reason.
 func (s *Set) open(d *disk, v *Volume, may claim) {
 	err := v.identify(s.id, may)
-	if err == nil {
+	retired := err == nil && may != claimPacks && s.isRetired(v.ID)
+	if err == nil && !retired {
 		v.probe()
 		err = v.Err()
 	}
 	if err == nil {
-		err = s.admit(d, v)
+		err = s.admit(d, v, retired)
 	}
 	if err == nil {
 		err = s.attach(v)
@@ -118,8 +120,14 @@ func (s *Set) open(d *disk, v *Volume, may claim) {
 	signal(s.retiring)
 }
 
-// admit records the identity of a volume, before anything is stored on it.
-func (s *Set) admit(d *disk, v *Volume) error {
+func (s *Set) isRetired(id string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.disks, func(d *disk) bool { return d.ID == id && d.Retired })
+}
+
+// admit records the identity of a volume, before anything is stored on it. It fails for a retired one.
+func (s *Set) admit(d *disk, v *Volume, retired bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.disks, func(other *disk) bool {
@@ -131,12 +139,40 @@ func (s *Set) admit(d *disk, v *Volume) error {
 	if v.Fenced() || !slices.Contains(s.disks, d) {
 		return errors.Join(v.Err(), ErrFenced)
 	}
-	if err := s.update(d, func(e *entry) { e.ID, e.Retired = v.ID, false }); err != nil {
+	if err := s.place(d, v.ID, retired); err != nil {
 		return err
+	}
+	if retired {
+		return errGivenUp
 	}
 	v.wanted.Store(d.wanted())
 	v.attached.Store(true)
 	d.fault, d.openedAt = nil, time.Now()
+	return nil
+}
+
+// place records that the disk with the given ID is at d's path. If it was known at another path, the
+// two entries exchange their disks, so that each disk keeps its state and none is forgotten. The caller
+// holds mu.
+func (s *Set) place(d *disk, id string, retired bool) error {
+	if d.ID == id {
+		return s.update(d, func(e *entry) { e.Retired = retired })
+	}
+	other := &disk{entry: entry{ID: id}}
+	if i := slices.IndexFunc(s.disks, func(known *disk) bool { return known.ID == id }); i >= 0 {
+		other = s.disks[i]
+	}
+	found := other.entry
+	if d.hasDisk() {
+		other.takeDisk(d.entry)
+	} else if other.Listed { // otherwise update removes it
+		other.takeDisk(entry{ID: vacated, Retired: found.Retired})
+	}
+	if err := s.update(d, func(e *entry) { e.takeDisk(found); e.Retired = retired }); err != nil {
+		other.entry = found
+		return err
+	}
+	d.stalled, other.stalled = nil, nil
 	return nil
 }
 

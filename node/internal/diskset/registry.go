@@ -35,8 +35,19 @@ type entry struct {
 	Retired  bool    `json:"retired,omitempty"`
 }
 
+// vacated is the ID of an entry whose disk was found at a new path. Unlike an empty ID, it does not let
+// an empty directory be taken into use, which may be a mount point.
+const vacated = "vacated"
+
+func (e entry) hasDisk() bool { return e.ID != "" && e.ID != vacated }
+
+// takeDisk copies the fields that belong to a disk rather than to its path.
+func (e *entry) takeDisk(from entry) {
+	e.ID, e.Retiring, e.Retired = from.ID, from.Retiring, from.Retired
+}
+
 // obsolete reports whether a disk is neither wanted nor holds anything.
-func (e entry) obsolete() bool { return !e.Listed && (e.ID == "" || e.Retired) }
+func (e entry) obsolete() bool { return !e.Listed && (!e.hasDisk() || e.Retired) }
 
 func readRegistry(fs vfs.FS, repository string) (r registry, err error) {
 	path := fs.PathJoin(repository, RegistryFile)

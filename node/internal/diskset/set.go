@@ -95,6 +95,21 @@ func (s *Set) LostWithin(period time.Duration) bool {
 	return at != nil && time.Since(*at) < period
 }
 
+// Absent returns the paths of the disks that may hold blocks but are not in use. Retired disks do not count.
+func (s *Set) Absent() (paths []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.disks {
+		if d.hasDisk() && !d.Retired && d.inUse() == nil {
+			paths = append(paths, d.Path)
+		}
+	}
+	return paths
+}
+
+// NoteReturnedBlocks signals Changed, for blocks that counted as lost and were found on another disk.
+func (s *Set) NoteReturnedBlocks() { signal(s.changed) }
+
 // Changed receives after a disk was fenced or retired, or has come into use.
 func (s *Set) Changed() <-chan struct{} { return s.changed }
 
@@ -110,7 +125,7 @@ func (s *Set) update(d *disk, change func(*entry)) error {
 	r := registry{Repository: s.id, RetireOwn: s.own.Retiring}
 	// An unlisted entry with the same ID is the disk's previous path.
 	kept := slices.DeleteFunc(slices.Clone(s.disks), func(other *disk) bool {
-		return other != d && d.ID != "" && other.ID == d.ID && !other.Listed
+		return other != d && d.hasDisk() && other.ID == d.ID && !other.Listed
 	})
 	for _, other := range kept {
 		r.Disks = append(r.Disks, other.entry)

@@ -29,6 +29,7 @@ type usage struct {
 	on         *diskset.Volume
 	used, size int64 // bytes
 	blocks     []ds.Key
+	unscanned  bool // it may hold more blocks; see rescan
 }
 
 // CollectGarbage compacts packs that are small or have much garbage, by copying their live blocks
@@ -148,7 +149,10 @@ func (s *Store) compactFile(ctx context.Context, u *usage) error {
 	if err := s.moveBlocks(ctx, u.file, u.blocks); err != nil {
 		return err
 	}
-	return s.release(ctx, u, true)
+	if err := s.release(ctx, u, true); !errors.Is(err, errOnlyCopy) {
+		return err
+	}
+	return nil
 }
 
 // release syncs the copies of a file's blocks and stops using the file. It keeps the file if a block
@@ -157,11 +161,19 @@ func (s *Store) release(ctx context.Context, u *usage, remove bool) error {
 	if err := s.Sync(ctx); err != nil {
 		return err
 	}
+	copiesLost := false
 	for _, key := range u.blocks {
 		if at, err := s.findIndexed(key); err == nil && at.file == u.file {
 			return fmt.Errorf("%s is kept, because its block %s could not be moved", pathOn(u.on, u.file), key.BaseNamespace())
-		} else if err != nil && !errors.Is(err, ds.ErrNotFound) {
+		} else if errors.Is(err, ds.ErrNotFound) {
+			copiesLost = true // or the block was deleted
+		} else if err != nil {
 			return err
+		}
+	}
+	if copiesLost || len(s.disks.Absent()) > 0 {
+		if err := s.reindexOnlyCopies(u.file); err != nil {
+			return fmt.Errorf("%s is kept: %w", pathOn(u.on, u.file), err)
 		}
 	}
 	if err := u.on.Err(); err != nil { // its blocks were skipped as absent

@@ -30,8 +30,9 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
-	unreadable := 0
+	unreadable, kept := 0, error(nil)
 	for chunk := range slices.Chunk(s.filesOn(v), evacuatePerScan) {
+		kept = cmp.Or(s.rescan(chunk), kept)
 		if err := s.scanUsage(ctx, chunk, true); err != nil {
 			return err
 		}
@@ -40,7 +41,9 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 				return errors.New("the retirement has ended")
 			}
 			n, err := s.evacuateFile(ctx, u, corrupt)
-			if unreadable += n; err != nil {
+			if unreadable += n; errors.Is(err, errOnlyCopy) {
+				kept = err
+			} else if err != nil {
 				return err
 			}
 		}
@@ -49,7 +52,28 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 		return fmt.Errorf("%s on it cannot be read, and must first be fetched from other peers or removed with 'cluster-ctl ipfs gc'",
 			english.Plural(unreadable, "block", ""))
 	}
-	return nil
+	return kept
+}
+
+// rescan indexes the unparsed packs again, because a read may have failed the first time. It marks those
+// for which that fails, and returns one of the errors.
+func (s *Store) rescan(files []*usage) (failed error) {
+	for _, u := range files {
+		if !s.isUnparsed(u.file) {
+			continue
+		}
+		if err := s.indexFile(u.on, u.file); err != nil {
+			u.unscanned = true
+			failed = fmt.Errorf("%s: %w; if other peers have its blocks, retire the disk with --force", pathOn(u.on, u.file), err)
+		}
+	}
+	return failed
+}
+
+func (s *Store) isUnparsed(number uint64) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.unparsed[number]
 }
 
 func (s *Store) filesOn(v *diskset.Volume) (files []*usage) {
@@ -88,13 +112,10 @@ func (s *Store) evacuateFile(ctx context.Context, u *usage, corrupt Corruption) 
 			return 0, err
 		}
 	}
-	if unreadable > 0 {
+	if unreadable > 0 || u.unscanned {
 		return unreadable, s.Sync(ctx)
 	}
-	s.mu.RLock()
-	unparsed := s.unparsed[u.file]
-	s.mu.RUnlock()
-	return 0, s.release(ctx, u, !unparsed && u.on.Writable())
+	return 0, s.release(ctx, u, !s.isUnparsed(u.file) && u.on.Writable())
 }
 
 // inFileOrder returns the blocks that are still in a pack by their offsets, so that the pack is read

@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -36,7 +37,8 @@ func (s *Store) rebuildIndex(own []uint64) error {
 // indexFiles indexes packs of a volume, and then durably writes the key done.
 func (s *Store) indexFiles(v *diskset.Volume, numbers []uint64, done []byte) error {
 	for _, number := range numbers {
-		if err := s.indexFile(v, number); err != nil {
+		// A bad sector must not cost the whole disk. The pack is listed as unparsed, and Evacuate reads it again.
+		if err := s.indexFile(v, number); err != nil && !errors.Is(err, errScanFailed) {
 			return fmt.Errorf("rebuild the index of pack %s: %w", pathOn(v, number), err)
 		}
 	}
@@ -46,10 +48,12 @@ func (s *Store) indexFiles(v *diskset.Volume, numbers []uint64, done []byte) err
 	return s.loadUnparsed()
 }
 
+// indexFile indexes the blocks of a pack that have no intact copy. After errScanFailed, it has indexed
+// those that it found.
 func (s *Store) indexFile(v *diskset.Volume, number uint64) error {
 	batch := s.index.NewBatch()
 	defer batch.Close()
-	ended, err := s.scanFile(number, func(key ds.Key, at location) error {
+	ended, failed := s.scanFile(number, func(key ds.Key, at location) error {
 		if known, err := s.findIndexed(key); err == nil && s.isIntact(key, known) {
 			return nil
 		} else if err != nil && !errors.Is(err, ds.ErrNotFound) {
@@ -57,15 +61,23 @@ func (s *Store) indexFile(v *diskset.Volume, number uint64) error {
 		}
 		return batch.Set(indexKey(key), at.encode(), nil)
 	})
-	if err = errors.Join(err, v.Err()); err != nil {
+	if err := v.Err(); err != nil || failed != nil && !errors.Is(failed, errScanFailed) {
+		return cmp.Or(err, failed)
+	}
+	key := binary.BigEndian.AppendUint64([]byte(unparsedPrefix), number)
+	err := batch.Delete(key, nil)
+	if !ended {
+		err = batch.Set(key, nil, nil)
+	}
+	if err = errors.Join(err, batch.Commit(pebble.NoSync)); err != nil {
 		return err
 	}
-	if !ended {
-		if err := batch.Set(binary.BigEndian.AppendUint64([]byte(unparsedPrefix), number), nil, nil); err != nil {
-			return err
-		}
+	if ended {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.unparsed, number)
 	}
-	return batch.Commit(pebble.NoSync)
+	return failed
 }
 
 // isIntact reports whether the copy of a block at the given location can be read and matches its hash.
@@ -74,8 +86,24 @@ func (s *Store) isIntact(key ds.Key, at location) bool {
 	return err == nil && Verify(key, data) == nil
 }
 
+var errScanFailed = errors.New("its blocks cannot all be listed")
+
+// watchedReader remembers a failed read, which the CAR reader does not tell from invalid content.
+type watchedReader struct {
+	file io.ReaderAt
+	err  error
+}
+
+func (r *watchedReader) ReadAt(data []byte, at int64) (int, error) {
+	n, err := r.file.ReadAt(data, at)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.err = fmt.Errorf("%w: %w", errScanFailed, err)
+	}
+	return n, err
+}
+
 // scanFile calls yield with the location of each block in a file, without reading the data, and
-// reports whether it reached the end.
+// reports whether it reached the end. A failed read is errScanFailed.
 func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (ended bool, err error) {
 	s.mu.RLock()
 	size := s.sealed[number].size
@@ -85,14 +113,15 @@ func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (end
 		return false, err
 	}
 	defer file.Close()
-	blocks, err := car.NewBlockReader(io.NewSectionReader(file, 0, size), car.MaxAllowedSectionSize(math.MaxInt64))
+	reader := &watchedReader{file: file}
+	blocks, err := car.NewBlockReader(io.NewSectionReader(reader, 0, size), car.MaxAllowedSectionSize(math.MaxInt64))
 	if err != nil {
-		return false, nil
+		return false, reader.err
 	}
 	for end := int64(len(header)); ; {
 		block, err := blocks.SkipNext()
 		if err != nil {
-			return end == size, nil
+			return end == size, reader.err
 		}
 		before := len(binary.AppendUvarint(nil, uint64(block.ByteLen())+block.Size)) + block.ByteLen()
 		at := location{number, int64(block.SourceOffset) + int64(before), int(block.Size)}

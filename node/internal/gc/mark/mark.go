@@ -89,6 +89,10 @@ func (m *Set) Has(c cid.Cid) bool {
 	return m.marked.May(dag.Key(c)) || m.base != nil && m.base.Has(c)
 }
 
+// Incomplete reports whether a block was missing, so that its links are unknown. It must not be called
+// during Run.
+func (m *Set) Incomplete() bool { return len(m.missing) > 0 }
+
 // Run marks from the roots that feed adds, until all are marked or an error occurs, after which add
 // returns false. Unless it failed, Run may be called again with the same or new roots.
 func (m *Set) Run(ctx context.Context, feed func(add func(Root) bool) error) error {

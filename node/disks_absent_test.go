@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	pinner "github.com/ipfs/boxo/pinning/pinner"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+// A rebuild keeps the pins whose roots are on a disk that is mounted late.
+func TestRebuildKeepsPinsOfAbsentDisk(t *testing.T) {
+	ctx, c := testContext(t), testConfig(t)
+	c.Disks = []string{t.TempDir()}
+	n, stop := startStoppable(t, c)
+	cluster, user := rawBlock(t, random(t, 100<<10)), rawBlock(t, random(t, 101<<10))
+	if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{cluster, user}), n.Pin(ctx, []api.Pin{dataPin(cluster.Cid())}),
+		n.ops.open.core.Pinning.PinWithMode(ctx, user.Cid(), pinner.Recursive, "mine")); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	corruptFooters(t, c.Dir)
+	bringBack := takeAway(t, c.Disks[0])
+	_, stop = startStoppable(t, c)
+	stop()
+	bringBack()
+	n = start(t, c)
+	if err := errors.Join(os.RemoveAll(asideDir(t, c.Dir)), n.GC(ctx, nil)); err != nil {
+		t.Fatal(err)
+	}
+	if has, err := n.Has(ctx, []cid.Cid{cluster.Cid(), user.Cid()}); err != nil || slices.Contains(has, false) {
+		t.Errorf("after GC the pinned blocks are %v, %v", has, err)
+	}
+	if pinned, err := n.Pinned(ctx, cluster.Cid()); !pinned || userPinNames(t, n)[user.Cid()] != "mine" {
+		t.Errorf("the cluster's pin is kept: %t, %v; the user's pins are %v", pinned, err, userPinNames(t, n))
+	}
+}
+
+// GC keeps the blocks below one that may be on an absent disk, until that disk is given up. (INV-KEPT)
+func TestGCWithAbsentDisk(t *testing.T) {
+	ctx, c := testContext(t), testConfig(t)
+	leaf, root := rawBlock(t, []byte("in the database")), merkledag.NodeWithData(random(t, 100<<10))
+	if err := root.AddNodeLink("leaf", &merkledag.RawNode{Block: leaf}); err != nil {
+		t.Fatal(err)
+	}
+	c.Disks = []string{t.TempDir()}
+	c.Wanted = func() contract.Wanted {
+		return func(_ context.Context, keep func(api.Pin) bool) error {
+			keep(dataPin(root.Cid()))
+			return nil
+		}
+	}
+	n, stop := startStoppable(t, c)
+	if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{leaf, root}), n.Sync(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	fillRecords(ctx, t, n) // a block that is recorded as lost stops GC by itself
+	stop()
+	takeAway(t, c.Disks[0])
+	n = start(t, c)
+	hasLeaf := func() bool {
+		has, err := n.Has(ctx, []cid.Cid{leaf.Cid()})
+		return err == nil && has[0]
+	}
+	if err := n.GC(ctx, nil); !hasLeaf() || api.CodeOf(err) != api.CodeUnavailable ||
+		!strings.Contains(err.Error(), c.Disks[0]) || !strings.Contains(err.Error(), "disks retire --force") {
+		t.Fatalf("GC ends with %v; the leaf is kept: %t", err, hasLeaf())
+	}
+	if err := errors.Join(n.ChangeDisk(ctx, api.DiskRequest{Path: c.Disks[0], Retire: true, Force: true}), n.GC(ctx, nil)); err != nil {
+		t.Errorf("after the retirement GC ends with %v", err)
+	}
+}

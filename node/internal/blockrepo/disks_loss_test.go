@@ -1,0 +1,132 @@
+package blockrepo
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
+)
+
+func (m *machine) retire(dir string) error {
+	return errors.Join(m.disks.Retire(dir, false), m.disks.MoveRetiring(m.Context()))
+}
+
+// A pack that could not be read while the index was rebuilt is read again before its disk is retired.
+func TestRetirementAfterFailedScan(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open("/a")
+		m.write(8)
+		m.close()
+		m.must(m.mem.RemoveAll(dbPath))
+		heal := m.failOn("/a", func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, diskset.PackSuffix) && op.Offset > 3*largeBlockSize {
+				return syscall.EIO
+			}
+			return nil
+		})
+		m.open("/a", "/b")
+		if len(m.absent()) == 0 {
+			t.Fatal("the scan found every block")
+		}
+		if err := m.retire("/a"); err == nil || !strings.Contains(m.expect("/a", api.DiskRetiring).Detail, "--force") {
+			t.Errorf("while the packs are unreadable, the retirement ends with %v", err)
+		}
+		heal()
+		m.must(m.disks.MoveRetiring(m.Context()))
+		m.expect("/a", api.DiskRetired)
+		m.settle()
+		if m.expectLost(0); m.packBytes("/a") > 0 {
+			t.Error("packs are left")
+		}
+	})
+}
+
+// The copies on a disk that has returned are no garbage once the disk with the newer copies is gone.
+func TestOnlyCopiesAreKept(t *testing.T) {
+	for _, remover := range []string{"GC", "retirement"} {
+		t.Run(remover, func(t *testing.T) {
+			onMachine(t, func(m *machine) {
+				m.open("/a")
+				m.write(8)
+				m.unmount("/a")
+				m.open("/a", "/b")
+				for _, i := range m.expectLost(8) {
+					m.put(i)
+				}
+				m.sync()
+				m.mount("/a", "/a")
+				m.open(threeDisks...)
+				m.unmount("/b")
+				m.settle()
+				for range 3 {
+					if remover == "GC" {
+						m.must(m.disks.store.CollectGarbage(m.Context()))
+					} else {
+						_ = m.retire("/a") // an attempt may fail
+					}
+					m.settle()
+				}
+				if m.expectLost(0); remover != "GC" {
+					m.expect("/a", api.DiskRetired)
+				}
+			})
+		})
+	}
+}
+
+// A disk in use that is mounted where a retired one was stays in use, and the retired one stays retired.
+func TestRetiredDiskChangesPath(t *testing.T) {
+	for _, force := range []bool{false, true} {
+		onMachine(t, func(m *machine) {
+			m.open("/b")
+			m.write(8)
+			m.open("/a", "/b")
+			m.must(errors.Join(m.disks.Retire("/a", force), m.disks.MoveRetiring(m.Context())))
+			m.wait()
+			m.close()
+			m.unmount("/a")
+			m.unmount("/b")
+			m.mount("/a", "/b")
+			m.open("/a", "/b")
+			m.mount("/b", "/a") // late
+			for range 2 {
+				m.wait()
+				m.expect("/a", api.DiskOK)
+				m.expect("/b", api.DiskRetired)
+				m.expectLost(0)
+				m.open("/a", "/b")
+			}
+		})
+	}
+}
+
+// A retirement follows its disk to another path, whichever disk is found first.
+func TestRetiringDiskChangesPath(t *testing.T) {
+	for _, order := range [][2][2]string{{{"/a", "/b"}, {"/b", "/c"}}, {{"/b", "/c"}, {"/a", "/b"}}} {
+		onMachine(t, func(m *machine) {
+			m.open("/a", "/b")
+			m.write(16)
+			m.must(m.disks.Retire("/b", false))
+			m.close()
+			m.unmount("/a")
+			m.unmount("/b")
+			m.must(m.mem.Remove("/c"))
+			m.open("/b", "/c")
+			for _, move := range order {
+				m.must(m.mem.MkdirAll(move[1], 0o700))
+				m.mount(move[0], move[1])
+				m.wait()
+			}
+			m.expect("/b", api.DiskOK)
+			m.expect("/c", api.DiskRetiring)
+			if m.expectLost(0); m.disks.Len() != 2 {
+				t.Errorf("the disks are %+v", m.disks.List())
+			}
+		})
+	}
+}
