@@ -150,7 +150,7 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
 	}
 	if r.Trees > 0 {
-		fmt.Fprintf(w, "MFS trees: %d; find them with 'cluster-ctl pin ls --name \"files of\"', and copy each with 'ipfs files cp /ipfs/CID /restored'\n", r.Trees)
+		fmt.Fprintf(w, "MFS trees: %d; find them with 'cluster-ctl pin ls --name-prefix \"files of\"', and copy each with 'ipfs files cp /ipfs/CID /restored'\n", r.Trees)
 	}
 }
 

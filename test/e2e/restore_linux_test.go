@@ -331,6 +331,9 @@ func TestRestoreLostCluster(t *testing.T) {
 	if got := p.proxied("files/cp?arg=/ipfs/"+s.tree+"&arg=/restored", "") + p.proxied("files/read?arg=/restored", ""); !strings.Contains(got, "a note of a user") {
 		t.Errorf("the MFS of the lost peer: %s", got)
 	}
+	if root, _, _ := strings.Cut(s.tree, "/"); !strings.Contains(p.mustCtl(time.Minute, "pin", "ls", "--name-prefix", "files of"), root) {
+		t.Error("the documented command does not list that MFS")
+	}
 	if attempt, err := p.rest.In("acme").TestWebhook(t.Context(), s.webhook.ID); err != nil || !attempt.Delivered {
 		t.Errorf("the webhook: %+v, %v", attempt, err)
 	}
