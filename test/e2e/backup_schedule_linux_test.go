@@ -97,7 +97,9 @@ func TestScheduledBackupOutlivesItsLeader(t *testing.T) {
 		return len(indexes) > 0 && s.Running != nil && s.Running.Peer == first.id && s.Running.Bytes > 0 && s.Last == nil
 	})
 	first.kill()
-	asked.awaitBackup("the next leader resumes", func(s api.BackupStatus) bool { return s.Running != nil && s.Running.Peer != first.id && s.Running.Bytes > 0 })
+	asked.awaitBackup("the next leader resumes", func(s api.BackupStatus) bool {
+		return s.Running != nil && s.Running.Peer != first.id && s.Running.Bytes > 0
+	})
 	asked.ctlWithS3(server, set...)
 	status := asked.awaitBackup("it finishes without the limit", func(s api.BackupStatus) bool { return !s.Pending })
 	if last := status.Last; status.Error != "" || last == nil || last.Pins != 1 || last.Incomplete != 0 || last.Bytes < size || last.NewBytes >= size {
