@@ -64,6 +64,8 @@ type Import struct {
 	// Claim, if set, makes the line restore a claim (one namespace's request to keep the CID) without a
 	// quota check. Its CID and options are taken from the line. Only administrators may set it.
 	Claim *Claim `codec:",omitempty"`
+	// KeepExisting leaves a pin or claim that exists as it is, unless the line needs more of its DAG.
+	KeepExisting bool `codec:",omitempty"`
 }
 
 // bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the

@@ -28,9 +28,13 @@ func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api
 
 // importedPin returns the pin, without holders, for a line of an export. current is the pin or claim that it replaces.
 func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time) (api.Pin, error) {
+	keep := line.Import.KeepExisting && current.Cid.Defined()
+	if keep && current.Mode.Covers(line.Options.Mode) {
+		return api.Pin{}, agreement.ErrNothingToDo
+	}
 	options := line.Options
 	options.UserAllocations, options.Metadata = nil, withoutReplacedBy(options.Metadata)
-	if current.Protect {
+	if current.Protect || keep {
 		options.ExpireAt = laterExpiry(options.ExpireAt, current.ExpireAt)
 	}
 	if err := c.applyDefaults(&options, current, now); err != nil {
@@ -128,6 +132,9 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 	caller.Namespace = trash.Owner(entry.Namespace)
 	if _, err := c.namespaceOf(caller); err != nil {
 		return state.ClaimCommand{}, err
+	}
+	if !line.Options.ExpireAt.After(now) { // it has expired during the import
+		return state.ClaimCommand{}, agreement.ErrNothingToDo
 	}
 	entry.ID.Cid, entry.Options, entry.Created = line.Cid, line.Options, truncateForVersion(api.TrashSince, entry.Created)
 	if err := c.applyDefaults(&entry.Options, api.Pin{PinOptions: entry.Options}, now); err != nil {

@@ -52,15 +52,20 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		if !claims.Restorable(claim, r.replaced) {
 			continue
 		}
-		if old, exists := r.set.Find(trash.Of(claim.Namespace), claim.ID.Key); exists && !trash.Keeps(claim, old) {
+		until := r.now.Add(retention)
+		if old, exists := r.set.Find(trash.Of(claim.Namespace), claim.ID.Key); exists && !trash.Keeps(trash.Hide(claim, r.now, until, ""), old) {
 			continue
 		}
 		if claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports); stored {
-			entries = append(entries, trash.Hide(claim, c.creation.next(r.now), r.now.Add(retention), r.by.Principal()))
+			entries = append(entries, trash.Hide(claim, c.creation.next(r.now), until, r.by.Principal()))
+		} else if reports().Total() > 0 && reports().Count(isUnreachable) == reports().Total() {
+			return nil, api.Errorf(api.CodeUnavailable, "no holder of %s answers, so it is unknown whether the trash must keep it; try again", r.set.Cid)
 		}
 	}
 	return entries, nil
 }
+
+func isUnreachable(h copies.Holder) bool { return h.State() == copies.Unreachable }
 
 // measured returns claim with its size, and false if the cluster never had its content. The default namespace
 // does not record that, so there any doubt keeps the pin. A tenant's claim must have a size to charge.

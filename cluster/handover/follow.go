@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -129,6 +130,7 @@ func (f *follower) compare(ctx context.Context, cids []cid.Cid) error {
 			return err
 		case !exists && f.imported[c]:
 			unpinned = append(unpinned, c)
+		case exists && trash.Is(pin.Namespace): // the node's pin goes when the entry does
 		case exists && pin.Mode.Covers(mode) && pin.ExpireAt.IsZero() && pin.MaxSize == 0:
 			f.imported[c] = true
 		default:

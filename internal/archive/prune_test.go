@@ -249,6 +249,17 @@ func TestPruneReadsNewPacksBack(t *testing.T) {
 	wantContent(t, open(t, m), kept, c.content(t))
 }
 
+func TestRetriesDisplaceNoSnapshot(t *testing.T) {
+	t.Parallel()
+	all := []api.BackupSnapshot{{ID: "1", Stale: true}, {ID: "2"}, {ID: "3", Unreachable: 1, Incomplete: 1}, {ID: "4", Stale: true}, {ID: "5"}}
+	for i := range all {
+		all[i].Time = time.Unix(int64(i), 0)
+	}
+	if got := expired(all, api.BackupRetention{Last: 2}, time.Now()); !slices.Equal(got, []string{"1"}) {
+		t.Errorf("%v are removed", got)
+	}
+}
+
 func TestRetentionKeepsTheLastSecrets(t *testing.T) {
 	t.Parallel()
 	sealed := api.BackupFiles{Secrets: "files/x.age"}

@@ -58,10 +58,14 @@ func (p *policy) keeps(snapshot api.BackupSnapshot) bool {
 	if snapshot.Files.Secrets != "" && !p.hasSecrets {
 		kept, p.hasSecrets = true, true
 	}
+	// The retries of a run that missed a peer must not displace the snapshots before them.
+	counts := !snapshot.Stale && (snapshot.Unreachable == 0 || snapshot.Incomplete == 0)
 	for i := range p.rules {
 		rule := &p.rules[i]
 		if period := rule.periodOf(snapshot); rule.left > 0 && period != rule.last {
-			rule.left, rule.last, kept = rule.left-1, period, true
+			if kept = true; counts {
+				rule.left, rule.last = rule.left-1, period
+			}
 		}
 	}
 	return kept

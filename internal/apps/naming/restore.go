@@ -29,6 +29,7 @@ func (l *Leader) Restore(ctx context.Context, saved state.Record, secret state.S
 		return false, err
 	default: // it was removed after the backup
 		e.Revision, e.Value.ValidUntil = old.Revision, later(e.Value.ValidUntil, old.Value.ValidUntil)
+		e.Value.Sequence = max(e.Value.Sequence, old.Value.Sequence)
 		for _, h := range old.Value.Holds {
 			e.Value.hold(h.Cid, h.Until)
 		}

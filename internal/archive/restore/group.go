@@ -89,10 +89,10 @@ func (r *run) groups(ctx context.Context, items []*item, states map[api.Cid]api.
 					return
 				}
 			}
-			if state.Denied {
+			if state.Denied || r.denied[string(it.cid.Hash())] {
 				r.update(func() { r.done += it.extent.Bytes })
 				r.fail(api.RestoreFailure{Cid: it.cid, Reason: api.CodeForbidden,
-					Message: "it is on the cluster's denylist; to restore it, run 'cluster-ctl deny rm' and restore it with --cid"})
+					Message: "it is on the denylist of the cluster or of the snapshot; to restore it, remove any rule with 'cluster-ctl deny rm', and use --cid"})
 				continue
 			}
 			key := fmt.Sprintf("%t %+v", next.complete, next.header)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
 	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -90,8 +91,24 @@ func (r *run) importPins(ctx context.Context, items []*item) (sum api.RestoreRes
 	if err != nil {
 		return sum, err
 	}
+	// Pins whose content the cluster has are stored first, before whatever keeps that content can go.
+	var complete, others []*item
+	for _, it := range items {
+		if r.groupFor(it, states[it.cid]).complete {
+			complete = append(complete, it)
+		} else {
+			others = append(others, it)
+		}
+	}
+	for _, part := range [][]*item{complete, others} {
+		r.sendGroups(ctx, r.groups(ctx, part, states), &sum)
+	}
+	return sum, context.Cause(ctx)
+}
+
+func (r *run) sendGroups(ctx context.Context, groups iter.Seq2[*group, error], sum *api.RestoreResult) {
 	var sending sync.WaitGroup
-	for g, err := range r.groups(ctx, items, states) {
+	for g, err := range groups {
 		if err != nil {
 			r.stop(err)
 			break
@@ -104,9 +121,8 @@ func (r *run) importPins(ctx context.Context, items []*item) (sum api.RestoreRes
 				r.stop(err)
 				return
 			}
-			r.update(func() { add(&sum, result) })
+			r.update(func() { add(sum, result) })
 		})
 	}
 	sending.Wait()
-	return sum, context.Cause(ctx)
 }

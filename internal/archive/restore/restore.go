@@ -85,6 +85,7 @@ type run struct {
 	stop     context.CancelCauseFunc // ends the run, so that the importer does not retry what has been retried
 	slots    chan struct{}           // one for each request with content
 	secrets  secrets.Contents
+	denied   map[string]bool // the multihashes that the snapshot denies; empty if Cids are given
 
 	mu          sync.Mutex
 	summary     Summary
@@ -138,6 +139,8 @@ func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importe
 	options := importer.Options{Rules: backup.Rules{Now: time.Now(), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
 		Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
+	r.denied = map[string]bool{}
+	options.VisitDenied = func(c api.Cid) { r.denied[string(c.Hash())] = true }
 	wanted, found := map[api.Cid]bool{}, map[api.Cid]bool{}
 	for _, c := range r.Cids {
 		wanted[c], wanted[otherForm(c)] = true, true

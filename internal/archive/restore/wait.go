@@ -39,7 +39,7 @@ func (r *run) wait(ctx context.Context) error {
 	w := &waiter{run: r, pinsOf: map[api.Cid]uint64{}}
 	w.slow = pinwait.List{Target: api.StatusPinned, Interval: 2 * waitInterval,
 		Progress: func([]api.GlobalPinInfo) { w.show() },
-		Finished: w.slowFinished, Failure: func(error) {},
+		Finished: func(c api.Cid, err error) { w.slowFinished(ctx, c, err) }, Failure: func(error) {},
 		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
 			return r.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, OmitRemote: true})
 		}}
@@ -104,7 +104,12 @@ func (w *waiter) settle(ctx context.Context, chunk []sentCid) error {
 	}
 }
 
-func (w *waiter) slowFinished(c api.Cid, err error) {
+func (w *waiter) slowFinished(ctx context.Context, c api.Cid, err error) {
+	if api.CodeOf(err) == api.CodeNotFound { // an entry of a trash has no status
+		if states, _ := w.check(ctx, []api.Cid{c}); states[c].Copies > 0 {
+			err = nil
+		}
+	}
 	if err != nil {
 		w.fail(api.RestoreFailure{Cid: c, Reason: api.CodeOf(err), Message: err.Error()})
 	} else {

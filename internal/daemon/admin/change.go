@@ -28,6 +28,7 @@ type changer struct {
 	kinds   records.Restorers
 	before  uint64    // log index at the start; a result with a higher one counts as changed
 	holders []peer.ID // if set, they replace the holders that imported pins name
+	keeps   bool      // see api.Import.KeepExisting
 
 	mu     sync.Mutex
 	result importer.ImportResult
@@ -108,7 +109,7 @@ func (c *changer) importLine(record backup.Record) api.BulkLine {
 	if len(c.holders) > 0 {
 		pin.Allocations = c.holders
 	}
-	line := api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations}}
+	line := api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations, KeepExisting: c.keeps}}
 	if len(record.Claims) > 0 {
 		claim := record.Claims[0]
 		line.Options, line.Import.Timestamp, line.Import.Claim = claim.Options, claim.Created, &claim

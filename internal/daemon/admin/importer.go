@@ -40,9 +40,10 @@ func (i Importer) ImportTenants(ctx context.Context, lines *importer.Lines) (imp
 }
 
 // Import stores pins, claims and records. If there are holders, they replace those that the pins name.
+// Existing pins stay as they are: an expiry or a replacement that their owner has since cancelled must not return.
 func (i Importer) Import(ctx context.Context, lines *importer.Lines, holders []peer.ID) (importer.ImportResult, error) {
 	return i.apply(ctx, func(c *changer, ctx context.Context, lines *importer.Lines) error {
-		c.holders = holders
+		c.holders, c.keeps = holders, true
 		return c.importPins(ctx, lines)
 	}, lines)
 }

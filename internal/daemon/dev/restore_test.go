@@ -107,6 +107,19 @@ func (c tenant) wantText(id api.Cid, want string) {
 	}
 }
 
+func TestRestoreOfANamespaceSkipsWhatTheSnapshotDenies(t *testing.T) {
+	source, _ := newRestoreTarget(t)
+	b := &backedUp{dir: t.TempDir(), cids: map[string]api.Cid{"denied": source.store("denied")}}
+	newTenant(t, source.peer, "a", api.NamespaceChange{}).pinAndWait(b.cids["denied"], api.PinOptions{})
+	must(source.Deny(t.Context(), b.cids["denied"], "spam"))(t)
+	b.snapshot = must(b.open(t).Backup(t.Context(), source.Client, archive.BackupOptions{}))(t)
+	admin, all := newRestoreTarget(t)
+	if _, failures, err := b.restore(t, all, restore.Options{Into: "a", SkipTokens: true}); err != nil || !strings.Contains(failures["denied"], "denylist") {
+		t.Errorf("got %v, %v; the snapshot is %+v", failures, err, b.snapshot)
+	}
+	admin.wantPinNames("a")
+}
+
 func TestRestore(t *testing.T) {
 	b := backUp(t)
 	t.Run("cluster", b.testCluster)
@@ -176,19 +189,20 @@ func (b *backedUp) testParts(t *testing.T) {
 	}
 	// The pin exists, and its holder is searching for the content.
 	const lost = "only in default"
-	must(admin.Pin(t.Context(), b.cids[lost], api.PinOptions{}))(t)
+	must(admin.Pin(t.Context(), b.cids[lost], api.PinOptions{Name: "renamed"}))(t)
 	must(admin.WaitFor(t.Context(), b.cids[lost], api.StatusPinning|api.StatusPinError, 0, time.Millisecond))(t)
 	restored(1, restore.Options{Cids: []api.Cid{b.cids[lost]}})
-	admin.wantPinNames("*", lost)
+	admin.wantPinNames("*", "renamed")
 	admin.wantText(b.cids[lost], lost)
 
 	restored(1, restore.Options{Cids: []api.Cid{b.cids["shared"]}, Into: "b"})
 	admin.wantPinNames("b", "shared")
+	must(admin.In("b").Pin(t.Context(), b.cids["shared"], api.PinOptions{Name: "since changed"}))(t)
 	must(admin.CreateNamespace(t.Context(), "copy", api.NamespaceChange{}))(t)
 	restored(2, restore.Options{From: "a", Into: "copy"})
 	admin.wantPinNames("copy", "only in a, in several blocks", "shared")
 	restored(2, restore.Options{Into: "b", SkipTokens: true, Identities: []age.Identity{b.key}})
-	admin.wantPinNames("b", "only in b", "shared")
+	admin.wantPinNames("b", "only in b", "since changed")
 	_, err := admin.Namespace(t.Context(), "a")
 	wantCode(t, "the namespace that was not restored", err, api.CodeNotFound)
 	if status, _ := connectAs(t, admin.peer, b.a.token).call(admin.peer.REST, "GET", "/allocations", ""); status != http.StatusUnauthorized {

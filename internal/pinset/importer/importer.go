@@ -41,6 +41,8 @@ type Options struct {
 	Only func(api.Cid) bool
 	// Visit, if not nil, receives each selected pin during Check.
 	Visit func(api.Pin)
+	// VisitDenied, if not nil, receives the CID of each deny rule during Check, also of those outside the namespace.
+	VisitDenied func(api.Cid)
 	// DenyFirst stores the deny rules before the pins, whose content would otherwise be served meanwhile.
 	DenyFirst bool
 	// AfterPins, if not nil, runs before the records are stored.

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,9 @@ func (i *Importer) noteRecord(saved state.Record) error {
 // depend on its own.
 func (i *Importer) selectRecords(all []state.Record) {
 	for k := range all {
+		if rule := (api.DenyRule{}); i.VisitDenied != nil && all[k].Kind == denyKind && json.Unmarshal([]byte(all[k].Value), &rule) == nil {
+			i.VisitDenied(rule.Cid)
+		}
 		if i.scope.selects(all[k].Namespace) && !i.scope.moves() {
 			i.records = append(i.records, backup.Record{Stored: &all[k]})
 		}
