@@ -118,3 +118,15 @@ func TestDepthLimitNeedsSupport(t *testing.T) {
 		t.Errorf("a whole one goes to %v, %v", got.Allocations, err)
 	}
 }
+
+// A requested peer without room is never chosen by score, so it must be considered again after the peers that spread better.
+func TestPreferredPeerFollowsThoseThatSpreadBetter(t *testing.T) {
+	holder, preferred, other := testPeer("0"), testPeer("1"), testPeer("5")
+	r := request{Request: allocator.Request{Cid: testCid(0), Min: 1, Max: 3, Bytes: 1 << 30, SpreadBy: []string{"rack"},
+		Have: []peer.ID{holder}, Prefer: []peer.ID{preferred}}}
+	r.Candidates = []allocator.Candidate{{ID: holder, Live: true}, {ID: preferred, Live: true, Usable: true, Free: 1 << 30},
+		{ID: other, Live: true, Usable: true, Free: 2 << 30, Tags: map[string]string{"rack": "x"}}}
+	if got, err := r.place(); err != nil || !sameSet(got.Allocations, []peer.ID{holder, preferred, other}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}

@@ -285,6 +285,9 @@ func (s *placement) addByScore() {
 		}
 		s.choose(next, chosenByScore)
 	}
+	if len(s.chosen) < s.Max && len(s.SpreadBy) > 0 { // those that were passed over for a better spread
+		s.addPreferred()
+	}
 	if len(s.chosen) >= s.Min {
 		return
 	}
