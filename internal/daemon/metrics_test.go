@@ -191,6 +191,9 @@ func TestDocumentedMetricsExist(t *testing.T) {
 		if strings.HasPrefix(f.Name, "holdfast_node_announce") && types[f.Name] == "" {
 			continue // a private peer announces nothing
 		}
+		if (strings.HasPrefix(f.Name, "holdfast_backup_") || strings.HasPrefix(f.Name, "holdfast_disk_")) && types[f.Name] == "" {
+			continue // this peer has no backup schedule, and its node no disk
+		}
 		if types[f.Name] != f.Type && !absent[f.Name] && !strings.HasPrefix(f.Name, "holdfast_rpc_client_request") {
 			t.Errorf("%s is a %q, and should be a %s", f.Name, types[f.Name], f.Type)
 		}
