@@ -31,9 +31,46 @@ type TrashChanger struct{ decider *Decider }
 // Restore pins entries again, as they were.
 func (t TrashChanger) Restore(ctx context.Context, refs []ops.TrashRef) (api.TrashResult, error) {
 	by := caller.Of(ctx)
+	if err := t.endOldWaits(ctx, by.In(), refs); err != nil {
+		return api.TrashResult{}, err
+	}
 	result, err := t.change(ctx, refs, t.planRestore)
 	t.decider.Unpins.credit(by, int(result.Pins), t.decider.deps.Wall())
 	return result, err
+}
+
+// endOldWaits stops awaiting the acceptances that the entries had before their unpin. A restored claim has its
+// old creation time, so these would count as current and give it a second pin.pinned event (INV-AWAITED).
+func (t TrashChanger) endOldWaits(ctx context.Context, namespace string, refs []ops.TrashRef) error {
+	c := t.decider
+	if _, err := c.deps.Log.ReadIndex(ctx); err != nil {
+		return err
+	}
+	restored := make(map[api.ClaimID]bool, len(refs))
+	for _, ref := range refs {
+		restored[ref.ID] = true
+	}
+	cmd := state.SettlePinsCommand{Seen: c.deps.State.Applied(), At: c.deps.Wall()}
+	for pin, err := range c.deps.State.AwaitedPins(api.EventID{}, c.deps.State.LastEvent()) {
+		if err != nil {
+			return err
+		}
+		if pin.Namespace != namespace || !restored[pin.ID] {
+			continue
+		}
+		set, err := claims.Read(c.deps.State, pin.ID.Cid)
+		if err != nil {
+			return err
+		}
+		if _, pinned := set.Find(namespace, pin.ID.Key); !pinned {
+			cmd.Outcomes = append(cmd.Outcomes, state.PinOutcome{Accepted: pin.Accepted})
+		}
+	}
+	if len(cmd.Outcomes) == 0 {
+		return nil
+	}
+	_, err := c.deps.Agreement.Propose(ctx, cmd)
+	return err
 }
 
 // Purge removes entries for good.
