@@ -114,8 +114,9 @@ func (f *snapshotFence) run() {
 			}
 			answer := make(chan raft.RPCResponse, 1)
 			snapshot := rpc
-			rpc = raft.RPC{RespChan: answer, Command: &raft.AppendEntriesRequest{
-				RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}}
+			//lint:ignore SA1019 raft still reads Leader if the header has no address
+			heartbeat := &raft.AppendEntriesRequest{RPCHeader: request.RPCHeader, Term: request.Term, Leader: request.Leader}
+			rpc = raft.RPC{RespChan: answer, Command: heartbeat}
 			answering.Go(func() { f.answer(snapshot, answer) })
 		}
 		f.deliver(rpc, f.rpcs, f.quit)

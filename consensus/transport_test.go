@@ -71,6 +71,7 @@ func TestHeartbeatsGoThroughTheConsumer(t *testing.T) {
 		a, b := NewTransport(TransportConfig{Layer: network["a"]}), NewTransport(TransportConfig{Layer: network["b"]})
 		b.SetHeartbeatHandler(func(raft.RPC) { t.Error("a heartbeat took the short cut") })
 		answered := make(chan error, 1)
+		//lint:ignore SA1019 raft sets both in a heartbeat
 		request := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 1, Leader: []byte("a")}
 		var response raft.AppendEntriesResponse
 		go func() { answered <- a.AppendEntries("b", "b", request, &response) }()

@@ -222,7 +222,7 @@ func TestNothingElseReachesKubo(t *testing.T) {
 		t.Fatal(err)
 	}
 	var reached []*http.Request
-	n.ops.open = &openNode{space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	n.ops.open = &openNode{store: &blockrepo.Store{}, space: blockrepo.NewSpace("", 0, 0, nil, nil), rpc: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		reached = append(reached, r)
 		w.WriteHeader(http.StatusNotImplemented) // a success would sync the repository, and there is none
 	})}
