@@ -74,6 +74,9 @@ func (q *quota) checkReplica(ctx context.Context, bytes uint64, roots int) error
 	if reserved > 0 {
 		used += fmt.Sprintf(", and unfinished resumable uploads reserve %s", formatBytes(reserved))
 	}
+	if n.Trash.Bytes > 0 {
+		used += fmt.Sprintf(", %s of them by the trash, which 'cluster-ctl trash purge' empties", formatBytes(n.Trash.Bytes))
+	}
 	return api.Errorf(api.CodeOverQuota, "the upload needs at least %s, but namespace %s has %s left: %s; "+
 		"nothing was pinned: unpin something, or have max-bytes raised", formatBytes(bytes), n.Name, formatBytes(left), used)
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/urfave/cli/v2"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -104,7 +105,8 @@ func backupRecipients(c *cli.Context) (keys []string, err error) {
 		}
 		given := len(keys)
 		for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			line, _, _ = strings.Cut(strings.TrimPrefix(line, "Public key:"), "#") // as age-keygen prints it
+			if line = strings.TrimSpace(line); line != "" {
 				keys = append(keys, line)
 			}
 		}
@@ -150,7 +152,7 @@ func (p *program) byteProgress(label string) (report func(archive.Progress), don
 				bar = p.Bytes(label, cmp.Or(int64(progress.TotalBytes), -1))
 			}
 			if progress.Pins > 0 {
-				bar.Describe(show.Number(progress.Pins) + " pins, " + label)
+				bar.Describe(show.Number(progress.Pins) + " pins, " + label + " " + humanize.IBytes(progress.Bytes))
 			}
 			bar.Set(int64(progress.Bytes))
 		}, func() {

@@ -24,8 +24,8 @@ func backupRestoreCommand(p *program) *cli.Command {
 		Name:      "restore",
 		Usage:     "Restore the cluster, a namespace or single pins from a snapshot",
 		ArgsUsage: "[SNAPSHOT]",
-		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest. The global flag --namespace restores only that namespace. " +
-			"A restore removes nothing: it adds pins with their content, gives existing ones their saved options, and waits until all are pinned. " +
+		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest, if all are of one cluster. The global flag --namespace restores only that namespace. " +
+			"A restore removes nothing: it adds pins with their content, and waits until they are pinned. Existing pins keep their options, but namespaces get their saved settings back. " +
 			"To resume, run it again.\n\n" +
 			"A pin that is incomplete or corrupt in the snapshot, denied, or without a place does not stop the others. " +
 			"It is named, and the exit code is 4.\n\n" + targetHelp + "\n\nExample:\n" +
@@ -136,7 +136,7 @@ func (p *program) backupRestore(c *cli.Context) (err error) {
 	if err := printResult(&p.Screen, restoreReport{snapshot.ID, options.DryRun, summary}, err, writeRestoreReport); err != nil || summary.Failures == 0 {
 		return err
 	}
-	return &incompleteBackupError{message: english.Plural(int(summary.Failures), "item", "") + " named above cannot be restored completely"}
+	return &incompleteBackupError{english.Plural(int(summary.Failures), "item", "") + " named above cannot be restored completely", exitIncomplete}
 }
 
 func writeRestoreReport(w io.Writer, r restoreReport) {

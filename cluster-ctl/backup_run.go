@@ -26,7 +26,7 @@ func backupRunCommand(p *program) *cli.Command {
 	}
 }
 
-// incompleteBackupError reports a snapshot that was saved with incomplete pins.
+// incompleteBackupError reports a snapshot that was saved, or restored, with incomplete pins.
 type incompleteBackupError struct {
 	message  string
 	exitCode int
@@ -58,7 +58,7 @@ func (p *program) backupRun(c *cli.Context) error {
 	snapshot, err := backup.Backup(c.Context, p.cluster, archive.BackupOptions{Recipients: recipients, Progress: report})
 	done()
 	if err != nil {
-		return fmt.Errorf("the backup failed, and the next run reuses what was copied: %w", err)
+		return fmt.Errorf("the backup did not finish, and the next run reuses the packs that were uploaded: %w", err)
 	}
 	if err := show.One(&p.Screen, snapshot, show.SavedSnapshot); err != nil {
 		return err

@@ -83,7 +83,7 @@ func (p *program) app() *cli.App {
 		Version: version.String(),
 		Description: "Connects to the REST API of one peer, chosen with --host. Flags can come before or after arguments.\n\n" +
 			"Exit codes: 0 success; 1 invalid arguments, connection failure or another local error; 2 the peer returned an " +
-			"error; 3 unknown command; 4 or 5 a backup was saved with incomplete pins; 62 --wait-timeout expired; 125 interrupted.\n\n" + cliutil.ManualHelp + "\n\n" +
+			"error; 3 unknown command; 4 or 5 a backup was saved or restored with incomplete pins; 62 --wait-timeout expired; 125 interrupted.\n\n" + cliutil.ManualHelp + "\n\n" +
 			"Examples:\n  cluster-ctl add report.pdf\n  cluster-ctl pin add --wait CID\n  cluster-ctl status CID\n  cluster-ctl peers ls",
 		Flags:                     globalFlags(),
 		Before:                    p.before,

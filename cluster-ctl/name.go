@@ -40,7 +40,7 @@ func nameCreateCommand(p *program) *cli.Command {
 		Name:      "create",
 		Usage:     "Create an IPNS name with a random key",
 		ArgsUsage: "LABEL",
-		Description: "Every peer stores the key, but backups do not; save it with 'cluster-ctl name export'.\n\n" +
+		Description: "Every peer stores the key, and a backup has it only with --recipient; or save it with 'cluster-ctl name export'.\n\n" +
 			"Example:\n  cluster-ctl name create site",
 		Flags: []cli.Flag{onlyNameFlag()},
 		Action: func(c *cli.Context) error {

@@ -40,7 +40,7 @@ func TestBackupThroughTheBalancer(t *testing.T) {
 	absent := rawCid(t, 41, 0).String()
 	d.Bob.Run("cluster-ctl", "pin", "add", "--name", "never", absent)
 	d.Admin.Shell(`export CLUSTER_CTL_BACKUP_TARGET=$PWD/backup
-		cluster-ctl backup run 2>problems || test $? = 5
+		status=0; cluster-ctl backup run 2>problems || status=$?; test $status = 5
 		grep '` + absent + ` | bob | never | lacks block' problems; grep 'peers did not answer' problems
 
 		mkdir small; unshare --mount sh -ec 'mount -t tmpfs -o size=8m tmpfs small
@@ -51,6 +51,7 @@ func TestBackupThroughTheBalancer(t *testing.T) {
 		printf corrupt | dd of=$pack bs=1 seek=1000000 conv=notrunc
 		(! cluster-ctl --host /ip4/127.0.0.1/tcp/1 backup verify) >report
 		grep "${pack#backup/} is corrupt in 1 of" report; grep '` + large + ` | alice | video | lacks block' report
+		status=0; cluster-ctl backup restore --cid ` + large + ` || status=$?; test $status = 4
 		(! cluster-ctl backup verify --repair) | grep repaired
 		(cluster-ctl backup run || test $? = 5) | grep 'in 1 new block'
 		cluster-ctl backup verify | grep 'no damage'`)

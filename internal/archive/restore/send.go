@@ -52,7 +52,7 @@ func (r *run) restoreGroup(ctx context.Context, g *group) (result api.RestoreRes
 func (r *run) count(g *group, it *item, stored uint64, result *api.RestoreResult) {
 	if it.problem == nil && !g.complete && it.extent.Missing.Defined() {
 		it.problem = api.Errorf(api.CodeNotFound, "the snapshot lacks its block %s; its holders search the network for the rest, "+
-			"and another snapshot may have it", it.extent.Missing)
+			"and another snapshot may have it; 'cluster-ctl backup verify' names any lost files", it.extent.Missing)
 	}
 	switch {
 	case it.problem != nil:

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -88,6 +89,7 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 			saved.Suspended() && !now.Suspended(),
 			saved.Trash.RetentionSeconds > 0 && saved.Trash.RetentionSeconds != now.Trash.RetentionSeconds:
 			i.updated = append(i.updated, saved.Name)
+			i.warnOfChange(now, saved)
 		default:
 			return true
 		}
@@ -99,6 +101,18 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 			"create them with 'cluster-ctl namespace create'", listNames(slices.Compact(missing)))
 	}
 	return nil
+}
+
+// warnOfChange shows the settings that an import replaces, because it may lower them.
+func (i *Importer) warnOfChange(now, saved backup.Namespace) {
+	if saved.Quota != now.Quota {
+		from, _ := json.Marshal(now.Quota) // it has only numbers
+		to, _ := json.Marshal(saved.Quota)
+		fmt.Fprintf(i.Log, "namespace %s: the quota %s becomes %s\n", saved.Name, from, to)
+	}
+	if from, to := now.Trash.RetentionSeconds, saved.Trash.RetentionSeconds; to > 0 && to != from {
+		fmt.Fprintf(i.Log, "namespace %s: the trash keeps pins for %d seconds instead of %d\n", saved.Name, to, from)
+	}
 }
 
 // coversUsage reports whether have records at least as many byte-hours as saved for each of its days.
