@@ -51,6 +51,9 @@ type CorruptBlocks struct {
 	logger  *slog.Logger
 	// online reports whether a block could be fetched from another node.
 	online atomic.Pointer[func() bool]
+	// absentDisks returns the disks that are out of use. NewStore sets it if there are disks besides
+	// the repository's; lost blocks then share one alert and are not reported as corrupt.
+	absentDisks func() []string
 
 	count atomic.Int64 // len(reasons), so that reads can skip the lock
 
@@ -318,7 +321,7 @@ func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.K
 func (d *CorruptBlocks) remove(block ds.Key, repaired bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if repaired {
+	if repaired && !d.lostWithDisk(block) {
 		if time.Since(d.repairs.at) >= repairAlertTTL {
 			d.repairs.count = 0
 		}
@@ -347,12 +350,11 @@ func (d *CorruptBlocks) List() []cid.Cid {
 	return out
 }
 
-// Conditions returns the alerts for corrupt blocks, recent repairs and recent read errors.
+// Conditions returns the alerts for lost and corrupt blocks, recent repairs and recent read errors.
 func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
-	all := d.List()
+	all, out := d.summarizeLost(d.List())
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var out []api.Condition
 	for _, c := range all[:min(len(all), maxBlockAlerts)] {
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: c.String(), Count: 1, Cids: api.NewCidList(api.NewCid(c)),
 			Detail: fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+

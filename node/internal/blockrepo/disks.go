@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/dustin/go-humanize/english"
+	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
@@ -160,4 +164,36 @@ func (d *CorruptBlocks) clearReturned(ctx context.Context) error {
 		}
 	}
 	return d.clear(ctx, false, back...)
+}
+
+// lostWithDisk reports whether a block is absent, rather than corrupt, on a peer with several disks.
+// The caller holds mu.
+func (d *CorruptBlocks) lostWithDisk(block ds.Key) bool {
+	return d.absentDisks != nil && meansLost(d.reasons[block])
+}
+
+// summarizeLost returns one alert for the blocks that were lost with a disk, and the other blocks.
+func (d *CorruptBlocks) summarizeLost(all []cid.Cid) (corrupt []cid.Cid, _ []api.Condition) {
+	if d.absentDisks == nil {
+		return all, nil
+	}
+	lost := 0
+	d.mu.Lock()
+	for _, c := range all {
+		if block := Key(c); d.lostWithDisk(block) {
+			lost++
+		} else if _, recorded := d.reasons[block]; recorded {
+			corrupt = append(corrupt, c)
+		}
+	}
+	d.mu.Unlock()
+	if lost == 0 {
+		return corrupt, nil
+	}
+	where, remedy := "lost with a disk or a pack file", "Once the pins are repaired, run 'cluster-ctl ipfs gc' to clear the rest."
+	if absent := d.absentDisks(); len(absent) > 0 {
+		where, remedy = "on a disk that is out of use ("+strings.Join(absent, ", ")+")", "See the alert disk, and 'cluster-ctl disks ls'."
+	}
+	return corrupt, alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "disk", Count: uint64(lost), Remedy: remedy,
+		Detail: fmt.Sprintf("%s %s; those that pins need are fetched from other peers", english.Plural(lost, "block was", "blocks were"), where)})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -129,4 +130,59 @@ func TestRetiringDiskChangesPath(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The blocks of an absent disk raise one alert, which does not call them corrupt and ends when they are back.
+func TestAbsentDiskRaisesOneAlert(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		expectAlert := func(count uint64, text string) {
+			m.Helper()
+			got := m.store.Corrupt().Conditions(time.Now())
+			if len(got) != 1 || got[0].Count != count || !strings.Contains(got[0].Detail, text) {
+				m.Fatalf("want %d blocks and %q, got %+v", count, text, got)
+			}
+		}
+		m.open("/a")
+		m.write(30)
+		m.open("/a", "/b")
+		m.unmount("/a")
+		m.settle()
+		expectAlert(30, "30 blocks were on a disk that is out of use (/a)")
+		m.open("/a", "/b")
+		m.put(0)
+		expectAlert(29, "29 blocks were on a disk that is out of use (/a)")
+		m.mount("/a", "/a")
+		m.wait()
+		if got := m.store.Corrupt().Conditions(time.Now()); len(got) > 0 {
+			m.Fatalf("the disk is back, and the alerts are %+v", got)
+		}
+		key, _ := numbered(1)
+		_ = m.store.Corrupt().Add(m.Context(), key, "wrong hash") // it always returns an error
+		expectAlert(1, "is corrupt")
+		m.unmount("/a")
+		m.settle()
+		m.put(1)
+		m.must(m.disks.Retire("/a", true))
+		m.wait()
+		expectAlert(28, "28 blocks were lost with a disk or a pack file")
+	})
+}
+
+// Without a usable disk, both new blocks and repairs are refused with that cause.
+func TestNoUsableDisk(t *testing.T) {
+	onMachine(t, func(m *machine) {
+		m.open("/a")
+		m.write(1)
+		m.store.space.Enforce()
+		m.unmount("/a")
+		m.settle()
+		for i := range 2 {
+			key, data := numbered(i)
+			err := m.store.Put(m.Context(), key, data)
+			m.expectCode(err, api.CodeNoSpace)
+			if text := err.Error(); !strings.Contains(text, "no disk of ipfs.disks is usable") || !strings.Contains(text, "cluster-ctl disks ls") {
+				m.Errorf("block %d: %v", i, err)
+			}
+		}
+	})
 }

@@ -196,6 +196,10 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 		free, limit = s.available(repair)
 	}
 	if free < d.disk || free == 0 {
+		if s.noUsableDisk() {
+			return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks: no disk of ipfs.disks is usable for new blocks; "+
+				"see 'cluster-ctl disks ls'", humanize.IBytes(d.blocks))
+		}
 		twice := ""
 		if d.disk > d.blocks {
 			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice",
@@ -212,6 +216,15 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 		defer s.mu.Unlock()
 		s.writing -= d.disk
 	}, nil
+}
+
+// noUsableDisk reports whether ipfs.disks is set and none of its disks accepts packs.
+func (s *Space) noUsableDisk() bool {
+	if s.packDisks == nil {
+		return false
+	}
+	disks, _ := s.packDisks()
+	return len(disks) == 0
 }
 
 // available returns the bytes that a write may use and a description of the limit. The caller holds mu.

@@ -43,6 +43,9 @@ func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, shared
 	if s.disks != nil && s.disks.Listed() {
 		space.packDisks = s.disks.Spaces
 	}
+	if s.disks != nil && s.disks.Len() > 0 {
+		corrupt.absentDisks = s.disks.Absent
+	}
 	return s
 }
 

@@ -60,7 +60,7 @@ func (v *Volume) readMarker() (m marker, err error) {
 	return m, nil
 }
 
-var errUnmounted = faultf(api.DiskMissing, "the directory or its marker file %s is absent; is the disk mounted?", MarkerFile)
+var errUnmounted = faultf(api.DiskMissing, "the directory or its marker file %s is absent, so the disk may not be mounted", MarkerFile)
 
 // Verify fences the volume unless its marker is in place, and returns an error if it is fenced.
 func (v *Volume) Verify() error {
