@@ -2,6 +2,7 @@ package pintracker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,40 +24,65 @@ func (t *Tracker) Conditions() []api.Condition {
 	const unfinished = api.StatusPinError | api.StatusPinQueued | api.StatusPinning
 	n := t.reconciler.store.Tally()
 	var out []api.Condition
-	add := func(alert string, kind int, filter api.TrackerStatus, state string) {
-		if count := n[kind]; count > 0 {
-			cids, examples := t.examples(filter, kind)
-			detail := fmt.Sprintf("%d %s %s", count, english.PluralWord(int(count), "pin is", "pins are"), state) + examples
-			out = append(out, alerts.Raise(api.Condition{Name: alert, Count: uint64(count), Cids: cids, Detail: detail})...)
+	add := func(c api.Condition, count uint64, sample []store.Entry, state string) {
+		if count > 0 {
+			cids, text := examples(sample)
+			c.Count, c.Cids = count, cids
+			c.Detail = fmt.Sprintf("%d %s %s", count, english.PluralWord(int(count), "pin is", "pins are"), state) + text
+			out = append(out, alerts.Raise(c)...)
 		}
 	}
-	add(api.AlertPinsLost, record.KindLost, unfinished,
+	add(api.Condition{Name: api.AlertPinsLost}, n[record.KindLost], t.sample(unfinished, record.KindLost),
 		"incomplete on this peer; the missing blocks are being fetched from other replicas")
-	add(api.AlertPinsUnmended, record.KindUnrepaired, unfinished,
+	noSpace, unsupplied, noSpaceCount := splitUnrepaired(t.sample(unfinished, record.KindUnrepaired), n[record.KindUnrepaired])
+	add(api.Condition{Name: api.AlertPinsLost, Subject: "no_space", Remedy: noSpaceRemedy}, noSpaceCount, noSpace,
+		"incomplete on this peer, which has no space for the missing blocks")
+	add(api.Condition{Name: api.AlertPinsUnmended}, n[record.KindUnrepaired]-noSpaceCount, unsupplied,
 		"incomplete on this peer, and no other peer has supplied the missing blocks yet")
-	add(api.AlertPinsUnusable, record.KindUnusable, api.StatusPinError,
+	add(api.Condition{Name: api.AlertPinsUnusable}, n[record.KindUnusable], t.sample(api.StatusPinError, record.KindUnusable),
 		"for content that cannot be pinned, so retries cannot succeed")
 	return append(out, t.reconciler.repairs.conditions()...)
 }
 
-// examples lists pins of the given kind from the first page of records that match filter.
-func (t *Tracker) examples(filter api.TrackerStatus, kind int) (api.CidList, string) {
+const noSpaceRemedy = "Mount or add a disk, or free some space; see 'cluster-ctl disks ls'. The repair is retried automatically."
+
+// splitUnrepaired separates, in a sample of total unrepaired pins, those that last failed for lack of
+// space. If the sample has no others, the pins outside it are taken to lack space too.
+func splitUnrepaired(sample []store.Entry, total uint64) (noSpace, others []store.Entry, noSpaceCount uint64) {
+	for _, e := range sample {
+		if e.Rec.Code == api.CodeNoSpace {
+			noSpace = append(noSpace, e)
+		} else {
+			others = append(others, e)
+		}
+	}
+	if len(noSpace) > 0 && len(others) == 0 {
+		return noSpace, nil, total
+	}
+	return noSpace, others, min(uint64(len(noSpace)), total)
+}
+
+// sample returns the records of the given kind from the first page of those that match filter.
+func (t *Tracker) sample(filter api.TrackerStatus, kind int) []store.Entry {
+	if t.reconciler.store.Tally()[kind] == 0 {
+		return nil
+	}
 	page, err := t.reconciler.store.Page(filter, "", store.PageSize)
 	if err != nil {
-		return "", "" // Run reports store errors
+		return nil // Run reports store errors
 	}
+	return slices.DeleteFunc(page, func(e store.Entry) bool { return !e.Rec.Kinds()[kind] })
+}
+
+// examples lists the first pins of a sample.
+func examples(sample []store.Entry) (api.CidList, string) {
 	var cids []api.Cid
 	var out []string
-	for _, e := range page {
-		c, err := keyToCID(e.Cid)
-		if err != nil || !e.Rec.Kinds()[kind] {
-			continue
+	for _, e := range sample[:min(len(sample), maxExamples)] {
+		if c, err := keyToCID(e.Cid); err == nil {
+			cids = append(cids, api.NewCid(c))
+			out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.ErrorMessage()))
 		}
-		if len(out) == maxExamples {
-			break
-		}
-		cids = append(cids, api.NewCid(c))
-		out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.ErrorMessage()))
 	}
 	if len(out) == 0 {
 		return "", ""

@@ -1,10 +1,13 @@
 package pintracker
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -32,6 +35,48 @@ func TestFastRepairIsReported(t *testing.T) {
 		time.Sleep(time.Minute)
 		if message := r.tracker.Conditions(); len(message) > 0 {
 			t.Errorf("a minute later the conditions are %+v", message)
+		}
+	})
+}
+
+// A repair that fails for lack of space is not reported as content that no peer has.
+func TestRepairWithoutSpace(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		full, gone := nthCid(1), nthCid(2)
+		lost := map[string]bool{}
+		r.lostBlocks(lost)
+		r.node.fetch = func(_ context.Context, pin api.Pin, _ func(blocks, bytes uint64)) error {
+			r.node.mu.Lock()
+			defer r.node.mu.Unlock()
+			switch key := pin.Cid.KeyString(); {
+			case !lost[key]:
+				return nil
+			case key == full.KeyString():
+				return api.Errorf(api.CodeNoSpace, "no disk is usable")
+			}
+			return api.Errorf(api.CodeUnavailable, "nobody has it")
+		}
+		r.source.pin(full, api.ModeRecursive, "", self)
+		r.source.pin(gone, api.ModeRecursive, "", self)
+		r.start()
+		defer r.stop()
+		settle()
+		for _, c := range []cid.Cid{full, gone} {
+			r.node.mu.Lock()
+			lost[c.KeyString()] = true
+			r.node.mu.Unlock()
+			if _, err := r.tracker.Recover(c); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Minute)
+			synctest.Wait()
+			if got := r.condition(api.AlertPinsLost); !strings.Contains(got, "1 pin is") || !strings.Contains(got, "no disk is usable") || strings.Contains(got, "unpin") {
+				t.Errorf("the alert lost is %q", got)
+			}
+			got := r.condition(api.AlertPinsUnmended)
+			if strings.Contains(got, full.String()) || strings.Contains(got, "1 pin is") != (c == gone) {
+				t.Errorf("the alert unmended is %q", got)
+			}
 		}
 	})
 }

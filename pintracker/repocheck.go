@@ -100,7 +100,7 @@ func (r *repoCheck) verify(ctx context.Context) (rest *string, err error) {
 
 // requeueAll requeues all pins after a change of repository.
 func (r *repoCheck) requeueAll(ctx context.Context, was, is string) error {
-	r.logger.Error("IPFS repository was replaced or emptied; fetching all pins again",
+	r.logger.Warn("IPFS repository was rebuilt, replaced or emptied, or lost a disk; checking all pins and fetching missing blocks",
 		"pins", r.pinned.store.Count(api.StatusPinned), "was", was, "is", is)
 	return r.pinned.markAllLost(ctx, errRepoChanged)
 }
