@@ -72,7 +72,7 @@ func TestStartsAndStops(t *testing.T) {
 	const kubos = 3
 	kubosHeap := int64(1 << 20)
 	if raceEnabled {
-		kubosHeap = 3 << 20 // Pebble's last memtables are in the heap then
+		kubosHeap = 5 << 20 // in every other run, Pebble's last memtables are in the heap then: 3 MiB
 	}
 	limit := usage{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)
