@@ -313,7 +313,7 @@ func (d dashboardTest) manageTenant() {
 	d.follow("#logout", 200)
 	d.open("/ui/", 401)
 	d.logInWithToken(secret, 200)
-	d.waitText("#menu nav a", "Overview\nPins\nFollows\nNames\nUsage\nAudit log")
+	d.waitText("#menu nav a", "Overview\nPins\nFollows\nNames\nTrash\nUsage\nAudit log")
 	d.waitText("#stat-pins", "1 of 4")
 	d.inspect("tenant-overview")
 	d.open("/ui/usage", 200)
