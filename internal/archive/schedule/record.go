@@ -27,7 +27,7 @@ const (
 // record is the stored schedule. Its JSON is permanent.
 type record struct {
 	Schedule api.BackupSchedule `json:"schedule"`
-	// Generation changes with the settings, and keeps the outcome of an earlier run from counting for them.
+	// Generation changes with the settings. The outcome of a run counts only for the generation that started it.
 	Generation string    `json:"generation"`
 	Created    time.Time `json:"created"` // when the schedule was first set for this archive
 

@@ -89,7 +89,8 @@ func (v *Volume) fence(cause *fault) {
 			return
 		}
 		v.set.lostAt.Store(new(time.Now()))
-		// Count before and after, so that whoever sees a block both present and absent sees a change.
+		// Increment the counter before and after the state changes, as a seqlock does, so that a reader that
+		// overlaps the change reads two different values.
 		v.set.losses.Add(1)
 		v.cause.Store(cause)
 		v.set.losses.Add(1)
