@@ -292,13 +292,13 @@ func restore(t *testing.T, a *Archive, snapshot api.BackupSnapshot) (map[cid.Cid
 	defer reader.Close()
 	found := map[cid.Cid][]byte{}
 	var bad []*BlockError
-	for block, err := range reader.Blocks(t.Context(), roots) {
+	for block, err := range reader.Blocks(t.Context(), roots, true) {
 		if blockErr, ok := errors.AsType[*BlockError](err); ok {
 			bad = append(bad, blockErr)
 			continue
 		}
 		check(t, err)
-		found[block.Cid()] = block.RawData()
+		found[block.Cid()] = bytes.Clone(block.RawData())
 	}
 	return found, bad
 }

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -17,6 +16,7 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	pool "github.com/libp2p/go-buffer-pool"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -83,6 +83,7 @@ func (r *Reader) Secrets(ctx context.Context) ([]byte, error) {
 // Extent is the archived part of a root. A block that is linked from several others may count more than once.
 type Extent struct {
 	Blocks, Bytes uint64
+	Largest       int     // the size of the largest block
 	Missing       cid.Cid // a block that the archive lacks; undefined if the root is complete
 }
 
@@ -90,6 +91,7 @@ type Extent struct {
 func (r *Reader) Measure(ctx context.Context, root Root) (extent Extent, err error) {
 	extent.Missing, err = newWalker(r.session.catalog).walk(ctx, root, func(at location) error {
 		extent.Blocks, extent.Bytes = extent.Blocks+1, extent.Bytes+uint64(at.size)
+		extent.Largest = max(extent.Largest, at.size)
 		return nil
 	})
 	return extent, err
@@ -109,20 +111,22 @@ const (
 	windowBlocks = 8192     // blocks that are sorted by their place in the packs
 	spanBytes    = 2 << 20  // one read of the target, unless a block is larger
 	spanGap      = 32 << 10 // unneeded bytes that are cheaper to read than another request
-	spanReaders  = 4
+	spanReaders  = 3
 )
 
 // span is a part of a pack with blocks in ascending order, and then the result of reading it.
 type span struct {
 	blocks []location
 	done   chan struct{}
-	data   [][]byte // nil for a block that is corrupt or was not read
-	err    error    // why reading ended early
+	data   []byte        // pooled; it begins with the first block
+	failed map[int]error // by index, the blocks that are corrupt or unreadable
+	err    error         // a failure of the whole target
 }
 
-// Blocks yields the archived blocks of the roots, verified, in the order of the packs. It may yield one more
-// than once. The sequence continues after a *BlockError, and ends at any other error.
-func (r *Reader) Blocks(ctx context.Context, roots []Root) iter.Seq2[blocks.Block, error] {
+// Blocks yields the archived blocks of the roots, in the order of the packs. It may yield one more than once.
+// A block's data is valid until the next one. Without verify, the caller must check it against the CID.
+// The sequence continues after a *BlockError, and ends at any other error.
+func (r *Reader) Blocks(ctx context.Context, roots []Root, verify bool) iter.Seq2[blocks.Block, error] {
 	return func(yield func(blocks.Block, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		var running sync.WaitGroup
@@ -135,7 +139,7 @@ func (r *Reader) Blocks(ctx context.Context, roots []Root) iter.Seq2[blocks.Bloc
 			planErr = r.plan(ctx, roots, func(next *span) error {
 				select {
 				case spans <- next:
-					running.Go(func() { r.readSpan(ctx, next) })
+					running.Go(func() { r.readSpan(ctx, next, verify) })
 					return nil
 				case <-ctx.Done():
 					return ctx.Err()
@@ -143,7 +147,7 @@ func (r *Reader) Blocks(ctx context.Context, roots []Root) iter.Seq2[blocks.Bloc
 			})
 		})
 		for next := range spans {
-			if <-next.done; !next.deliver(ctx, yield) {
+			if <-next.done; !next.deliver(yield) {
 				return
 			}
 		}
@@ -187,7 +191,7 @@ func emitSpans(window []location, emit func(*span) error) error {
 				break
 			}
 		}
-		if err := emit(&span{blocks: window[:n], done: make(chan struct{}), data: make([][]byte, n)}); err != nil {
+		if err := emit(&span{blocks: window[:n], done: make(chan struct{}), failed: map[int]error{}}); err != nil {
 			return err
 		}
 		window = window[n:]
@@ -197,47 +201,55 @@ func emitSpans(window []location, emit func(*span) error) error {
 
 func (e entry) end() int64 { return e.offset + int64(e.size) }
 
-func (r *Reader) readSpan(ctx context.Context, s *span) {
+// readSpan continues after a bad sector with the next block.
+func (r *Reader) readSpan(ctx context.Context, s *span, verify bool) {
 	defer close(s.done)
-	offset := s.blocks[0].offset
-	length := max(s.blocks[len(s.blocks)-1].end()-offset, 1)
-	if length == 1 && s.blocks[0].size == 0 { // an empty block can be at the very end
-		s.data[0] = []byte{}
-		return
-	}
-	body, err := r.session.target.Get(ctx, s.blocks[0].pack.packName(), offset, length)
-	if s.err = err; err != nil {
-		return
-	}
-	defer body.Close()
-	in := bufio.NewReaderSize(body, 32<<10)
+	start := s.blocks[0].offset
+	s.data = pool.Get(int(s.blocks[len(s.blocks)-1].end() - start))
+	read := start // the offset up to which s.data is filled
+	var err error
 	for i, at := range s.blocks {
-		data := make([]byte, at.size)
-		if _, s.err = in.Discard(int(at.offset - offset)); s.err == nil {
-			_, s.err = io.ReadFull(in, data)
+		if at.size > 0 && at.end() > read && (err == nil || errors.Is(err, syscall.EIO)) {
+			var n int
+			n, err = r.readAt(ctx, at.pack, s.data[at.offset-start:], at.offset)
+			read = at.offset + int64(n)
 		}
-		if s.err != nil {
+		switch {
+		case err != nil && (ctx.Err() != nil || !concernsOneFile(err)):
+			s.err = err
 			return
-		}
-		if offset = at.end(); matches(at.cid, data) {
-			s.data[i] = data
+		case at.size > 0 && at.end() > read:
+			s.failed[i] = err
+		case verify && !matches(at.cid, s.dataOf(at)):
+			s.failed[i] = errCorrupt
 		}
 	}
 }
 
+func (r *Reader) readAt(ctx context.Context, pack packID, into []byte, offset int64) (int, error) {
+	body, err := r.session.target.Get(ctx, pack.packName(), offset, int64(len(into)))
+	if err != nil {
+		return 0, err
+	}
+	defer body.Close()
+	return io.ReadFull(body, into)
+}
+
+func (s *span) dataOf(at location) []byte { return s.data[at.offset-s.blocks[0].offset:][:at.size] }
+
 // deliver reports whether the sequence goes on.
-func (s *span) deliver(ctx context.Context, yield func(blocks.Block, error) bool) bool {
-	if s.err != nil && (ctx.Err() != nil || !concernsOneFile(s.err)) {
+func (s *span) deliver(yield func(blocks.Block, error) bool) bool {
+	defer pool.Put(s.data)
+	if s.err != nil {
 		yield(nil, s.err)
 		return false
 	}
 	for i, at := range s.blocks {
-		var block blocks.Block
-		var err error = &BlockError{Cid: at.cid, Pack: at.pack.packName(), Err: cmp.Or(s.err, errCorrupt)}
-		if s.data[i] != nil {
-			block, err = blocks.NewBlockWithCid(s.data[i], at.cid)
-		}
-		if !yield(block, err) {
+		if err := s.failed[i]; err != nil {
+			if !yield(nil, &BlockError{Cid: at.cid, Pack: at.pack.packName(), Err: err}) {
+				return false
+			}
+		} else if !yield(blocks.NewBlockWithCid(s.dataOf(at), at.cid)) {
 			return false
 		}
 	}

@@ -27,6 +27,7 @@ type item struct {
 	isTree  bool           // it is the MFS of a peer
 	extent  archive.Extent
 	problem *api.Error // why it will not become complete
+	awaited uint64     // its pins and claims that were stored with their content
 }
 
 func (it *item) root() archive.Root { return rootOf(it.cid, it.options.Mode) }

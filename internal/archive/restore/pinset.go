@@ -103,7 +103,10 @@ func (r *run) importPins(ctx context.Context, items []*item) (sum api.RestoreRes
 	for _, part := range [][]*item{complete, others} {
 		r.sendGroups(ctx, r.groups(ctx, part, states), &sum)
 	}
-	return sum, context.Cause(ctx)
+	if ctx.Err() != nil {
+		return sum, context.Cause(ctx)
+	}
+	return sum, r.pace(ctx, others)
 }
 
 func (r *run) sendGroups(ctx context.Context, groups iter.Seq2[*group, error], sum *api.RestoreResult) {

@@ -28,7 +28,7 @@ type Snapshot interface {
 	Pinset(context.Context) (*os.File, error)
 	Secrets(context.Context) ([]byte, error)
 	Measure(context.Context, archive.Root) (archive.Extent, error)
-	Blocks(context.Context, []archive.Root) iter.Seq2[blocks.Block, error]
+	Blocks(ctx context.Context, roots []archive.Root, verify bool) iter.Seq2[blocks.Block, error]
 }
 
 // Cluster is a client of an administrator that sees the pins of all namespaces.
@@ -138,7 +138,7 @@ func (r *run) restore(ctx context.Context) (err error) {
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
 	options := importer.Options{Rules: backup.Rules{Now: time.Now(), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
-		Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
+		BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
 	r.denied = map[string]bool{}
 	options.VisitDenied = func(c api.Cid) { r.denied[string(c.Hash())] = true }
 	wanted, found := map[api.Cid]bool{}, map[api.Cid]bool{}

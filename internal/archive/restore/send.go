@@ -18,6 +18,8 @@ const (
 	// stallTime is how long a request may make no progress. It exceeds the time after which the receiving
 	// peer gives up on another.
 	stallTime = 3 * time.Minute
+	// maxUnverified is the size in bytes of the largest request that is cheap enough to repeat for a corrupt block.
+	maxUnverified = 256 << 20
 )
 
 // restoreGroup sends a group, and notes which of its pins to wait for. An error ends the restore.
@@ -54,6 +56,10 @@ func (r *run) count(g *group, it *item, stored uint64, result *api.RestoreResult
 		it.problem = api.Errorf(api.CodeNotFound, "the snapshot lacks its block %s; its holders search the network for the rest, "+
 			"and another snapshot may have it; 'cluster-ctl backup verify' names any lost files", it.extent.Missing)
 	}
+	if it.problem == nil && !g.complete && it.extent.Largest > wire.MaxBlockBytes {
+		it.problem = api.Errorf(api.CodeTooLarge, "it has a block of %d bytes, and peers exchange at most %d; "+
+			"import the archive's CAR files into Kubo with 'ipfs dag import --allow-big-block --pin-roots=false' to read it", it.extent.Largest, wire.MaxBlockBytes)
+	}
 	switch {
 	case it.problem != nil:
 		result.Failed = append(result.Failed, api.RestoreFailure{Cid: it.cid, Reason: it.problem.Code, Message: it.problem.Error()})
@@ -63,7 +69,7 @@ func (r *run) count(g *group, it *item, stored uint64, result *api.RestoreResult
 	case r.DryRun:
 		r.summary.Pinned += stored
 	default:
-		r.sent.add(it.cid, stored)
+		it.awaited = stored
 	}
 	if it.isTree {
 		r.summary.Trees++
@@ -75,8 +81,13 @@ func (r *run) count(g *group, it *item, stored uint64, result *api.RestoreResult
 func (r *run) sendContent(ctx context.Context, g *group) (api.RestoreResult, error) {
 	var last attempt
 	result, err := r.change(ctx, func() (api.RestoreResult, error) {
-		last = attempt{run: r, group: g}
-		return last.send(ctx)
+		// The peer verifies every block. Only if it refuses a request is it worth finding the corrupt ones here.
+		for {
+			last = attempt{run: r, group: g, verify: last.group != nil || g.bytes > maxUnverified}
+			if result, err := last.send(ctx); last.verify || api.CodeOf(err) != api.CodeInvalid {
+				return result, err
+			}
+		}
 	})
 	switch code := api.CodeOf(err); {
 	case err == nil:
@@ -102,7 +113,7 @@ func (r *run) findDamaged(ctx context.Context, items []*item, damage error) erro
 	}
 	for half := range slices.Chunk(items, (len(items)+1)/2) {
 		damage = nil
-		for _, err := range r.snapshot.Blocks(ctx, rootsOf(half)) {
+		for _, err := range r.snapshot.Blocks(ctx, rootsOf(half), true) {
 			if damage = err; err != nil {
 				break
 			}
@@ -123,6 +134,7 @@ func isDamage(err error) bool { return errors.As(err, new(*archive.BlockError)) 
 type attempt struct {
 	*run
 	group  *group
+	verify bool   // corrupt blocks are left out
 	bytes  uint64 // of the blocks sent
 	damage error  // the first block that could not be read
 }
@@ -155,7 +167,7 @@ func (a *attempt) write(ctx context.Context, to io.Writer, stall *time.Timer) er
 	if err != nil {
 		return err
 	}
-	for block, err := range a.snapshot.Blocks(ctx, rootsOf(a.group.items)) {
+	for block, err := range a.snapshot.Blocks(ctx, rootsOf(a.group.items), a.verify) {
 		stall.Reset(stallTime)
 		switch {
 		case ctx.Err() != nil:
@@ -166,6 +178,8 @@ func (a *attempt) write(ctx context.Context, to io.Writer, stall *time.Timer) er
 		case err != nil: // the target has made its own retries
 			a.stop(err)
 			return err
+		case len(block.RawData()) > wire.MaxBlockBytes: // count reports its pins
+			continue
 		}
 		if err := w.Block(block.Cid(), block.RawData()); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// spool lists the CIDs whose content was sent, in a temporary file, because there may be millions.
+// spool lists the unfinished CIDs whose content was sent, in a temporary file, because there may be millions.
 type spool struct {
 	file *os.File
 	out  *bufio.Writer

@@ -21,13 +21,14 @@ const (
 	maxSlow = 50_000
 )
 
-// waiter waits for the pins whose content was sent. Nearly all are finished by then, which a check tells at
+// waiter waits for the pins that pace has left. Most are finished by then, which a check tells at
 // little cost. The others get the statuses and the rules of any other wait.
 type waiter struct {
 	*run
 	slow     pinwait.List
 	pinsOf   map[api.Cid]uint64 // of the CIDs in slow
-	finished uint64             // CIDs that did not get there
+	unlisted []sentCid          // those for which slow found no status
+	checked  uint64             // CIDs of the spool that were finished or set aside
 }
 
 func (r *run) wait(ctx context.Context) error {
@@ -39,7 +40,7 @@ func (r *run) wait(ctx context.Context) error {
 	w := &waiter{run: r, pinsOf: map[api.Cid]uint64{}}
 	w.slow = pinwait.List{Target: api.StatusPinned, Interval: 2 * waitInterval,
 		Progress: func([]api.GlobalPinInfo) { w.show() },
-		Finished: func(c api.Cid, err error) { w.slowFinished(ctx, c, err) }, Failure: func(error) {},
+		Finished: w.slowFinished, Failure: func(error) {},
 		Statuses: func(ctx context.Context, cids []api.Cid) iter.Seq2[api.GlobalPinInfo, error] {
 			return r.cluster.StatusAll(ctx, api.StatusQuery{Cids: cids, OmitRemote: true})
 		}}
@@ -57,68 +58,112 @@ func (r *run) wait(ctx context.Context) error {
 func (w *waiter) waitForAll(ctx context.Context) error {
 	for chunk, err := range w.sent.chunks() {
 		if err == nil {
-			err = w.settle(ctx, chunk)
-		}
-		if err == nil && w.slow.Left() >= maxSlow {
-			err = w.slow.Wait(ctx)
+			err = w.settle(ctx, chunk, w.setAside)
 		}
 		if err != nil {
 			return err
 		}
+		w.checked += uint64(len(chunk))
+		if w.show(); w.slow.Left() >= maxSlow {
+			if err := w.waitForSlow(ctx); err != nil {
+				return err
+			}
+		}
 	}
-	return w.slow.Wait(ctx)
+	return w.waitForSlow(ctx)
 }
 
-// settle polls a chunk while its pins keep finishing on all their holders, and sets the rest aside.
-func (w *waiter) settle(ctx context.Context, chunk []sentCid) error {
-	for progressed := time.Now(); ; {
-		cids := make([]api.Cid, len(chunk))
-		for i, sent := range chunk {
+// pace holds back the next batch while the holders finish this one, so that their queues stay short. It leaves
+// the slow pins to wait.
+func (r *run) pace(ctx context.Context, items []*item) error {
+	var sent []sentCid
+	for _, it := range items {
+		if it.awaited > 0 {
+			sent = append(sent, sentCid{cid: it.cid, pins: it.awaited})
+		}
+	}
+	return r.settle(ctx, sent, func(slow sentCid, _ api.RestoreState) { r.sent.add(slow.cid, slow.pins) })
+}
+
+// settle polls CIDs while they keep finishing on all their holders, and passes the rest to setAside with r.mu held.
+func (r *run) settle(ctx context.Context, left []sentCid, setAside func(sentCid, api.RestoreState)) error {
+	for progressed := time.Now(); len(left) > 0; {
+		cids := make([]api.Cid, len(left))
+		for i, sent := range left {
 			cids[i] = sent.cid
 		}
-		states, err := w.check(ctx, cids)
+		states, err := r.check(ctx, cids)
 		if err != nil {
 			return err
 		}
 		stalled := time.Since(progressed) > settleTime
-		chunk = slices.DeleteFunc(chunk, func(sent sentCid) bool {
-			switch state := states[sent.cid]; {
-			case state.Copies > 0 && state.Copies >= state.Needed && state.Pending == 0:
-				w.finished, w.summary.Pinned, progressed = w.finished+1, w.summary.Pinned+sent.pins, time.Now()
-			case !stalled:
-				return false
-			case w.pinsOf[sent.cid] > 0: // its claims were in two batches
-				w.finished, w.pinsOf[sent.cid] = w.finished+1, w.pinsOf[sent.cid]+sent.pins
-			default:
-				w.pinsOf[sent.cid] = sent.pins
-				w.slow.Add(pinwait.Pin{Cid: sent.cid, Limit: state.Needed})
-			}
-			return true
+		r.update(func() {
+			left = slices.DeleteFunc(left, func(sent sentCid) bool {
+				switch state := states[sent.cid]; {
+				case state.Copies > 0 && state.Copies >= state.Needed && state.Pending == 0:
+					r.summary.Pinned, progressed = r.summary.Pinned+sent.pins, time.Now()
+				case !stalled:
+					return false
+				default:
+					setAside(sent, state)
+				}
+				return true
+			})
 		})
-		if w.show(); len(chunk) == 0 {
-			return nil
-		}
-		if !backoff.Sleep(ctx, waitInterval) {
+		if len(left) > 0 && !backoff.Sleep(ctx, waitInterval) {
 			return context.Cause(ctx)
 		}
 	}
+	return nil
 }
 
-func (w *waiter) slowFinished(ctx context.Context, c api.Cid, err error) {
-	if api.CodeOf(err) == api.CodeNotFound { // an entry of a trash has no status
-		if states, _ := w.check(ctx, []api.Cid{c}); states[c].Copies > 0 {
-			err = nil
-		}
+func (w *waiter) setAside(sent sentCid, state api.RestoreState) {
+	if w.pinsOf[sent.cid] == 0 { // its claims may have been in two batches
+		w.slow.Add(pinwait.Pin{Cid: sent.cid, Limit: state.Needed})
 	}
-	if err != nil {
-		w.fail(api.RestoreFailure{Cid: c, Reason: api.CodeOf(err), Message: err.Error()})
-	} else {
+	w.pinsOf[sent.cid] += sent.pins
+}
+
+// waitForSlow also waits for the entries of a trash, which have no status, while a holder works on them.
+func (w *waiter) waitForSlow(ctx context.Context) error {
+	err := w.slow.Wait(ctx)
+	for err == nil && len(w.unlisted) > 0 {
+		var pending []sentCid
+		err = w.settle(ctx, w.unlisted, func(sent sentCid, state api.RestoreState) {
+			switch {
+			case state.Copies > 0:
+				w.summary.Pinned += sent.pins
+			case state.Pending > 0:
+				pending = append(pending, sent)
+			default:
+				w.summary.Failures++
+				w.Failure(api.RestoreFailure{Cid: sent.cid, Reason: api.CodeNotFound,
+					Message: "it was unpinned during the restore, or no holder has completed it; restore it again with --cid"})
+			}
+		})
+		if err == nil {
+			w.unlisted = pending
+		}
+		w.show()
+	}
+	return err
+}
+
+func (w *waiter) slowFinished(c api.Cid, err error) {
+	switch {
+	case err == nil:
 		w.summary.Pinned += w.pinsOf[c]
+	case api.CodeOf(err) == api.CodeNotFound:
+		w.unlisted = append(w.unlisted, sentCid{cid: c, pins: w.pinsOf[c]})
+	default:
+		w.fail(api.RestoreFailure{Cid: c, Reason: api.CodeOf(err), Message: err.Error()})
 	}
 	delete(w.pinsOf, c)
 }
 
-func (w *waiter) done() uint64 { return w.finished + uint64(w.slow.Reached+w.slow.Failed) }
+func (w *waiter) done() uint64 {
+	return w.checked - min(w.checked, uint64(len(w.pinsOf)+len(w.unlisted)))
+}
 
 func (w *waiter) show() {
 	if w.Waiting != nil {

@@ -34,6 +34,8 @@ type Options struct {
 
 	// The remaining fields are for the restore of a content backup. Only and Visit need Rules.Memory to be nil.
 
+	// BatchPins, if not 0, is the number of pins in a batch.
+	BatchPins int
 	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
 	// memory for each pin, and cannot be combined with Replace.
 	Trusted bool
@@ -305,6 +307,7 @@ func (i *Importer) readSelected(each func(backup.Entry) error) (backup.Summary, 
 // store sends the pins and claims in concurrent batches while it reads the file.
 func (i *Importer) store(ctx context.Context) error {
 	out := newSender(ctx, i.pinset.Import, importConcurrency, i.Progress)
+	out.maxPins = cmp.Or(i.BatchPins, out.maxPins)
 	var present uint64
 	var replaced []backup.Record
 	summary, err := i.read(func(e backup.Entry) error {

@@ -31,6 +31,7 @@ type sender struct {
 	show    func(n uint64, last bool)
 	sending *errgroup.Group
 	batch   *Lines
+	maxPins int // per batch
 
 	mu  sync.Mutex
 	sum ImportResult
@@ -39,7 +40,7 @@ type sender struct {
 func newSender(ctx context.Context, do sendFunc, concurrency int, show func(n uint64, last bool)) *sender {
 	sending, ctx := errgroup.WithContext(ctx)
 	sending.SetLimit(concurrency)
-	return &sender{show: show, sending: sending, batch: &Lines{},
+	return &sender{show: show, sending: sending, batch: &Lines{}, maxPins: importBatch,
 		send:    func(batch *Lines) (ImportResult, error) { return sendWithRetry(ctx, batch, do) },
 		failure: func() error { return context.Cause(ctx) }}
 }
@@ -58,7 +59,7 @@ func (s *sender) addText(text []byte) error {
 }
 
 func (s *sender) flushIfFull() error {
-	if s.batch.Pins() >= importBatch || s.batch.Bytes() >= importBytes {
+	if s.batch.Pins() >= s.maxPins || s.batch.Bytes() >= importBytes {
 		s.flush()
 	}
 	return s.failure()

@@ -14,9 +14,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
+// MaxBlockBytes is the size of the largest block that peers exchange.
+const MaxBlockBytes = 2 << 20
+
 const (
 	maxHeader = 1 << 20
-	maxBlock  = 2<<20 + 1024 // with its CID
+	maxBlock  = MaxBlockBytes + 1024 // with its CID
 	// bufferBytes is large enough to make few system calls for small blocks. Larger blocks bypass the buffer.
 	bufferBytes = 64 << 10
 )
