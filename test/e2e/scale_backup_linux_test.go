@@ -30,7 +30,7 @@ func BenchmarkBackup(b *testing.B) {
 	fixture.Need(b, "restic")
 	peers, dir := int(envNumber(b, "BACKUP_PEERS", 1)), workDir(b)
 	files := filepath.Join(dir, "files")
-	size := writeRandomFiles(b, files, envNumber(b, "BACKUP_FILES", 1000), envNumber(b, "BACKUP_MIB", 128)<<20)
+	size := writeRandomFiles(b, files, 0, envNumber(b, "BACKUP_FILES", 1000), envNumber(b, "BACKUP_MIB", 128)<<20)
 	source := newClusterOf(b, "", peers, nil)
 	pinEachFile(source.peers[0], files)
 	figures := map[string][]float64{}
@@ -77,8 +77,8 @@ func BenchmarkBackup(b *testing.B) {
 }
 
 // writeRandomFiles returns the size of the files.
-func writeRandomFiles(b *testing.B, dir string, small, total uint64) (size uint64) {
-	content := rand.NewChaCha8([32]byte{41})
+func writeRandomFiles(b *testing.B, dir string, seed byte, small, total uint64) (size uint64) {
+	content := rand.NewChaCha8([32]byte{41, seed})
 	for i := uint64(0); i < small || size < total; i++ {
 		length := 64 + content.Uint64()%(8<<10-64)
 		if i >= small {
