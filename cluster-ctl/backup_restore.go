@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -39,6 +40,7 @@ func backupRestoreCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "skip-tokens", Usage: "restore no API tokens"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas (-1: every peer)"},
 			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "override the maximum `NUMBER` of replicas (-1: every peer)"},
+			&cli.DurationFlag{Name: "extend-expiry", Usage: "also restore expired pins and trash entries, and let none that is restored expire within `DURATION`, such as 7d"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be restored, and change nothing"},
 			&cli.DurationFlag{Name: "wait-timeout", Usage: "once all content is sent, stop waiting for the holders after `DURATION` (0: no limit)"}),
 		Action: p.backupRestore,
@@ -57,6 +59,8 @@ func checkRestoreArgs(c *cli.Context) error {
 		return usagef("--identity cannot be combined with --skip-secrets")
 	case c.IsSet("from-namespace") && c.String("namespace") == "":
 		return usagef("--from-namespace needs --namespace, which names the namespace to restore into")
+	case c.IsSet("extend-expiry") && c.Duration("extend-expiry") < time.Minute:
+		return usagef("--extend-expiry must be at least 1m, and longer than the restore takes")
 	case c.Duration("wait-timeout") < 0:
 		return usagef("--wait-timeout %s is negative", c.Duration("wait-timeout"))
 	}
@@ -70,7 +74,7 @@ func restoreOptions(c *cli.Context) (o restore.Options, err error) {
 	if err := checkRestoreArgs(c); err != nil {
 		return o, err
 	}
-	o = restore.Options{From: c.String("from-namespace"), Into: c.String("namespace"), SkipSecrets: c.Bool("skip-secrets"),
+	o = restore.Options{From: c.String("from-namespace"), Into: c.String("namespace"), SkipSecrets: c.Bool("skip-secrets"), ExtendExpiry: c.Duration("extend-expiry"),
 		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"), DryRun: c.Bool("dry-run"), WaitTimeout: c.Duration("wait-timeout")}
 	for _, text := range syntax.List(strings.Join(c.StringSlice("cid"), ",")) {
 		id, err := api.DecodeCid(strings.TrimPrefix(text, "/ipfs/"))
@@ -148,6 +152,9 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 		r.Pins, r.Pinned, humanize.IBytes(r.Bytes), r.Complete)
 	if r.Namespaces+r.Tokens+r.Records+r.Secrets > 0 {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
+	}
+	if r.Expired > 0 {
+		fmt.Fprintf(w, "expired pins in the snapshot: %d; --extend-expiry restores such pins\n", r.Expired)
 	}
 	if r.Trees > 0 {
 		fmt.Fprintf(w, "MFS trees: %d; find them with 'cluster-ctl pin ls --name-prefix \"files of\"', and copy each with 'ipfs files cp /ipfs/CID /restored'\n", r.Trees)

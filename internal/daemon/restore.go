@@ -4,20 +4,24 @@ import (
 	"context"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/naming"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/receiver"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/admin"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // restoreOperations returns the operations that restore a content backup. The adder and the owned names must be open.
 func (d *Daemon) restoreOperations() []operation.Binding {
+	follows := follow.Kind
+	follows.Restore = nil // an existing follow stays: with its saved settings, it might unpin versions
 	r := receiver.Receiver{
 		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
-		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: RecordKinds()},
+		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: append(records.Restorers{follows}, RecordKinds()...)},
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
 			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)
 		},

@@ -50,6 +50,7 @@ type Options struct {
 	SkipSecrets               bool
 	RestoreTokens, SkipTokens bool
 	Change                    func(*api.Pin) // may be nil
+	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
 	DryRun                    bool
 	WaitTimeout               time.Duration // 0 means no limit
 
@@ -71,6 +72,7 @@ type Summary struct {
 	Records    int    `json:"records"`    // such as follows and deny rules
 	Secrets    int    `json:"secrets"`    // IPNS names and webhooks
 	Trees      uint64 `json:"mfs_trees"`  // pins of a peer's MFS
+	Expired    uint64 `json:"expired"`    // pins of any namespace that were skipped
 	Failures   uint64 `json:"failures"`   // calls of Options.Failure
 }
 
@@ -138,7 +140,10 @@ func (r *run) restore(ctx context.Context) (err error) {
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
 	options := importer.Options{Rules: backup.Rules{Now: time.Now(), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
-		BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
+		Snapshot: true, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
+	if r.ExtendExpiry > 0 {
+		options.Rules.MinExpiry = options.Rules.Now.Add(r.ExtendExpiry).Truncate(time.Second)
+	}
 	r.denied = map[string]bool{}
 	options.VisitDenied = func(c api.Cid) { r.denied[string(c.Hash())] = true }
 	wanted, found := map[api.Cid]bool{}, map[api.Cid]bool{}
@@ -160,12 +165,13 @@ func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importe
 	err := imported.Check()
 	if i := slices.IndexFunc(r.Cids, func(c api.Cid) bool { return !found[c] && !found[otherForm(c)] }); i >= 0 && (err == nil || len(found) == 0) {
 		return nil, errors.Join(api.Errorf(api.CodeNotFound, "nothing was changed: the snapshot has no pin of %s in %s, or it has expired; "+
-			"choose another snapshot from 'cluster-ctl backup ls'", r.Cids[i], cmp.Or(r.From, r.Into, "any namespace")), err)
+			"choose another snapshot from 'cluster-ctl backup ls', or use --extend-expiry", r.Cids[i], cmp.Or(r.From, r.Into, "any namespace")), err)
 	}
 	if err == nil {
 		err = imported.Plan(ctx, r)
 	}
 	r.summary.Pins, r.summary.Namespaces, r.summary.Tokens, r.summary.Records = imported.Planned()
+	r.summary.Expired = imported.Expired()
 	return imported, err
 }
 

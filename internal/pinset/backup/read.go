@@ -22,6 +22,8 @@ const maxProblems = 20
 type Rules struct {
 	// Now, if set, skips the pins that have expired at that time.
 	Now time.Time
+	// MinExpiry, if set, postpones every earlier expiry of a pin to that time.
+	MinExpiry time.Time
 	// Unshard converts IPFS Cluster's sharded content into ordinary pins: meta pins become recursive
 	// pins, and the shard and cluster-DAG pins that they cover are skipped. Without it such entries are
 	// rejected.
@@ -36,6 +38,12 @@ type Rules struct {
 	// Memory, if not nil, links two reads of one file with the same rules. The second read fails if an
 	// entry differs from the first.
 	Memory *Memory
+}
+
+func (r Rules) postpone(expiry *time.Time) {
+	if !expiry.IsZero() && expiry.Before(r.MinExpiry) {
+		*expiry = r.MinExpiry
+	}
 }
 
 // Summary counts the entries that Read has seen.
@@ -189,6 +197,11 @@ func (r *reader) handle(e *entry, each func(Entry) error) error {
 
 // deliver applies the rules to a pin of an entry and passes it to each. claim may be nil.
 func (r *reader) deliver(e *entry, pin api.Pin, claim *api.Claim, each func(Entry) error) error {
+	if r.rules.postpone(&pin.ExpireAt); claim != nil {
+		if r.rules.postpone(&claim.Options.ExpireAt); claim.Trashed != nil {
+			r.rules.postpone(&claim.Trashed.ExpireAt)
+		}
+	}
 	if !r.rules.Now.IsZero() && pin.Expired(r.rules.Now) {
 		r.summary.Expired++
 		return nil
@@ -214,7 +227,7 @@ func (r *reader) deliver(e *entry, pin api.Pin, claim *api.Claim, each func(Entr
 // second if the entry has changed.
 func (r *reader) checkMemory(e *entry) error {
 	// A sharded pin is converted, so its text no longer describes it.
-	memory, plain := r.rules.Memory, e.plain && e.pin.Type == api.TypeData && r.rules.Change == nil
+	memory, plain := r.rules.Memory, e.plain && e.pin.Type == api.TypeData && r.rules.Change == nil && r.rules.MinExpiry.IsZero()
 	switch {
 	case memory == nil:
 	case !memory.complete:

@@ -34,12 +34,15 @@ type Options struct {
 
 	// The remaining fields are for the restore of a content backup. Only and Visit need Rules.Memory to be nil.
 
+	// Snapshot makes the messages speak of a snapshot and a restore.
+	Snapshot bool
 	// BatchPins, if not 0, is the number of pins in a batch.
 	BatchPins int
 	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
 	// memory for each pin, and cannot be combined with Replace.
 	Trusted bool
 	// Only, if not nil, selects pins. Of the rest of the input, only the namespaces that they lack are imported.
+	// The pins of follows, names and published pinsets become ordinary pins.
 	Only func(api.Cid) bool
 	// Visit, if not nil, receives each selected pin during Check.
 	Visit func(api.Pin)
@@ -69,6 +72,7 @@ type Importer struct {
 	hasClaims    bool                     // the input has claim records
 	hasTrash     bool                     // some of them are entries of a trash
 	total        uint64                   // pins and claims in the input, including those outside the scope
+	expired      uint64                   // pins and claims that were skipped for their expiry, in all namespaces
 
 	// The following fields are set by planTenants and compare, which read the cluster's state.
 	created, updated []string        // names of the namespaces that the import creates or updates
@@ -127,6 +131,9 @@ func (i *Importer) Planned() (pins uint64, namespaces, tokens, records int) {
 	return i.scope.total(), len(i.tenants.Namespaces), len(i.tenants.Tokens), len(i.records)
 }
 
+// Expired counts the pins of all namespaces that were skipped because they have expired. It is 0 with Only.
+func (i *Importer) Expired() uint64 { return i.expired }
+
 // Apply changes the pinset. After an error, another import of the same input continues.
 func (i *Importer) Apply(ctx context.Context) error {
 	if err := i.storeTenants(ctx); err != nil {
@@ -177,7 +184,7 @@ func (i *Importer) Check() error {
 	if i.skipFile != "" {
 		fmt.Fprintf(i.Log, "skipped %d invalid entries; they were written to %s\n", summary.Skipped, i.skipFile)
 	}
-	if summary.Expired > 0 {
+	if i.expired = summary.Expired; i.expired > 0 && !i.Snapshot {
 		fmt.Fprintf(i.Log, "skipped %d expired pins\n", summary.Expired)
 	}
 	if summary.Shards > 0 {
@@ -221,7 +228,7 @@ func (i *Importer) scan() (backup.Summary, error) {
 	for _, namespace := range summary.Tenants.Namespaces {
 		i.scope.pinsIn[namespace.Name] += 0 // add the key, so that a namespace without pins also counts as imported
 	}
-	if err := i.scope.resolve(summary.Export); err != nil {
+	if err := i.scope.resolve(summary.Export, i.source()); err != nil {
 		return summary, err
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(i.depthLimited)) {
@@ -309,7 +316,7 @@ func (i *Importer) store(ctx context.Context) error {
 	out := newSender(ctx, i.pinset.Import, importConcurrency, i.Progress)
 	out.maxPins = cmp.Or(i.BatchPins, out.maxPins)
 	var present uint64
-	var replaced []backup.Record
+	var replaced, detached []backup.Record
 	summary, err := i.read(func(e backup.Entry) error {
 		switch {
 		case !i.scope.selects(namespaceOf(e)):
@@ -325,6 +332,10 @@ func (i *Importer) store(ctx context.Context) error {
 			}
 		}
 		record := i.scope.record(e)
+		if i.Only != nil && len(record.Claims) > 0 && detach(&record.Claims[0]) {
+			detached = append(detached, record) // sent last, so that a user's own pin of the CID keeps its options
+			return nil
+		}
 		if len(record.Claims) > 0 && record.Claims[0].ReplacedBy.Defined() {
 			replaced = append(replaced, record)
 			return nil
@@ -340,16 +351,34 @@ func (i *Importer) store(ctx context.Context) error {
 		// The leader removes a claim that is marked as replaced if its replacement does not exist, so such
 		// claims are sent last, newest first.
 		slices.SortFunc(replaced, func(a, b backup.Record) int { return b.Claims[0].Created.Compare(a.Claims[0].Created) })
-		last, err = sendInOrder(ctx, i.pinset.Import, replaced)
+		last, err = sendInOrder(ctx, i.pinset.Import, append(replaced, detached...))
 	}
 	stored, present := sum.Changed+last.Changed, present+sum.Unchanged+last.Unchanged
-	fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+	if !i.Snapshot { // a restore has its own summary
+		fmt.Fprintf(i.Log, "imported %d of %d pins: %d stored, %d already present\n", stored+present, i.scope.total(), stored, present)
+	}
 	if err != nil {
-		return errIncomplete(err)
+		return i.errIncomplete(err)
 	}
 	return nil
 }
 
-func errIncomplete(cause error) error {
-	return fmt.Errorf("the import is incomplete; run it again to continue: %w", cause)
+// source names the input in messages.
+func (i *Importer) source() string {
+	if i.Snapshot {
+		return "snapshot"
+	}
+	return "file"
+}
+
+// action names the import in messages.
+func (i *Importer) action() string {
+	if i.Snapshot {
+		return "restore"
+	}
+	return "import"
+}
+
+func (i *Importer) errIncomplete(cause error) error {
+	return fmt.Errorf("the %s is incomplete; run it again to continue: %w", i.action(), cause)
 }

@@ -71,7 +71,7 @@ func (i *Importer) storeDenyRules(ctx context.Context) error {
 	}
 	rules := slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool { return r.Stored.Kind != denyKind })
 	if _, err := sendInOrder(ctx, i.pinset.Import, rules); err != nil {
-		return errIncomplete(err)
+		return i.errIncomplete(err)
 	}
 	return nil
 }
@@ -81,14 +81,14 @@ func (i *Importer) storeDenyRules(ctx context.Context) error {
 func (i *Importer) storeRecords(ctx context.Context) error {
 	stored, err := sendInOrder(ctx, i.pinset.Import, i.records)
 	if err != nil {
-		return errIncomplete(err)
+		return i.errIncomplete(err)
 	}
-	if len(i.records) > 0 {
+	if len(i.records) > 0 && !i.Snapshot {
 		fmt.Fprintf(i.Log, "imported %d records: %d stored, %d already present\n", len(i.records), stored.Changed, stored.Unchanged)
 	}
 	removed, err := sendInOrder(ctx, i.pinset.Remove, i.otherRecords)
 	if err != nil {
-		return errIncomplete(err)
+		return i.errIncomplete(err)
 	}
 	if len(i.otherRecords) > 0 {
 		fmt.Fprintf(i.Log, "removed %d records that are not in the file\n", removed.Changed)

@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
 
@@ -23,7 +25,7 @@ type importScope struct {
 
 // resolve chooses the namespace to import from, once pinsIn is complete. It never moves pins out of
 // a namespace that the file names, or out of an export's default namespace, unless the user asked for that.
-func (s *importScope) resolve(export bool) error {
+func (s *importScope) resolve(export bool, source string) error {
 	if s.into == "" {
 		return nil
 	}
@@ -34,8 +36,8 @@ func (s *importScope) resolve(export bool) error {
 		return nil
 	}
 	if s.from = cmp.Or(s.from, s.into); !slices.Contains(names, s.from) {
-		return fmt.Errorf("the file has nothing of namespace %s (it has: %s); use --from-namespace to choose the one whose pins go into %s",
-			s.from, listNames(names), s.into)
+		return fmt.Errorf("the %s has nothing of namespace %s (it has: %s); use --from-namespace to choose the one whose pins go into %s",
+			source, s.from, listNames(names), s.into)
 	}
 	return nil
 }
@@ -109,6 +111,20 @@ func (s importScope) record(e backup.Entry) backup.Record {
 	}
 	e.Claim = &claim
 	return e.Record()
+}
+
+// detach turns the claim of a follow, a name or a published pinset into an ordinary pin, which its owner cannot
+// remove as an outdated version. It reports whether claim was such a claim.
+func detach(claim *api.Claim) bool {
+	if _, isRecord := records.FromClaim(*claim); claim.ID.Key == "" || claim.ID.IsRequest() || isRecord {
+		return false
+	}
+	if claim.ID.IsName() { // the name chose these
+		claim.Options.Protect, claim.Options.ExpireAt = false, time.Time{}
+	}
+	claim.ID.Key = ""
+	maps.DeleteFunc(claim.Options.Metadata, func(key, _ string) bool { return strings.HasPrefix(key, "holdfast-") })
+	return true
 }
 
 // namespaceOf returns the namespace that an entry has in the file.

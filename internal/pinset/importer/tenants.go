@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -72,9 +71,9 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 	for _, saved := range i.tenants.Namespaces {
 		// A name can be reused for another customer, who must not get the old one's pins and audit log.
 		if now, exists := existing[saved.Name]; exists && !saved.Created.IsZero() && saved.Created.Unix() != now.Created.Unix() {
-			return api.Errorf(api.CodeConflict, "namespace %s has a different creation time in the file than in the cluster, "+
+			return api.Errorf(api.CodeConflict, "namespace %s has a different creation time in the %s than in the cluster, "+
 				"so it may be another customer's; remove the cluster's namespace first, "+
-				"or import the pins into another namespace with --from-namespace and --namespace", saved.Name)
+				"or %s the pins into another namespace with --from-namespace and --namespace", saved.Name, i.source(), i.action())
 		}
 	}
 	i.tenants.Namespaces = slices.DeleteFunc(i.tenants.Namespaces, func(saved backup.Namespace) bool {
@@ -97,8 +96,8 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 	})
 	missing := slices.DeleteFunc(needed, func(name string) bool { return known[name] })
 	if slices.Sort(missing); len(missing) > 0 {
-		return api.Errorf(api.CodeNotFound, "the cluster lacks these namespaces, and the import does not define them: %s; "+
-			"create them with 'cluster-ctl namespace create'", listNames(slices.Compact(missing)))
+		return api.Errorf(api.CodeNotFound, "the cluster lacks these namespaces, and the %s does not define them: %s; "+
+			"create them with 'cluster-ctl namespace create'", i.action(), listNames(slices.Compact(missing)))
 	}
 	return nil
 }
@@ -143,14 +142,14 @@ func (i *Importer) planTokens(current TenantsResult) error {
 	if i.tenants.Tokens = added; len(added) == 0 || current.NeverRan {
 		return nil
 	}
-	fmt.Fprintln(i.Log, "The file has tokens that the cluster lacks:")
+	fmt.Fprintf(i.Log, "The %s has tokens that the cluster lacks:\n", i.source())
 	for _, token := range added {
 		fmt.Fprintf(i.Log, "  %s  namespace %s, scopes %s, name %q, created %s\n",
 			token.ID, token.Namespace, token.Scopes, token.Name, token.Created.UTC().Format(time.RFC3339))
 	}
 	if !i.RestoreTokens {
-		return errors.New("these tokens may have been revoked since the export; " +
-			"use --restore-tokens to make them valid again, or --skip-tokens to import without them")
+		return fmt.Errorf("these tokens may have been revoked since the %s was written; "+
+			"use --restore-tokens to make them valid again, or --skip-tokens to %s without them", i.source(), i.action())
 	}
 	return nil
 }
@@ -160,7 +159,7 @@ func (i *Importer) storeTenants(ctx context.Context) error {
 	for _, step := range []backup.Tenants{{Namespaces: i.tenants.Namespaces}, {Tokens: i.tenants.Tokens}} {
 		out := newSender(ctx, i.pinset.ImportTenants, 1, noProgress)
 		if _, err := out.finish(step.Each(out.add)); err != nil {
-			return errIncomplete(err)
+			return i.errIncomplete(err)
 		}
 	}
 	if len(i.created) > 0 {
@@ -171,11 +170,11 @@ func (i *Importer) storeTenants(ctx context.Context) error {
 	}
 	for _, namespace := range i.tenants.Namespaces {
 		if namespace.Suspended() {
-			fmt.Fprintf(i.Log, "namespace %s is suspended, as in the file; 'cluster-ctl namespace resume' ends that\n", namespace.Name)
+			fmt.Fprintf(i.Log, "namespace %s is suspended, as in the %s; 'cluster-ctl namespace resume' ends that\n", namespace.Name, i.source())
 		}
 	}
 	if len(i.tenants.Tokens) > 0 {
-		fmt.Fprintf(i.Log, "added %d tokens; revoke again any that were revoked after the export\n", len(i.tenants.Tokens))
+		fmt.Fprintf(i.Log, "added %d tokens; revoke again any that were revoked after the %s was written\n", len(i.tenants.Tokens), i.source())
 	}
 	return nil
 }
