@@ -36,10 +36,10 @@ func releaseProgram(t testing.TB, release, program string) string {
 	return filepath.Join(releases, release, "bin", program)
 }
 
-// eachRelease runs a parallel subtest for every release.
+// eachRelease runs a parallel subtest for every release, and for the commits in MORE_RELEASES.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
 	t.Parallel()
-	for _, release := range []string{firstRelease, lastRelease, claimsRelease} {
+	for _, release := range append([]string{firstRelease, lastRelease, claimsRelease}, strings.Fields(os.Getenv("MORE_RELEASES"))...) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)

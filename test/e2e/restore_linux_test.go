@@ -349,7 +349,8 @@ func TestRestoreLostCluster(t *testing.T) {
 func TestRestoreThroughBalancer(t *testing.T) {
 	d := deploy(t)
 	root := d.Alice.Shell(`head -c 80M /dev/urandom > file; cluster-ctl add -Q file`)
-	d.Admin.Shell(`cluster-ctl backup run --target backup`)
+	d.Admin.Shell(`cluster-ctl backup schedule set --target $PWD/backup --every 1d; cluster-ctl backup schedule run --wait`)
+	d.Bob.Shell(`(! cluster-ctl backup schedule rm 2>&1) | grep 'scope admin'`)
 	d.Alice.Run("cluster-ctl", "pin", "rm", "--wait", root)
 	d.Admin.Run("cluster-ctl", "ipfs", "gc")
 	if out := d.Admin.Shell(`cluster-ctl --namespace alice backup restore --target backup`); !strings.Contains(out, "restored 1 of 1 pins: 1 with 80 MiB") {
