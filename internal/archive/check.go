@@ -3,6 +3,8 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -14,9 +16,13 @@ type checker struct {
 	used   usage
 	last   api.BackupFiles // an unchanged cluster gives a series of snapshots with the same files
 	damage DamagedSnapshot // of last
+
+	decrypt func(io.Reader) error // see VerifyOptions.Decrypt
 }
 
-func (s *session) newChecker() *checker { return &checker{session: s, walker: newWalker(s.catalog)} }
+func (s *session) newChecker(decrypt func(io.Reader) error) *checker {
+	return &checker{session: s, walker: newWalker(s.catalog), decrypt: decrypt}
+}
 
 func (d *DamagedSnapshot) any() bool { return d.Lost > 0 || len(d.Problems) > 0 }
 
@@ -30,6 +36,7 @@ func (d *DamagedSnapshot) note(err error) error {
 }
 
 func (c *checker) check(ctx context.Context, snapshot api.BackupSnapshot) (DamagedSnapshot, error) {
+	secrets := snapshot.Files.Secrets
 	if snapshot.Files.Secrets = ""; snapshot.Files != c.last {
 		c.last, c.damage = snapshot.Files, DamagedSnapshot{}
 		if err := c.damage.note(c.findLost(ctx, snapshot)); err != nil {
@@ -38,7 +45,25 @@ func (c *checker) check(ctx context.Context, snapshot api.BackupSnapshot) (Damag
 	}
 	damage := c.damage
 	damage.ID, damage.Problems = snapshot.ID, damage.Problems[:len(damage.Problems):len(damage.Problems)]
-	return damage, nil
+	err := damage.note(c.checkSecrets(ctx, secrets))
+	return damage, err
+}
+
+func (c *checker) checkSecrets(ctx context.Context, name string) error {
+	if name == "" {
+		return nil
+	}
+	file, err := c.fetch(ctx, c.slot, name)
+	if err != nil {
+		return err
+	}
+	defer file.remove()
+	if c.decrypt != nil {
+		if err := c.decrypt(file.reader()); err != nil {
+			return &damagedFileError{name, fmt.Sprintf("cannot be decrypted: %v", err)}
+		}
+	}
+	return nil
 }
 
 func (c *checker) findLost(ctx context.Context, snapshot api.BackupSnapshot) error {
@@ -63,7 +88,7 @@ func (c *checker) findLost(ctx context.Context, snapshot api.BackupSnapshot) err
 
 // checkSnapshots returns the blocks that snapshots need, and those snapshots that are damaged.
 func (s *session) checkSnapshots(ctx context.Context, snapshots []api.BackupSnapshot) (used *usage, damaged []DamagedSnapshot, err error) {
-	c := s.newChecker()
+	c := s.newChecker(nil)
 	for _, snapshot := range snapshots {
 		damage, err := c.check(ctx, snapshot)
 		if err != nil {

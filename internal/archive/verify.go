@@ -13,8 +13,6 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // VerifyOptions configure a verification.
@@ -86,12 +84,9 @@ func (a *Archive) Verify(ctx context.Context, options VerifyOptions) (report Rep
 	for _, id := range corrupt {
 		report.Damaged = append(report.Damaged, DamagedSnapshot{ID: id, Problems: []string{snapshotName(id) + " is corrupt"}})
 	}
-	c := s.newChecker()
+	c := s.newChecker(options.Decrypt)
 	for _, snapshot := range snapshots {
 		damage, err := c.check(ctx, snapshot)
-		if err == nil {
-			err = damage.note(v.checkSecrets(ctx, snapshot))
-		}
 		if err != nil {
 			return report, err
 		}
@@ -185,24 +180,6 @@ func (v *verifier) dropCorrupt(ctx context.Context, id packID, found *contents) 
 	}
 	found.entries = good
 	return err
-}
-
-func (v *verifier) checkSecrets(ctx context.Context, snapshot api.BackupSnapshot) error {
-	name := snapshot.Files.Secrets
-	if name == "" {
-		return nil
-	}
-	file, err := v.fetch(ctx, v.slot, name)
-	if err != nil {
-		return err
-	}
-	defer file.remove()
-	if v.options.Decrypt != nil {
-		if err := v.options.Decrypt(file.reader()); err != nil {
-			return &damagedFileError{name, fmt.Sprintf("cannot be decrypted: %v", err)}
-		}
-	}
-	return nil
 }
 
 // finish lists the damaged files, and repairs them if that was requested.
