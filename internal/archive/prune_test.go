@@ -271,3 +271,14 @@ func TestRetentionKeepsTheLastSecrets(t *testing.T) {
 		t.Errorf("%v are removed", got)
 	}
 }
+
+func TestKeepWithinStartsAtASnapshotThatCounts(t *testing.T) {
+	t.Parallel()
+	all := []api.BackupSnapshot{{ID: "1"}, {ID: "2"}, {ID: "3"}, {ID: "4", Unreachable: 1, Incomplete: 1}, {ID: "5", Stale: true}}
+	for i := range all {
+		all[i].Time = time.Unix(int64(i), 0)
+	}
+	if got := expired(all, api.BackupRetention{Within: time.Second}, time.Now()); !slices.Equal(got, []string{"1"}) {
+		t.Errorf("%v are removed", got)
+	}
+}

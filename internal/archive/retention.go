@@ -20,7 +20,7 @@ func expired(all []api.BackupSnapshot, keep api.BackupRetention, now time.Time) 
 			continue
 		}
 		if policies[snapshot.Cluster] == nil {
-			policies[snapshot.Cluster] = newPolicy(keep, snapshot.Time)
+			policies[snapshot.Cluster] = newPolicy(keep)
 		}
 		if !policies[snapshot.Cluster].keeps(snapshot) {
 			ids = append(ids, snapshot.ID)
@@ -32,8 +32,9 @@ func expired(all []api.BackupSnapshot, keep api.BackupRetention, now time.Time) 
 
 // policy decides on the snapshots of one cluster, newest first.
 type policy struct {
-	since      time.Time
-	hasSecrets bool // a snapshot with secrets has been kept
+	within     time.Duration
+	since      time.Time // zero until a snapshot has counted
+	hasSecrets bool      // a snapshot with secrets has been kept
 	rules      []periodRule
 }
 
@@ -44,8 +45,8 @@ type periodRule struct {
 	last     string
 }
 
-func newPolicy(keep api.BackupRetention, newest time.Time) *policy {
-	return &policy{since: newest.Add(-keep.Within), rules: []periodRule{
+func newPolicy(keep api.BackupRetention) *policy {
+	return &policy{within: keep.Within, rules: []periodRule{
 		{left: keep.Last, periodOf: func(s api.BackupSnapshot) string { return s.ID }},
 		{left: keep.Daily, periodOf: func(s api.BackupSnapshot) string { return s.Time.UTC().Format(time.DateOnly) }},
 		{left: keep.Weekly, periodOf: func(s api.BackupSnapshot) string { return fmt.Sprint(s.Time.UTC().ISOWeek()) }},
@@ -60,6 +61,9 @@ func (p *policy) keeps(snapshot api.BackupSnapshot) bool {
 	}
 	// The retries of a run that missed a peer must not displace the snapshots before them.
 	counts := !snapshot.Stale && (snapshot.Unreachable == 0 || snapshot.Incomplete == 0)
+	if counts && p.since.IsZero() {
+		p.since = snapshot.Time.Add(-p.within)
+	}
 	for i := range p.rules {
 		rule := &p.rules[i]
 		if period := rule.periodOf(snapshot); rule.left > 0 && period != rule.last {
