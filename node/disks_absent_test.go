@@ -45,7 +45,7 @@ func TestRebuildKeepsPinsOfAbsentDisk(t *testing.T) {
 	}
 }
 
-// GC keeps the blocks below one that may be on an absent disk, until that disk is given up. (INV-KEPT)
+// GC keeps the blocks below one that may be on an absent disk, also after that disk is given up. (INV-KEPT)
 func TestGCWithAbsentDisk(t *testing.T) {
 	ctx, c := testContext(t), testConfig(t)
 	leaf, root := rawBlock(t, []byte("in the database")), merkledag.NodeWithData(random(t, 100<<10))
@@ -53,9 +53,11 @@ func TestGCWithAbsentDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Disks = []string{t.TempDir()}
+	unobtainable := merkledag.NodeWithData([]byte("never stored"))
 	c.Wanted = func() contract.Wanted {
 		return func(_ context.Context, keep func(api.Pin) bool) error {
 			keep(dataPin(root.Cid()))
+			keep(dataPin(unobtainable.Cid()))
 			return nil
 		}
 	}
@@ -66,7 +68,7 @@ func TestGCWithAbsentDisk(t *testing.T) {
 	fillRecords(ctx, t, n) // a block that is recorded as lost stops GC by itself
 	stop()
 	takeAway(t, c.Disks[0])
-	n = start(t, c)
+	n, stop = startStoppable(t, c)
 	hasLeaf := func() bool {
 		has, err := n.Has(ctx, []cid.Cid{leaf.Cid()})
 		return err == nil && has[0]
@@ -75,7 +77,42 @@ func TestGCWithAbsentDisk(t *testing.T) {
 		!strings.Contains(err.Error(), c.Disks[0]) || !strings.Contains(err.Error(), "disks retire --force") {
 		t.Fatalf("GC ends with %v; the leaf is kept: %t", err, hasLeaf())
 	}
-	if err := errors.Join(n.ChangeDisk(ctx, api.DiskRequest{Path: c.Disks[0], Retire: true, Force: true}), n.GC(ctx, nil)); err != nil {
-		t.Errorf("after the retirement GC ends with %v", err)
+	if err := n.ChangeDisk(ctx, api.DiskRequest{Path: c.Disks[0], Retire: true, Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second time, the disk is no longer known
+		if err := n.GC(ctx, nil); !hasLeaf() || api.CodeOf(err) != api.CodeUnavailable || !strings.Contains(err.Error(), root.Cid().String()) {
+			t.Fatalf("after the retirement GC ends with %v; the leaf is kept: %t", err, hasLeaf())
+		}
+		stop()
+		c.Disks = nil
+		n, stop = startStoppable(t, c)
+	}
+	if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{root}), n.GC(ctx, nil)); err != nil || !hasLeaf() {
+		t.Errorf("with the root back, GC ends with %v; the leaf is kept: %t", err, hasLeaf())
+	}
+}
+
+// GC finds an older copy of a lost block, although it cannot mark without that block.
+func TestGCFindsOlderCopy(t *testing.T) {
+	ctx, c := testContext(t), testConfig(t)
+	root, disks := merkledag.NodeWithData(random(t, 100<<10)), []string{t.TempDir(), t.TempDir()}
+	var bringBack []func()
+	for i, disk := range disks {
+		c.Disks = disks[:i+1]
+		n, stop := startStoppable(t, c)
+		if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{root}), n.Pin(ctx, []api.Pin{dataPin(root.Cid())})); err != nil {
+			t.Fatal(err)
+		}
+		stop()
+		bringBack = append(bringBack, takeAway(t, disk))
+	}
+	bringBack[0]()
+	n := start(t, c)
+	if err := errors.Join(n.ChangeDisk(ctx, api.DiskRequest{Path: disks[1], Retire: true, Force: true}), n.GC(ctx, nil)); err != nil {
+		t.Fatal(err)
+	}
+	if complete, _, err := n.Complete(ctx, dataPin(root.Cid())); err != nil || !complete {
+		t.Errorf("the pin is complete: %t, %v", complete, err)
 	}
 }

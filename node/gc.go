@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,6 +116,31 @@ func (s markStore) IsLeaf(ctx context.Context, c cid.Cid) bool {
 	return s.store.IsLeaf(ctx, blockrepo.Key(c))
 }
 
+// partialStore is the store for DAGs that may be incomplete. A block that never arrived is merely missing.
+// One that was lost is an error, because the blocks below it may be here and nowhere else.
+type partialStore struct{ markStore }
+
+func (s partialStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	block, err := s.read(ctx, c)
+	if !blockrepo.IsMissing(err) {
+		return block, err
+	}
+	disks := s.store.Disks()
+	if lost, failed := disks.IsLost(blockrepo.Key(c)); failed != nil || !lost {
+		return nil, cmp.Or(failed, err)
+	}
+	if absent := disks.Absent(); len(absent) > 0 {
+		return nil, errDisksAbsent(absent)
+	}
+	return nil, api.Errorf(api.CodeUnavailable, "it was lost with a disk or a pack file, and MFS or an unfinished pin needs it; "+
+		"if no peer has it, restore or add the content again, or remove the pin ('cluster-ctl status --filter pin_error') or the MFS entry")
+}
+
+func errDisksAbsent(paths []string) error {
+	return api.Errorf(api.CodeUnavailable, "MFS or an unfinished pin lacks blocks that may be on a disk that is out of use (%s); "+
+		"mount it or, if it is gone, give it up with 'cluster-ctl disks retire --force'", strings.Join(paths, ", "))
+}
+
 // mark adds everything reachable from the roots of sources to m.
 func (g *gcRun) mark(ctx context.Context, m *mark.Set, sources []rootSource) error {
 	for _, roots := range sources {
@@ -140,7 +166,7 @@ func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 	for range 2 {
 		g.pins = g.open.store.ListPins()
 		f.pinned = mark.New(markStore{g.open}, nil)
-		f.partial = mark.New(markStore{g.open}, f.pinned)
+		f.partial = mark.New(partialStore{markStore{g.open}}, f.pinned)
 		var missing *mark.MissingBlockError
 		if err = g.mark(ctx, f.pinned, g.pinnedSources()); err == nil {
 			return f, g.markError(ctx, g.mark(ctx, f.partial, g.partialSources()))
@@ -156,13 +182,12 @@ func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 func (g *gcRun) markPartialAgain(ctx context.Context, partial *mark.Set) (*mark.Set, error) {
 	disks := g.open.store.Disks()
 	losses, absent := disks.Losses(), disks.Absent()
-	kept := mark.New(markStore{g.open}, partial)
+	kept := mark.New(partialStore{markStore{g.open}}, partial)
 	switch err := g.mark(ctx, kept, g.partialSources()); {
 	case err != nil || !kept.Incomplete():
 		return kept, err
 	case len(absent) > 0:
-		return nil, api.Errorf(api.CodeUnavailable, "MFS or an unfinished pin lacks blocks that may be on a disk that is out of use (%s); "+
-			"mount it or, if it is gone, give it up with 'cluster-ctl disks retire --force', which lets GC run", strings.Join(absent, ", "))
+		return nil, errDisksAbsent(absent)
 	case disks.Losses() != losses:
 		return nil, errDiskLost
 	}
@@ -186,6 +211,9 @@ func (g *gcRun) markError(ctx context.Context, err error) error {
 // removes them in batches under the GC lock, and after each batch lets writers run for as long as
 // the batch took. It removes nothing unless marking succeeded.
 func (g *gcRun) sweep(ctx context.Context) (removed, total int, err error) {
+	if err := g.open.store.Disks().FindOnlyCopies(ctx); err != nil { // first, because marking stops at a lost block
+		return 0, 0, err
+	}
 	found, err := g.markAll(ctx)
 	defer g.pins.Close()
 	if err == nil {

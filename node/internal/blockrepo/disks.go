@@ -79,6 +79,27 @@ func (d *Disks) Absent() []string {
 	return d.Set.Absent()
 }
 
+// IsLost reports whether a block was stored in a pack that is gone. Unlike the records of CorruptBlocks,
+// this has no limit on the number of blocks. d may be nil.
+func (d *Disks) IsLost(block ds.Key) (bool, error) {
+	if d == nil || d.store.packs.Load() == nil {
+		return false, nil
+	}
+	return d.store.packs.Load().IsLost(block)
+}
+
+// FindOnlyCopies searches the packs for older copies of lost blocks, unless no block is recorded as
+// damaged. d may be nil.
+func (d *Disks) FindOnlyCopies(ctx context.Context) error {
+	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 {
+		return nil
+	}
+	if err := d.store.packs.Load().FindOnlyCopies(ctx, largeBlockSize); err != nil {
+		return fmt.Errorf("search for copies of lost blocks: %w", err)
+	}
+	return d.corrupt.clearReturned(ctx)
+}
+
 // Reconcile does for the open store what recordLostBlocks does at start: it records the blocks of
 // fenced disks as lost, or calls renewID if there are too many, so that all pins are checked. It
 // also drops the records of blocks that are back.

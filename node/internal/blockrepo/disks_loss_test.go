@@ -47,36 +47,48 @@ func TestRetirementAfterFailedScan(t *testing.T) {
 	})
 }
 
+// loseNewerCopies leaves eight blocks on /a whose indexed copies are on /b, which is unmounted.
+func (m *machine) loseNewerCopies() {
+	m.open("/a")
+	m.write(8)
+	m.unmount("/a")
+	m.open("/a", "/b")
+	for _, i := range m.expectLost(8) {
+		m.put(i)
+	}
+	m.sync()
+	m.mount("/a", "/a")
+	m.open(threeDisks...)
+	m.unmount("/b")
+	m.settle()
+}
+
 // The copies on a disk that has returned are no garbage once the disk with the newer copies is gone.
 func TestOnlyCopiesAreKept(t *testing.T) {
-	for _, remover := range []string{"GC", "retirement"} {
-		t.Run(remover, func(t *testing.T) {
-			onMachine(t, func(m *machine) {
-				m.open("/a")
-				m.write(8)
-				m.unmount("/a")
-				m.open("/a", "/b")
-				for _, i := range m.expectLost(8) {
-					m.put(i)
-				}
-				m.sync()
-				m.mount("/a", "/a")
-				m.open(threeDisks...)
-				m.unmount("/b")
-				m.settle()
-				for range 3 {
-					if remover == "GC" {
-						m.must(m.disks.store.CollectGarbage(m.Context()))
-					} else {
-						_ = m.retire("/a") // an attempt may fail
+	for fate, apply := range map[string]func(*machine){
+		"absent":    func(*machine) {},
+		"given up":  func(m *machine) { m.must(m.disks.Retire("/b", true)) },
+		"forgotten": func(m *machine) { m.must(m.disks.Retire("/b", true)); m.open("/a", "/c") },
+	} {
+		for _, remover := range []string{"GC", "retirement"} {
+			t.Run(fate+"/"+remover, func(t *testing.T) {
+				onMachine(t, func(m *machine) {
+					m.loseNewerCopies()
+					apply(m)
+					for range 3 {
+						if remover == "GC" {
+							m.must(m.disks.store.CollectGarbage(m.Context()))
+						} else {
+							_ = m.retire("/a") // an attempt may fail
+						}
+						m.settle()
 					}
-					m.settle()
-				}
-				if m.expectLost(0); remover != "GC" {
-					m.expect("/a", api.DiskRetired)
-				}
+					if m.expectLost(0); remover != "GC" {
+						m.expect("/a", api.DiskRetired)
+					}
+				})
 			})
-		})
+		}
 	}
 }
 

@@ -30,6 +30,10 @@ type usage struct {
 	used, size int64 // bytes
 	blocks     []ds.Key
 	unscanned  bool // it may hold more blocks; see rescan
+
+	// As of scanUsage: whether the index had any block in an absent file, and diskset.Set.Losses.
+	anyLost bool
+	losses  uint64
 }
 
 // CollectGarbage compacts packs that are small or have much garbage, by copying their live blocks
@@ -111,7 +115,9 @@ func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) erro
 		u.used, u.blocks = 0, nil
 		of[u.file] = u
 	}
-	return scanIndex(ctx, s.index, func(key ds.Key, at location) bool {
+	anyLost, losses := false, s.disks.Losses()
+	err := scanIndex(ctx, s.index, func(key ds.Key, at location) bool {
+		anyLost = anyLost || !s.exists(at.file)
 		if u := of[at.file]; u != nil {
 			u.used += int64(at.size)
 			if blocks {
@@ -120,6 +126,10 @@ func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) erro
 		}
 		return true
 	})
+	for _, u := range files {
+		u.anyLost, u.losses = anyLost, losses
+	}
+	return err
 }
 
 // scanIndex calls yield for each index entry until it returns false.
@@ -171,7 +181,7 @@ func (s *Store) release(ctx context.Context, u *usage, remove bool) error {
 			return err
 		}
 	}
-	if copiesLost || len(s.disks.Absent()) > 0 {
+	if copiesLost || u.anyLost || u.losses != s.disks.Losses() || len(s.disks.Absent()) > 0 {
 		if err := s.reindexOnlyCopies(u.file); err != nil {
 			return fmt.Errorf("%s is kept: %w", pathOn(u.on, u.file), err)
 		}

@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"context"
 	"errors"
 	"os"
 
@@ -10,13 +11,44 @@ import (
 
 var errOnlyCopy = errors.New("it has blocks whose other copies were lost with their disk")
 
+// FindOnlyCopies makes lost blocks readable again if a pack still has an older copy. It reads only the
+// packs with enough unused bytes for a block of minSize.
+func (s *Store) FindOnlyCopies(ctx context.Context, minSize int64) error {
+	unlock, err := s.lockCompaction(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	var files []*usage
+	s.mu.RLock()
+	for number, f := range s.sealed {
+		files = append(files, &usage{file: number, size: f.size})
+	}
+	s.mu.RUnlock()
+	if err := s.scanUsage(ctx, files, false); err != nil {
+		return err
+	}
+	for _, u := range files {
+		if u.anyLost && u.size-u.used >= minSize && ctx.Err() == nil {
+			_ = s.reindexOnlyCopies(u.file) // release tries an unreadable pack again before it removes it
+		}
+	}
+	return context.Cause(ctx)
+}
+
 // reindexOnlyCopies points the index to a pack for each of its intact blocks whose indexed copy is in an
-// absent file, and returns errOnlyCopy if there was one. The pack has such blocks if they were moved, or
-// fetched again while its disk was away.
+// absent file. The pack has such blocks if they were moved, or fetched again while its disk was away. It
+// returns errOnlyCopy if the index then has any block in the pack, which an earlier call may have found.
 func (s *Store) reindexOnlyCopies(number uint64) error {
-	found := false
+	found, needed := false, false
 	_, err := s.scanFile(number, func(key ds.Key, at location) error {
-		if lost, err := s.isLost(key); !lost {
+		if now, err := s.findIndexed(key); err == nil {
+			needed = needed || now.file == number
+			return nil
+		} else if !errors.Is(err, ds.ErrNotFound) {
+			return err
+		}
+		if lost, err := s.IsLost(key); !lost {
 			return err
 		}
 		if data, err := s.read(at); err != nil || Verify(key, data) != nil {
@@ -24,7 +56,7 @@ func (s *Store) reindexOnlyCopies(number uint64) error {
 		}
 		s.locationMu.Lock()
 		defer s.locationMu.Unlock()
-		if lost, err := s.isLost(key); !lost { // it was deleted or written meanwhile
+		if lost, err := s.IsLost(key); !lost { // it was deleted or written meanwhile
 			return err
 		}
 		found = true
@@ -32,6 +64,8 @@ func (s *Store) reindexOnlyCopies(number uint64) error {
 	})
 	if found {
 		s.disks.NoteReturnedBlocks()
+	}
+	if found || needed {
 		return errOnlyCopy
 	}
 	if errors.Is(err, os.ErrNotExist) {
@@ -40,8 +74,8 @@ func (s *Store) reindexOnlyCopies(number uint64) error {
 	return err
 }
 
-// isLost reports whether the index has a block, but in an absent file.
-func (s *Store) isLost(key ds.Key) (bool, error) {
+// IsLost reports whether the index has a block, but in an absent file.
+func (s *Store) IsLost(key ds.Key) (bool, error) {
 	if _, err := s.findIndexed(key); !errors.Is(err, ds.ErrNotFound) {
 		return false, err
 	}
