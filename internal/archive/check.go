@@ -71,18 +71,20 @@ func (c *checker) findLost(ctx context.Context, snapshot api.BackupSnapshot) err
 	if err != nil {
 		return err
 	}
+	defer incomplete.close()
 	export, err := c.fetch(ctx, c.slot, snapshot.Files.Pinset)
 	if err != nil {
 		return err
 	}
 	defer export.remove()
 	return survey(ctx, export, c.walker, &c.used, func(pin Pin) error {
-		if _, known := incomplete[pin.root()]; pin.Missing != nil && !known {
+		known, err := incomplete.missing(pin)
+		if pin.Missing != nil && known == nil {
 			if c.damage.Lost++; c.damage.Lost <= MaxListedPins {
 				c.damage.Pins = append(c.damage.Pins, pin)
 			}
 		}
-		return nil
+		return err
 	})
 }
 

@@ -38,7 +38,7 @@ type copier struct {
 	report   func(Progress)
 
 	stack    []need
-	followed map[stepKey]struct{}
+	followed stepSet
 	waiting  map[string][]need // by the key of each requested block
 	pins     uint64
 }
@@ -47,7 +47,7 @@ func newCopier(s *session, source Source, snapshot *api.BackupSnapshot, report f
 	if report == nil {
 		report = func(Progress) {}
 	}
-	return &copier{session: s, source: source, snapshot: snapshot, report: report, followed: map[stepKey]struct{}{}, waiting: map[string][]need{}}
+	return &copier{session: s, source: source, snapshot: snapshot, report: report, followed: stepSet{}, waiting: map[string][]need{}}
 }
 
 // run returns once every block that the cluster supplied is in the target.
@@ -121,7 +121,7 @@ func (c *copier) fill(ctx context.Context, b *batch, nextPin func() (Pin, error,
 		}
 		at, found, err := c.catalog.locate(n.cid)
 		if err == nil && found {
-			err = c.follow(n, at.entry)
+			err = c.follow(n, at)
 		} else if err == nil {
 			c.waiting[key] = []need{n}
 			b.wanted = append(b.wanted, api.WantedBlock{Cid: api.NewCid(n.cid), Pin: api.NewCid(n.pin)})
@@ -134,18 +134,11 @@ func (c *copier) fill(ctx context.Context, b *batch, nextPin func() (Pin, error,
 }
 
 // follow schedules the links of a block, once. Roots are not remembered, because there may be millions.
-func (c *copier) follow(n need, e entry) error {
-	if !n.descends(e) {
+func (c *copier) follow(n need, at location) error {
+	if !n.descends(at.entry) || n.cid != n.pin && !c.followed.add(n.step, at) {
 		return nil
 	}
-	if n.cid != n.pin {
-		key := n.key()
-		if _, done := c.followed[key]; done {
-			return nil
-		}
-		c.followed[key] = struct{}{}
-	}
-	below, err := n.below(e)
+	below, err := n.below(at.entry)
 	for _, link := range below {
 		c.stack = append(c.stack, need{link, n.pin})
 	}
@@ -158,7 +151,7 @@ func (c *copier) finish(b *batch) error {
 		c.snapshot.NewBlocks++
 		c.snapshot.NewBytes += uint64(at.size)
 		for _, n := range c.waiting[string(blockKey(at.cid))] {
-			if err := c.follow(n, at.entry); err != nil {
+			if err := c.follow(n, at); err != nil {
 				return err
 			}
 		}

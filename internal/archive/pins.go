@@ -82,24 +82,40 @@ func writePins(to io.Writer, list func(write func(Pin) error) error) error {
 	return packed.Close()
 }
 
-// incompletePins returns the missing block of each root that was incomplete when a snapshot was made.
-func (a *Archive) incompletePins(ctx context.Context, cache *slot, snapshot api.BackupSnapshot) (map[Root]*api.Cid, error) {
-	missing := map[Root]*api.Cid{}
+// incompleteList reads the pins that were incomplete when a snapshot was made, in step with its export.
+// Both have the same order, so only one pin is in memory.
+type incompleteList struct {
+	next  func() (Pin, error, bool)
+	close func()
+	head  Pin
+	more  bool // head is valid
+}
+
+// incompletePins returns a list that the caller must close.
+func (a *Archive) incompletePins(ctx context.Context, cache *slot, snapshot api.BackupSnapshot) (*incompleteList, error) {
 	if snapshot.Files.Incomplete == "" {
-		return missing, nil
+		return &incompleteList{close: func() {}}, nil
 	}
 	file, err := a.fetch(ctx, cache, snapshot.Files.Incomplete)
 	if err != nil {
 		return nil, err
 	}
-	defer file.remove()
-	for pin, err := range readPins(file) {
-		if err != nil {
-			return nil, err
-		}
-		missing[pin.root()] = pin.Missing
+	next, stop := iter.Pull2(readPins(file))
+	list := &incompleteList{next: next, close: func() { stop(); file.remove() }}
+	if list.head, err, list.more = next(); err != nil {
+		list.close()
+		return nil, err
 	}
-	return missing, nil
+	return list, nil
+}
+
+// missing returns the block that a pin lacked, or nil. Call it for every pin of the export in turn.
+func (l *incompleteList) missing(pin Pin) (block *api.Cid, err error) {
+	if l.more && l.head.root() == pin.root() {
+		block = l.head.Missing
+		l.head, err, l.more = l.next()
+	}
+	return block, err
 }
 
 // Pins yields the pins of a snapshot, or only those that were incomplete when it was made.
@@ -123,17 +139,21 @@ func (a *Archive) listPins(ctx context.Context, snapshot api.BackupSnapshot, onl
 		return err
 	}
 	defer cache.release()
-	missing, err := a.incompletePins(ctx, cache, snapshot)
+	incomplete, err := a.incompletePins(ctx, cache, snapshot)
 	if err != nil {
 		return err
 	}
+	defer incomplete.close()
 	file, err := a.fetch(ctx, cache, name)
 	if err != nil {
 		return err
 	}
 	defer file.remove()
 	for pin, err := range readPins(file) {
-		if pin.Missing = missing[pin.root()]; err != nil || !yield(pin) {
+		if err == nil {
+			pin.Missing, err = incomplete.missing(pin)
+		}
+		if err != nil || !yield(pin) {
 			return err
 		}
 	}

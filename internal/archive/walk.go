@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"crypto/sha256"
 	"math/big"
 	"slices"
 
@@ -25,12 +24,37 @@ type step struct {
 
 func (r Root) step() step { return step{r.Cid, dag.LevelsOf(r.Depth)} }
 
-// stepKey identifies a step in less memory.
-type stepKey [16]byte
+// stepSet is a sparse bitmap of steps, by the places of their blocks in the packs. It takes about a byte for
+// each archived block at most, for each number of levels in use.
+type stepSet map[stepWord]uint64
 
-func (s step) key() stepKey {
-	sum := sha256.Sum256(append(blockKey(s.cid), s.levels))
-	return stepKey(sum[:])
+// stepWord names the bits of 64 consecutive blocks of a pack.
+type stepWord struct {
+	pack   packID
+	number uint32
+	levels uint8
+}
+
+// bit returns the place in a stepSet of s, whose block is at the given location. An inline block has an empty
+// mask, so it is in no set. Following it again costs no more than reading the link to it.
+func (s step) bit(at location) (word stepWord, mask uint64) {
+	if at.inline() {
+		return word, 0
+	}
+	return stepWord{at.pack, uint32(at.ordinal / 64), s.levels}, 1 << (at.ordinal % 64)
+}
+
+func (set stepSet) has(s step, at location) bool {
+	word, mask := s.bit(at)
+	return set[word]&mask != 0
+}
+
+// add reports whether the step is new.
+func (set stepSet) add(s step, at location) bool {
+	word, mask := s.bit(at)
+	before := set[word]
+	set[word] = before | mask
+	return before&mask == 0
 }
 
 // descends reports whether there are steps below s, whose block is e.
@@ -60,20 +84,18 @@ func (l location) inline() bool { return l.pack == packID{} }
 // walker follows the links in a catalog. It skips the subtrees that its earlier walks found complete, and
 // for that remembers each block that has links, apart from the roots.
 type walker struct {
-	catalog *catalog
-	seen    map[stepKey]uint32 // the number of the last walk that followed the links
-	failed  map[uint32]bool    // the walks that found a block missing
-	walks   uint32
+	catalog  *catalog
+	complete stepSet
 }
 
 func newWalker(c *catalog) *walker {
-	return &walker{catalog: c, seen: map[stepKey]uint32{}, failed: map[uint32]bool{}}
+	return &walker{catalog: c, complete: stepSet{}}
 }
 
 // walk calls visit for the archived blocks of a root, possibly more than once, and returns the first block
 // that is missing or cannot be decoded.
 func (w *walker) walk(ctx context.Context, root Root, visit func(location) error) (missing cid.Cid, err error) {
-	w.walks++
+	entered := stepSet{}
 	for stack, top := []step{root.step()}, true; len(stack) > 0; top = false {
 		next := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
@@ -85,13 +107,12 @@ func (w *walker) walk(ctx context.Context, root Root, visit func(location) error
 			err = ctx.Err()
 		}
 		if err != nil {
-			w.failed[w.walks] = true
 			return missing, err
 		}
 		if !missing.Defined() && (!found || at.opaque && next.levels != 1) {
 			missing = next.cid
 		}
-		if found && next.descends(at.entry) && (top || w.enter(next)) {
+		if found && next.descends(at.entry) && (top || !w.complete.has(next, at) && entered.add(next, at)) {
 			below, err := next.below(at.entry)
 			if err != nil {
 				return missing, w.catalog.fail(err)
@@ -99,20 +120,12 @@ func (w *walker) walk(ctx context.Context, root Root, visit func(location) error
 			stack = append(stack, below...)
 		}
 	}
-	if missing.Defined() {
-		w.failed[w.walks] = true
+	if !missing.Defined() {
+		for word, bits := range entered {
+			w.complete[word] |= bits
+		}
 	}
 	return missing, nil
-}
-
-// enter reports whether the current walk must follow the links of a step.
-func (w *walker) enter(s step) bool {
-	key := s.key()
-	if last, seen := w.seen[key]; seen && !w.failed[last] {
-		return false
-	}
-	w.seen[key] = w.walks
-	return true
 }
 
 // usage records which blocks are needed, in a bit for each.
