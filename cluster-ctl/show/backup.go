@@ -67,7 +67,11 @@ func missingBlock(p archive.Pin) string {
 
 // ArchivedPin writes a pin of a snapshot on one line.
 func ArchivedPin(w io.Writer, p archive.Pin) {
-	fmt.Fprintf(w, "%s | %s | %s%s\n", p.Cid, Name(namespaceName(p.Namespace)), Name(p.Name), labelled(" | lacks block ", missingBlock(p)))
+	trashed := ""
+	if p.Trashed {
+		trashed = " | in the trash"
+	}
+	fmt.Fprintf(w, "%s | %s | %s%s%s\n", p.Cid, Name(namespaceName(p.Namespace)), Name(p.Name), trashed, labelled(" | lacks block ", missingBlock(p)))
 }
 
 // ArchivedPinListing describes the pins of a snapshot.
@@ -79,6 +83,7 @@ func ArchivedPinListing() Listing[archive.Pin] {
 			{"name", func(p archive.Pin) string { return p.Name }},
 			{"max_depth", func(p archive.Pin) string { return strconv.Itoa(p.MaxDepth) }},
 			{"missing", missingBlock},
+			{"trashed", func(p archive.Pin) string { return strconv.FormatBool(p.Trashed) }},
 		}}
 }
 

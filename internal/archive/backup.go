@@ -142,6 +142,7 @@ func (s *session) saveIncomplete(ctx context.Context, export localFile, snapshot
 					return nil
 				}
 				snapshot.Incomplete++
+				pin.Trashed = false // only the export records it
 				return write(pin)
 			})
 		})

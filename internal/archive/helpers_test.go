@@ -124,6 +124,7 @@ type cluster struct {
 	behind bool // it has no leader and an older pinset
 	random *rand.ChaCha8
 	pins   []api.Pin
+	claims []backup.Record
 	blocks map[cid.Cid][]byte
 	absent map[cid.Cid]api.Code
 
@@ -184,6 +185,9 @@ func (c *cluster) BackupPinset(context.Context) (api.BackupInfo, io.ReadCloser, 
 	err := lines.WriteRecord(backup.Record{Namespace: &backup.Namespace{Namespace: api.Namespace{Name: "acme"}}})
 	for _, pin := range c.pins {
 		err = errors.Join(err, lines.Write(pin))
+	}
+	for _, record := range c.claims {
+		err = errors.Join(err, lines.WriteRecord(record))
 	}
 	info := api.BackupInfo{Cluster: c.id, Index: 7, Secrets: 1}
 	if c.behind {

@@ -21,6 +21,22 @@ type Pin struct {
 	Name      string  `json:"name,omitempty"`
 	// Missing is a block of the pin that the archive lacks. It is nil if the pin is complete.
 	Missing *api.Cid `json:"missing,omitempty"`
+	// Trashed marks an entry of the namespace's trash.
+	Trashed bool `json:"trashed,omitempty"`
+}
+
+// parsePin reads a line of an export or of a list of incomplete pins.
+func parsePin(text []byte) (Pin, error) {
+	var line struct {
+		Pin
+		Claim struct {
+			Trashed *struct{} `json:"trashed"`
+		} `json:"claim"`
+	}
+	line.MaxDepth = -1
+	err := json.Unmarshal(text, &line)
+	line.Trashed = line.Claim.Trashed != nil
+	return line.Pin, err
 }
 
 func (p Pin) root() Root { return Root{p.Cid.Cid, p.MaxDepth} }
@@ -40,8 +56,8 @@ func readPins(file localFile) iter.Seq2[Pin, error] {
 		lines := bufio.NewScanner(unpacked)
 		lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 		for err == nil && lines.Scan() {
-			pin := Pin{MaxDepth: -1}
-			if err = json.Unmarshal(lines.Bytes(), &pin); err == nil && pin.Cid.Defined() && !yield(pin, nil) {
+			var pin Pin
+			if pin, err = parsePin(lines.Bytes()); err == nil && pin.Cid.Defined() && !yield(pin, nil) {
 				return
 			}
 		}
@@ -128,11 +144,8 @@ func (a *Archive) Pins(ctx context.Context, snapshot api.BackupSnapshot, onlyInc
 }
 
 func (a *Archive) listPins(ctx context.Context, snapshot api.BackupSnapshot, onlyIncomplete bool, yield func(Pin) bool) error {
-	name := snapshot.Files.Pinset
-	if onlyIncomplete {
-		if name = snapshot.Files.Incomplete; name == "" {
-			return nil
-		}
+	if onlyIncomplete && snapshot.Files.Incomplete == "" {
+		return nil
 	}
 	cache, err := takeSlot(a.options.Cache, a.id)
 	if err != nil {
@@ -144,7 +157,7 @@ func (a *Archive) listPins(ctx context.Context, snapshot api.BackupSnapshot, onl
 		return err
 	}
 	defer incomplete.close()
-	file, err := a.fetch(ctx, cache, name)
+	file, err := a.fetch(ctx, cache, snapshot.Files.Pinset)
 	if err != nil {
 		return err
 	}
@@ -153,7 +166,8 @@ func (a *Archive) listPins(ctx context.Context, snapshot api.BackupSnapshot, onl
 		if err == nil {
 			pin.Missing, err = incomplete.missing(pin)
 		}
-		if err != nil || !yield(pin) {
+		selected := !onlyIncomplete || pin.Missing != nil
+		if err != nil || selected && !yield(pin) || onlyIncomplete && !incomplete.more {
 			return err
 		}
 	}
