@@ -135,7 +135,7 @@ func (s *Space) measureBlocks() (sum diskSpace, _ error) {
 		sum.available += disk.Free - min(disk.Free, keepFree)
 	}
 	sum.available -= min(sum.available, retiring)
-	sum.limit = "on the usable disks of ipfs.disks; free some space or add a disk (see 'cluster-ctl disks ls')"
+	sum.limit = "on the usable disks of ipfs.disks; free some space or add a disk"
 	return sum, nil
 }
 
@@ -204,6 +204,10 @@ func (s *Space) admit(ctx context.Context, d writeSize, repair bool) (written fu
 		if d.disk > d.blocks {
 			twice = fmt.Sprintf(", which need %s because blocks below %s may be written twice",
 				humanize.IBytes(d.disk), humanize.IBytes(largeBlockSize))
+		}
+		if s.packDisks != nil {
+			return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks%s: %s are left %s (see 'cluster-ctl disks ls')",
+				humanize.IBytes(d.blocks), twice, humanize.IBytes(free), limit)
 		}
 		return nil, api.Errorf(api.CodeNoSpace, "no space for %s of blocks in %s%s: %s are left %s",
 			humanize.IBytes(d.blocks), s.dir, twice, humanize.IBytes(free), limit)

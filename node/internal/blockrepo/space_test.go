@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 // spaceFor returns a Space that always measures the given free bytes.
@@ -124,6 +125,24 @@ func TestDatabaseOnAnotherDisk(t *testing.T) {
 		}
 		if _, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, false); want == 0 && (err == nil || !strings.Contains(err.Error(), "/small")) {
 			t.Errorf("a write to a full disk: %v", err)
+		}
+	}
+}
+
+// With several disks, the error does not blame the repository's directory for another disk.
+func TestNoSpaceOnSeveralDisks(t *testing.T) {
+	for _, test := range []struct {
+		database, packs uint64 // free bytes
+		repair          bool
+	}{{1000, 10, false}, {1000, 10, true}, {10, 1000, false}} {
+		s := NewSpace(t.TempDir(), 0, 100, nil, nil)
+		s.diskUsage = func(string) (free, total uint64, err error) { return test.database, 2000, nil }
+		s.packDisks = func() ([]diskset.Space, uint64) { return []diskset.Space{{Free: test.packs, Total: 2000}}, 0 }
+		s.Enforce()
+		_, err := s.admit(t.Context(), writeSize{blocks: 1, disk: 1}, test.repair)
+		if api.CodeOf(err) != api.CodeNoSpace || strings.Count(err.Error(), "cluster-ctl disks ls") != 1 ||
+			strings.Contains(err.Error(), s.dir) != (test.database < test.packs) {
+			t.Errorf("%+v: %v", test, err)
 		}
 	}
 }
