@@ -22,7 +22,8 @@ func backupScheduleCommand(p *program) *cli.Command {
 			Name:  "run",
 			Usage: "Start a scheduled backup now",
 			Description: "The leader makes it, after the one in progress if there is one.\n\n" +
-				"With --wait, the command fails if the backup does, and the exit code is 4 if the snapshot has incomplete pins.",
+				"With --wait, the exit code is 4 if the snapshot lacks content that no peer has. It is 1 if the backup fails, " +
+				"or if its snapshot may lack content or pins because peers were unreachable.",
 			Flags:  []cli.Flag{&cli.BoolFlag{Name: "wait", Usage: "wait until the backup has ended"}},
 			Action: p.runBackupSchedule,
 		},
