@@ -104,7 +104,7 @@ type restoreReport struct {
 	restore.Summary
 }
 
-func (p *program) backupRestore(c *cli.Context) (err error) {
+func (p *program) backupRestore(c *cli.Context) error {
 	options, err := restoreOptions(c)
 	if err != nil {
 		return err
@@ -113,7 +113,6 @@ func (p *program) backupRestore(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, opened.Close()) }()
 	snapshot, err := opened.Find(c.Context, cmp.Or(c.Args().First(), "latest"))
 	if err != nil {
 		return err

@@ -94,7 +94,6 @@ func (p *program) setBackupSchedule(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer backup.Close()
 	if req.Archive = backup.ID(); req.Archive == "" {
 		return fmt.Errorf("the backup in %s has lost its ID; run 'cluster-ctl backup verify --repair'", req.Target)
 	}

@@ -133,9 +133,6 @@ func (a *Archive) writeMarker(ctx context.Context) error {
 // ID identifies the archive wherever it is mounted or copied. It is empty if the marker file is unusable.
 func (a *Archive) ID() string { return a.id }
 
-// Close does nothing: each operation releases what it holds.
-func (a *Archive) Close() error { return nil }
-
 func (a *Archive) checkWritable() error {
 	if a.markerProblem != "" {
 		return fmt.Errorf("%s in %s %s; run 'cluster-ctl backup verify --repair'", markerName, a.target, a.markerProblem)

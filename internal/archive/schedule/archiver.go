@@ -47,16 +47,15 @@ func (a Archiver) open(ctx context.Context, req api.BackupScheduleRequest) (*arc
 	default:
 		return opened, to, nil
 	}
-	return nil, nil, errors.Join(err, opened.Close())
+	return nil, nil, err
 }
 
 // Check implements Engine.
 func (a Archiver) Check(ctx context.Context, req api.BackupScheduleRequest) error {
-	opened, to, err := a.open(ctx, req)
+	_, to, err := a.open(ctx, req)
 	if err != nil {
 		return err
 	}
-	defer opened.Close()
 	if err := to.Put(ctx, probeName, strings.NewReader(""), 0); err != nil {
 		return err
 	}
@@ -72,7 +71,6 @@ func (a Archiver) Backup(ctx context.Context, req api.BackupScheduleRequest, pro
 	if err != nil {
 		return api.BackupSnapshot{}, err
 	}
-	defer opened.Close()
 	return opened.Backup(ctx, a.Source(), archive.BackupOptions{Recipients: req.Recipients, Progress: progress})
 }
 
@@ -85,7 +83,6 @@ func (a Archiver) Prune(ctx context.Context, req api.BackupScheduleRequest, clus
 	if err != nil {
 		return err
 	}
-	defer opened.Close()
 	result, err := opened.Prune(ctx, archive.PruneOptions{Keep: req.Keep, Cluster: cluster, Progress: progress})
 	if err == nil {
 		a.Logger.Info("pruned the backup", "removed", len(result.Removed), "kept", result.Kept, "freed_bytes", result.FreedBytes)

@@ -57,9 +57,7 @@ func backUp(t *testing.T) *backedUp {
 }
 
 func (b *backedUp) open(t *testing.T) *archive.Archive {
-	opened := must(archive.Open(t.Context(), target.Directory(vfs.Default, b.dir), archive.Options{Cache: t.TempDir(), Create: true}))(t)
-	t.Cleanup(func() { _ = opened.Close() })
-	return opened
+	return must(archive.Open(t.Context(), target.Directory(vfs.Default, b.dir), archive.Options{Cache: t.TempDir(), Create: true}))(t)
 }
 
 // restore returns the failures by the text of their file.
