@@ -5,6 +5,9 @@ import "time"
 // TrashSince is the first version of the Raft log commands with which a namespace can have a trash.
 const TrashSince uint32 = 14
 
+// PendingTrashSince is the first version of the Raft log commands with which an entry of a trash can be pending.
+const PendingTrashSince uint32 = 15
+
 // MaxTrashSeconds is the longest time for which a trash can keep a pin: ten years.
 const MaxTrashSeconds = 3650 * 24 * 60 * 60
 
@@ -28,7 +31,7 @@ type TrashEntry struct {
 	Key       string     `json:"key,omitempty"`        // set for a Pinning Service API request, whose requestid is CID.KEY
 	Options   PinOptions `json:"options"`              // as they are restored
 	Created   time.Time  `json:"created"`              // when it was pinned
-	Bytes     uint64     `json:"bytes"`                // logical size; 0 if no holder had reported it at the unpin
+	Bytes     uint64     `json:"bytes"`                // logical size; 0 if it is unknown
 	Trashed   time.Time  `json:"trashed"`              // when it was unpinned
 	TrashedBy string     `json:"trashed_by,omitempty"` // the user or token; absent if anonymous, and for a pin that was replaced
 	Until     time.Time  `json:"until"`                // when it leaves the trash for good

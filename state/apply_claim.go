@@ -205,7 +205,7 @@ func (t *tx) validateClaim(claim *statepb.Claim) error {
 			return fmt.Errorf("parse the CID of the claim that replaces it: %w", err)
 		}
 	}
-	return cmp.Or(validateTrashed(claim), t.validatePin(claim.Options))
+	return cmp.Or(validateTrashed(claim, t.version()), t.validatePin(claim.Options))
 }
 
 // writeClaims carries out a ClaimOp that has passed its checks.

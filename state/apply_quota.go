@@ -54,21 +54,21 @@ func (t *tx) checkQuota(name string, changes []claimChange, noQuota bool) *api.E
 		next.Bytes = total
 		fetches = fetches || added.Pending > removed.Pending
 	}
-	switch {
+	switch held := t.namespaces.get(trash.Of(name)); {
 	case noQuota:
 	case exceeds(now.Claims, next.Pins, now.MaxPins):
 		return api.Errorf(api.CodeOverQuota, "namespace %s has %d pins, and its quota is %d; unpin some, or ask for a higher max-pins",
 			name, now.Claims, now.MaxPins)
 	case exceeds(now.Pending, next.Pending, now.MaxPending):
 		return api.Errorf(api.CodeOverQuota, "namespace %s has %d unfinished pins, and its quota is %d; "+
-			"wait for them or unpin them, or ask for a higher max-pending", name, now.Pending, now.MaxPending)
+			"wait for them or unpin them, or ask for a higher max-pending%s", name, now.Pending, now.MaxPending, trashHint(held.GetPending()))
 	case exceeds(now.Bytes, next.Bytes, now.MaxBytes):
 		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes, and this pin needs %d more; "+
-			"unpin some content, or ask for a higher max-bytes%s", name, now.Bytes, now.MaxBytes, next.Bytes-now.Bytes, t.trashHint(name))
+			"unpin some content, or ask for a higher max-bytes%s", name, now.Bytes, now.MaxBytes, next.Bytes-now.Bytes, trashHint(held.GetBytes()))
 	case fetches && now.MaxBytes > 0 && min(now.Bytes, next.Bytes) >= now.MaxBytes:
 		return api.Errorf(api.CodeOverQuota, "namespace %s uses %d of its quota of %d bytes; unpin some content, or ask for a higher max-bytes%s",
-			name, now.Bytes, now.MaxBytes, t.trashHint(name))
-	case t.namespaces.get(trash.Of(name)).GetClaims() > 0:
+			name, now.Bytes, now.MaxBytes, trashHint(held.GetBytes()))
+	case held.GetClaims() > 0:
 		return t.checkTrashQuota(name, changes)
 	}
 	return nil

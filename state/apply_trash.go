@@ -46,11 +46,12 @@ func (t *tx) putTrash(op *statepb.PutNamespaceOp) {
 }
 
 // validateTrashed checks that the claims in a trash, and no others, have the form of entries.
-func validateTrashed(claim *statepb.Claim) error {
+func validateTrashed(claim *statepb.Claim, version uint32) error {
+	mayBePending := version >= api.PendingTrashSince && string(claim.Namespace) != trash.Of(api.DefaultNamespace)
 	switch inTrash := layout.InTrash(claim); {
 	case inTrash != trash.Is(string(claim.Namespace)):
 		return errors.New("it must have an earlier state if and only if it is in a trash")
-	case inTrash && (claim.Pending || len(claim.ReplacedBy) > 0 || claim.Options.ExpireAt == nil || layout.IsNameKey(claim.Key)):
+	case inTrash && (claim.Pending && !mayBePending || len(claim.ReplacedBy) > 0 || claim.Options.ExpireAt == nil || layout.IsNameKey(claim.Key)):
 		return errors.New("an entry of a trash must expire, and cannot be pending, replaced or that of a name")
 	}
 	return nil
@@ -67,10 +68,11 @@ func movesClaims(op *statepb.ClaimOp, changes []claimChange) bool {
 		slices.ContainsFunc(changes, func(change claimChange) bool { return layout.InTrash(change.claim()) })
 }
 
-// countTrashed updates the counters of a trash for a changed entry. Its bytes are also those of its owner.
+// countTrashed updates the counters of a trash for a changed entry. Its owner also counts its bytes, and whether it is pending.
 func (t *tx) countTrashed(owner string, removed, added api.NamespaceUsage) {
 	record := t.namespaces.editTrash(owner)
 	record.Claims += added.Pins - removed.Pins
+	record.Pending += added.Pending - removed.Pending
 	record.Bytes += added.Bytes - removed.Bytes
 }
 
@@ -104,9 +106,9 @@ func (t *tx) checkTrashQuota(name string, changes []claimChange) *api.Error {
 	return nil
 }
 
-// trashHint is the part of a quota error that says how many bytes the namespace's trash takes, or "".
-func (t *tx) trashHint(name string) string {
-	if t.namespaces.get(trash.Of(name)).GetBytes() == 0 {
+// trashHint is the part of a quota error that points to the trash, given its share of the usage, or "".
+func trashHint(share uint64) string {
+	if share == 0 {
 		return ""
 	}
 	return "; unpinned content counts until it leaves the trash, see 'cluster-ctl trash ls'"

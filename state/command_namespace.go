@@ -138,6 +138,9 @@ type TrimAuditCommand struct {
 
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
+	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Trashed != nil && claim.Pending }) {
+		return api.PendingTrashSince
+	}
 	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Trashed != nil }) {
 		return api.TrashSince
 	}

@@ -51,6 +51,22 @@ func goldenTrashCommands() []goldenCommand {
 	}
 }
 
+func goldenPendingTrashCommands() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 15
+	first, second := sizedClaim("a", 1, "", 0), sizedClaim("a", 2, "", 0)
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-to-15", state.RaiseVersionCommand{Version: 15}},
+		{"create-namespace", createNamespace("a")},
+		{"pin-first", putClaim(first, 0)},
+		{"pin-second", putClaim(second, 0)},
+		{"unpin-first", moveClaim(first, hidden(first), 4)},
+		{"unpin-second", moveClaim(second, hidden(second), 5)},
+		{"measure-first", putClaim(hidden(sizedClaim("a", 1, "", 600)), 6)},
+	}
+}
+
 func TestTrashCountsTowardTheQuota(t *testing.T) {
 	p := withNamespaces(t, vfs.NewMem())
 	quota := func(bytes, pins uint64) {
@@ -78,7 +94,7 @@ func TestTrashIsNoNamespace(t *testing.T) {
 	if _, exists := p.Namespace(trash.Of("a")); exists || len(p.Namespaces()) != 3 {
 		t.Errorf("the namespaces are %+v", p.Namespaces())
 	}
-	pending, misplaced, mixed := hidden(sizedClaim("a", 1, "", 0)), hidden(sizedClaim("a", 1, "", 1)), setTrash(api.DefaultNamespace, 1)
+	pending, misplaced, mixed := hidden(sizedClaim(api.DefaultNamespace, 1, "", 0)), hidden(sizedClaim("a", 1, "", 1)), setTrash(api.DefaultNamespace, 1)
 	misplaced.Namespace, mixed.Change.MaxPins = "a", new(uint64(1))
 	refuse(t, p, putClaim(pending, 0), api.CodeInvalid, "cannot be pending")
 	refuse(t, p, putClaim(misplaced, 0), api.CodeInvalid, "if and only if")
@@ -119,7 +135,9 @@ func randomTrashChange(rng *rand.Rand, p *state.Pinset, n int) command {
 	claims := must(p.ClaimsOn(testCid(n)))
 	if len(claims) == 0 || rng.IntN(5) == 0 {
 		namespace := []string{"a", "b", api.DefaultNamespace}[rng.IntN(3)]
-		return putClaim(sizedClaim(namespace, n, []string{"", "k"}[rng.IntN(2)], 1+rng.Uint64N(900)), pin.Revision)
+		claim := sizedClaim(namespace, n, []string{"", "k"}[rng.IntN(2)], 1+rng.Uint64N(900))
+		claim.Pending = namespace != api.DefaultNamespace && rng.IntN(3) == 0
+		return putClaim(claim, pin.Revision)
 	}
 	switch claim := claims[rng.IntN(len(claims))]; {
 	case claim.Trashed == nil:
@@ -135,16 +153,20 @@ func checkTrash(t *testing.T, p *state.Pinset, all []api.Claim) {
 	t.Helper()
 	for _, n := range p.Namespaces() {
 		var want api.Trash
-		var bytes uint64
+		var bytes, pending uint64
 		for _, claim := range all {
 			if trash.Owner(claim.Namespace) == n.Name && n.Name != api.DefaultNamespace {
 				bytes += claim.Bytes
+				if claim.Pending {
+					pending++
+				}
 			}
 			if claim.Namespace == trash.Of(n.Name) {
 				want.Pins, want.Bytes = want.Pins+1, want.Bytes+claim.Bytes
 			}
 		}
 		same(t, "the trash of "+n.Name, n.Trash, want)
+		same(t, "the pending claims of "+n.Name, n.Usage.Pending, pending)
 		wantCharge(t, p, n.Name, bytes)
 	}
 	for _, namespace := range []string{"a", "b", api.DefaultNamespace, api.AllNamespaces} {

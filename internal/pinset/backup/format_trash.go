@@ -31,8 +31,8 @@ func (f *trashedFields) join(claim api.Claim) (api.Claim, error) {
 		return claim, nil
 	case f.At.IsZero() || f.Until.IsZero():
 		return claim, fmt.Errorf(`the "trashed" of claim %s needs the times "at" and "until"`, claim.ID)
-	case claim.Pending || claim.ReplacedBy.Defined() || claim.ID.IsName():
-		return claim, fmt.Errorf("claim %s cannot be in the trash, because it is pending, replaced or that of a name", claim.ID)
+	case claim.ReplacedBy.Defined() || claim.ID.IsName():
+		return claim, fmt.Errorf("claim %s cannot be in the trash, because it is replaced or that of a name", claim.ID)
 	}
 	return trash.Hide(claim, f.At.Time, f.Until.Time, f.By), nil
 }

@@ -41,7 +41,10 @@ func TestTrashInAnExport(t *testing.T) {
 	if summary, err := read(file.String(), at.Add(2*time.Hour)); err != nil || summary.Expired != 1 || len(got) > 0 {
 		t.Errorf("after its time: %+v, %v", summary, err)
 	}
-	for _, change := range [][2]string{{`"until"`, `"untill"`}, {`"at":"2030-01-31T10:00:00.000001Z",`, ""}, {`"bytes":5`, `"pending":true`},
+	if _, err := read(strings.Replace(file.String(), `"bytes":5`, `"pending":true`, 1), at); err != nil || !got[0].Pending {
+		t.Errorf("a pending entry is read as %+v: %v", got, err)
+	}
+	for _, change := range [][2]string{{`"until"`, `"untill"`}, {`"at":"2030-01-31T10:00:00.000001Z",`, ""},
 		{`"max_pins":0`, `"max_pins":1`}, {"3600", "999999999999"}, {`"default","claim"`, `"default/trash","claim"`}} {
 		if _, err := read(strings.Replace(file.String(), change[0], change[1], 1), at); err == nil {
 			t.Errorf("%s instead of %s is accepted in\n%s", change[1], change[0], &file)

@@ -35,7 +35,7 @@ func (k *checker) checkNamespaces() error {
 			}
 		}
 		compare("claims", recount[name].GetClaims(), stored.Claims)
-		compare("pending claims", recount[name].GetPending(), stored.Pending)
+		compare("pending claims", recount[name].GetPending()+recount[trash.Of(name)].GetPending(), stored.Pending)
 		compare("bytes", recount[name].GetBytes()+recount[trash.Of(name)].GetBytes(), stored.Bytes) // a trash sorts after its owner
 		compare("CIDs", recount[name].GetCids(), stored.Cids)
 		delete(recount, name)
