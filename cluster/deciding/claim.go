@@ -75,11 +75,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		}
 	}
 	entry, set, supersedes := set.Superseded(claim)
-	if supersedes {
-		claim = chargeAs(claim, entry)
-	} else {
-		claim = charge(ctx, by, set, namespace, claim, req.Size)
-	}
+	claim = chargeNew(ctx, by, set, namespace, claim, entry, req.Size)
 	if !set.ShallowCopies && claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
 		// Another claim on the CID is depth-limited and has no size limit, so the quota could not stop a
 		// fetch of the entire DAG.

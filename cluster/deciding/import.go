@@ -99,10 +99,8 @@ func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, calle
 	}
 	entry, set, supersedes := set.Superseded(claim)
 	switch {
-	case supersedes:
-		claim = chargeAs(claim, entry)
-	case saved == nil:
-		claim = charge(ctx, by, set, namespace, claim, 0)
+	case saved == nil, hasSize(entry):
+		claim = chargeNew(ctx, by, set, namespace, claim, entry, 0)
 	case namespace.Name == api.DefaultNamespace:
 		claim = claims.Completed(claim, 0)
 	case exists && !old.Pending && old.Options.Mode == pin.Mode:
@@ -128,7 +126,7 @@ func checkSavedClaim(line *api.BulkLine, caller api.Caller) error {
 // back, or was unpinned again later.
 func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
 	by placer) (state.ClaimCommand, error) {
-	entry := *line.Import.Claim
+	entry := c.meteredEntry(*line.Import.Claim)
 	caller.Namespace = trash.Owner(entry.Namespace)
 	if _, err := c.namespaceOf(caller); err != nil {
 		return state.ClaimCommand{}, err

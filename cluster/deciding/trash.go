@@ -19,6 +19,7 @@ type removal struct {
 	claims   []api.Claim
 	by       api.Caller
 	replaced bool // newer versions take their place
+	force    bool // remove them even if the trash must keep them and cannot
 	now      time.Time
 	holders  func(context.Context, api.Pin) api.GlobalPinInfo
 }
@@ -56,41 +57,50 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		if old, exists := r.set.Find(trash.Of(claim.Namespace), claim.ID.Key); exists && !trash.Keeps(trash.Hide(claim, r.now, until, ""), old) {
 			continue
 		}
-		if claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports); stored {
-			entries = append(entries, trash.Hide(claim, c.creation.next(r.now), until, r.by.Principal()))
-		} else if reports().Total() > 0 && reports().Count(isUnreachable) == reports().Total() {
-			return nil, api.Errorf(api.CodeUnavailable, "no holder of %s answers, so it is unknown whether the trash must keep it; try again", r.set.Cid)
+		claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)
+		if !stored {
+			continue
+		}
+		entry := trash.Hide(claim, c.creation.next(r.now), until, r.by.Principal())
+		if !entry.Pending || c.deps.State.Version() >= api.PendingTrashSince {
+			entries = append(entries, entry)
+		} else if !r.force {
+			return nil, api.Errorf(api.CodeUnsupported, "%s may have been complete, but no holder reports its size, which the trash needs "+
+				"before command version %d; try again, or remove it for good with 'cluster-ctl pin rm --force'", r.set.Cid, api.PendingTrashSince)
 		}
 	}
 	return entries, nil
 }
 
-func isUnreachable(h copies.Holder) bool { return h.State() == copies.Unreachable }
-
-// measured returns claim with its size, and false if the cluster never had its content. The default namespace
-// does not record that, so there any doubt keeps the pin. A tenant's claim must have a size to charge.
+// measured returns claim with its size, and false if the cluster is known never to have had its content. The
+// default namespace does not record that, and a holder that lost a copy can look like one that never had it.
+// A tenant's claim of unknown size stays pending, so its limits hold and the meter charges it.
 func measured(claim api.Claim, reports func() copies.Summary) (_ api.Claim, stored bool) {
 	isDefault := claim.Namespace == api.DefaultNamespace
 	if !isDefault && !claim.Pending {
 		return claim, true
 	}
 	size, known := reports().WithFinalSizes().SizeAt(claim.Options.Mode)
-	if !isDefault { // it may be complete only because another namespace has higher limits
-		return claims.Completed(claim, size), known && claims.Accepts(claim, size)
+	reported := func(h copies.Holder) bool { return slices.Contains(h.CompletedFor, claim.Ref()) }
+	if isDefault || known && (claims.Accepts(claim, size) || reports().Any(reported)) {
+		return claims.Completed(claim, size), true
 	}
-	own := reports().For(claim.Options)
-	return claims.Completed(claim, size), known || own.Total() == 0 || own.Any(mayHaveBeenComplete)
+	own, wasDirect := reports().For(claim.Options), claim.Bytes > 0
+	return claim, wasDirect || own.Total() == 0 || own.Any(func(h copies.Holder) bool { return reported(h) || mayHaveCompleted(h, claim) })
 }
 
-// mayHaveBeenComplete is false for a holder whose fetch has failed for lack of content, or for good.
-func mayHaveBeenComplete(h copies.Holder) bool {
-	switch {
-	case h.State() == copies.Remote:
-		return false
-	case h.MayBeComplete():
-		return true
+// mayHaveCompleted reports whether a holder may have completed a pending claim before the meter saw that.
+func mayHaveCompleted(h copies.Holder, claim api.Claim) bool {
+	if h.MayBeComplete() { // unless only the higher limits of another namespace let it finish
+		return !h.Shared || claims.Accepts(claim, h.Bytes)
 	}
-	return !slices.Contains([]api.PinReason{api.ReasonNoProviders, api.ReasonNoProgress, api.ReasonTooLarge, api.ReasonUndecodable}, h.Reason)
+	switch h.Reason {
+	case "":
+		return h.State() == copies.Failed
+	case api.ReasonNoProviders, api.ReasonTooLarge, api.ReasonUndecodable:
+		return false
+	}
+	return true
 }
 
 // leaveTrash adds to cmd, which stores a claim, the removal of the entry that the claim supersedes.
@@ -103,5 +113,31 @@ func chargeAs(claim, entry api.Claim) api.Claim {
 	if claim.Namespace == api.DefaultNamespace {
 		return claims.Completed(claim, 0)
 	}
-	return claims.Completed(claim, entry.Bytes)
+	claim.Pending, claim.Bytes, claim.Limit = !hasSize(entry), entry.Bytes, entry.Limit
+	return claim
+}
+
+// hasSize reports whether an entry was measured. One from the default namespace has the size 0 if it was not.
+func hasSize(entry api.Claim) bool { return !entry.Pending && entry.Bytes > 0 }
+
+// chargeNew is charge for a claim that supersedes entry, which may be zero.
+func chargeNew(ctx context.Context, by placer, set claims.Set, namespace api.Namespace, claim, entry api.Claim, added uint64) api.Claim {
+	if hasSize(entry) {
+		return chargeAs(claim, entry)
+	}
+	if claim = charge(ctx, by, set, namespace, claim, added); claim.Pending {
+		claim.Bytes = max(claim.Bytes, entry.Bytes) // the holders keep the root of a claim that pays for it
+	}
+	return claim
+}
+
+// meteredEntry returns an imported entry, which may come from another namespace, as pending if it has yet to be charged.
+func (c *Decider) meteredEntry(entry api.Claim) api.Claim {
+	if entry.Namespace == trash.Of(api.DefaultNamespace) {
+		return claims.Completed(entry, entry.Bytes)
+	}
+	if c.deps.State.Version() >= api.PendingTrashSince {
+		entry.Pending = !hasSize(entry)
+	}
+	return entry
 }

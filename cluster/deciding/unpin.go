@@ -110,7 +110,7 @@ func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key str
 	case req.After != nil:
 		return c.planReplace(req, set, selected, now)
 	default:
-		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, by: req.By, now: now, holders: by.holders})
+		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, by: req.By, force: req.Force, now: now, holders: by.holders})
 	}
 	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
 	c.overReplicated.trackCommand(cmd)

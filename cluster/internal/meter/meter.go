@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -77,6 +78,7 @@ func (m *Meter) find() error {
 		if err != nil || m.cursor == 0 { // usually the feed has been trimmed
 			for namespace := range m.quotas {
 				m.backlog.Rescan(namespace)
+				m.backlog.Rescan(trash.Of(namespace))
 			}
 			break
 		}
@@ -133,6 +135,9 @@ func (m *Meter) compareQuotas() {
 			}
 			if now != was {
 				m.backlog.Refresh(namespace.Name, pressing)
+				if namespace.Trash.Pins > 0 {
+					m.backlog.Refresh(trash.Of(namespace.Name), pressing)
+				}
 			}
 		}
 		m.quotas[namespace.Name] = now

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -50,8 +51,9 @@ func (m *Meter) commit(ctx context.Context, commands [][]byte) error {
 	return err
 }
 
-// namespace returns a namespace as it will be once the batch is applied.
+// namespace returns a namespace, or the owner of a trash, as it will be once the batch is applied.
 func (m *Meter) namespace(b *batch, name string) api.Namespace {
+	name = trash.Owner(name)
 	namespace, known := b.usage[name]
 	if !known {
 		namespace, _ = m.State.Namespace(name)
@@ -99,7 +101,8 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	// A claim with a limit is charged together with a new revision of the pin, so that no concurrent write
 	// derives the pin from that limit afterwards.
 	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
-	if !complete || limited || cmd.Pin.MaxSize != set.Pin.MaxSize {
+	inTrash := slices.ContainsFunc(put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
+	if !complete || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
 		cmd.NoQuota = true
 		b.commands = append(b.commands, cmd.Encode())
 		return nil
@@ -144,7 +147,7 @@ func exceedsOwnMaxSize(set claims.Set, claim api.Claim, size uint64) bool {
 func (m *Meter) charge(b *batch, claim api.Claim, size uint64) api.Claim {
 	namespace := m.namespace(b, claim.Namespace)
 	namespace.Usage.Bytes += size - min(size, claim.Bytes)
-	b.usage[claim.Namespace] = namespace
+	b.usage[trash.Owner(claim.Namespace)] = namespace
 	return claims.Completed(claim, size)
 }
 

@@ -282,6 +282,10 @@ func testTrashBypass(t *testing.T, c tenant) {
 		return api.ServiceStatusOf(api.Pin{}, must(c.Status(ctx, failed, false))(t)) == api.ServiceFailed
 	})
 	c.unpin(failed)
+	if c.token.Namespace == api.DefaultNamespace { // it does not record whether a pin was ever complete
+		c.wantTrash(failed)
+		must(admin.PurgeTrash(ctx, wholeTrash))(t)
+	}
 
 	spec := api.FollowSpec{Name: publishName(t, c.peer, "/ipfs/"+c.store(c.token.Namespace+" follows this").String())}
 	must(c.AddFollow(ctx, spec))(t)
