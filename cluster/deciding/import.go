@@ -123,7 +123,7 @@ func checkSavedClaim(line *api.BulkLine, caller api.Caller) error {
 }
 
 // planTrashImport returns the command that stores an exported entry of a trash. It does nothing if the pin is
-// back, or was unpinned again later.
+// back, or was unpinned again later with at least that depth.
 func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
 	by placer) (state.ClaimCommand, error) {
 	entry := c.meteredEntry(*line.Import.Claim)
@@ -139,10 +139,11 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 		return state.ClaimCommand{}, err
 	}
 	live, pinned := set.Find(caller.Namespace, entry.ID.Key)
-	if old, exists := set.Find(entry.Namespace, entry.ID.Key); pinned && trash.Keeps(live, entry) || exists && old.Created.After(entry.Created) {
+	old, exists := set.Find(entry.Namespace, entry.ID.Key)
+	if pinned && trash.Keeps(live, entry) || exists && old.Created.After(entry.Created) && old.Options.Mode.Covers(entry.Options.Mode) {
 		return state.ClaimCommand{}, agreement.ErrNothingToDo
 	}
-	cmd := set.Change([]api.Claim{entry}, nil, by.members, now)
+	cmd := set.Change([]api.Claim{set.Merged(entry)}, nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, true
 	return c.placeImported(ctx, cmd, line, set, by)
 }

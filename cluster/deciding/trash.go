@@ -53,15 +53,11 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		if !claims.Restorable(claim, r.replaced) {
 			continue
 		}
-		until := r.now.Add(retention)
-		if old, exists := r.set.Find(trash.Of(claim.Namespace), claim.ID.Key); exists && !trash.Keeps(trash.Hide(claim, r.now, until, ""), old) {
-			continue
-		}
 		claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)
 		if !stored {
 			continue
 		}
-		entry := trash.Hide(claim, c.creation.next(r.now), until, r.by.Principal())
+		entry := r.set.Merged(trash.Hide(claim, c.creation.next(r.now), r.now.Add(retention), r.by.Principal()))
 		if !entry.Pending || c.deps.State.Version() >= api.PendingTrashSince {
 			entries = append(entries, entry)
 		} else if !r.force {

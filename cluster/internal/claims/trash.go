@@ -33,6 +33,14 @@ func (s Set) Superseded(claim api.Claim) (entry api.Claim, rest Set, ok bool) {
 	return entry, s, true
 }
 
+// Merged returns a new entry of a trash, combined with the one that it replaces, if any.
+func (s Set) Merged(entry api.Claim) api.Claim {
+	if old, exists := s.Find(entry.Namespace, entry.ID.Key); exists {
+		return trash.Merge(old, entry)
+	}
+	return entry
+}
+
 // Crowded returns the oldest entries of a tenant's trash that must go so that, with put, it has at most
 // api.MaxClaimsPerCid requests for the CID. The newer ones keep the same content.
 func (s Set) Crowded(put []api.Claim) []api.Claim {

@@ -45,8 +45,36 @@ func Describe(entry api.Claim) api.TrashEntry {
 		Trashed: entry.Created, TrashedBy: entry.Trashed.By, Until: entry.Options.ExpireAt}
 }
 
-// Keeps reports whether claim, which is not in a trash, keeps all that entry does, for at least as long.
+// Keeps reports whether claim keeps all that entry does, for at least as long.
 func Keeps(claim, entry api.Claim) bool {
 	own := claim.Options.ExpireAt
 	return claim.Options.Mode.Covers(entry.Options.Mode) && (own.IsZero() || !own.Before(entry.Options.ExpireAt))
+}
+
+// Merge returns the entry that keeps the content of two entries with the same ID: the deeper one, until the later
+// of their times, as of the later unpin. At equal depth it is the one that lasts longer, or else next.
+func Merge(old, next api.Claim) api.Claim {
+	kept, other := next, old
+	sameDepth := old.Options.Mode.MaxDepth() == next.Options.Mode.MaxDepth()
+	if old.Options.Mode.Covers(next.Options.Mode) && !Keeps(next, old) {
+		kept, other = old, next
+	}
+	was := *kept.Trashed
+	if until := other.Options.ExpireAt; until.After(kept.Options.ExpireAt) {
+		kept.Options.ExpireAt = until
+		if !was.ExpireAt.IsZero() && was.ExpireAt.Before(until) { // or else a restore would remove the content
+			was.ExpireAt = until
+		}
+	}
+	if other.Created.After(kept.Created) {
+		kept.Created, was.By = other.Created, other.Trashed.By
+	}
+	if kept.Pending { // what was complete stays charged, so that the holders keep it under any limit
+		kept.Bytes = max(kept.Bytes, other.Bytes)
+		if sameDepth && !other.Pending && other.Bytes > 0 {
+			kept.Pending, kept.Limit = false, 0
+		}
+	}
+	kept.Trashed = &was
+	return kept
 }
