@@ -13240,7 +13240,7 @@ components:
     TrashEntry:
       properties:
         bytes:
-          description: logical size; 0 if no holder had reported it at the unpin
+          description: logical size; 0 if it is unknown
           minimum: 0
           type: integer
         cid:
@@ -13336,6 +13336,13 @@ components:
         protected:
           description: whether unpinning requires force
           type: boolean
+        trash_unsure:
+          description: true if the pin is pending, so that it skips the trash if its holders never completed it
+          type: boolean
+        trash_until:
+          description: set if the pin would go to the trash, and is when it would leave it. The other fields then describe what happens after that time
+          format: date-time
+          type: string
       required:
         - pin
         - protected

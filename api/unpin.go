@@ -43,6 +43,11 @@ type UnpinPreview struct {
 	KeeperPending bool `json:"keeper_pending,omitempty"`
 	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
 	OtherNamespaces []string `json:"other_namespaces,omitempty"`
+	// TrashUntil is set if the pin would go to the trash, and is when it would leave it. The other fields then
+	// describe what happens after that time.
+	TrashUntil *time.Time `json:"trash_until,omitempty"`
+	// TrashUnsure is true if the pin is pending, so that it skips the trash if its holders never completed it.
+	TrashUnsure bool `json:"trash_unsure,omitempty"`
 
 	Line int    `json:"-"` // line number in the bulk write
 	Cid  Cid    `json:"-"` // the requested CID

@@ -28,7 +28,7 @@ func pinRmCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{pinNameFlag(), &cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
 			&cli.BoolFlag{Name: "dry-run",
-				Usage: "change nothing; show what would be unpinned, what is protected, and what would lose its last copy"}},
+				Usage: "change nothing; show what would be unpinned, what is protected, what would go to the trash, and what would lose its last copy"}},
 			waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {

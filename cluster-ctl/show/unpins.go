@@ -16,11 +16,19 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 	if p.Protected {
 		fmt.Fprint(w, " | protected")
 	}
+	if p.TrashUntil != nil {
+		fmt.Fprintf(w, " | goes to the trash until %s", utc(*p.TrashUntil))
+	}
+	if p.TrashUnsure {
+		fmt.Fprint(w, ", unless it was never complete")
+	}
 	switch {
 	case p.KeptBy != nil && *p.KeptBy == p.Pin.Cid:
 		fmt.Fprint(w, " | still pinned for other requests")
 	case p.KeptBy != nil:
 		fmt.Fprintf(w, " | still pinned as part of %s", p.KeptBy)
+	case p.LastCopy != nil && *p.LastCopy && p.TrashUntil != nil:
+		fmt.Fprint(w, " | then loses its last copy")
 	case p.LastCopy != nil && *p.LastCopy:
 		fmt.Fprint(w, " | loses its last copy")
 	}
@@ -39,6 +47,8 @@ type Unpins struct {
 	protected     int // pins that stay because they are protected
 	last, unsure  int // removed pins that lose, or may lose, their last copy
 	pending       int // removed pins whose content only an unfinished pin covers
+	trashed       int // removed pins that go to the trash
+	maybeTrashed  int // removed pins that go there unless they were never complete
 }
 
 // Add counts one pin. force overrides protection.
@@ -49,6 +59,10 @@ func (u *Unpins) Add(p api.UnpinPreview, force bool) {
 	}
 	u.removed++
 	switch {
+	case p.TrashUnsure:
+		u.maybeTrashed++
+	case p.TrashUntil != nil:
+		u.trashed++
 	case p.KeeperPending:
 		u.pending++
 	case p.LastCopy == nil:
@@ -61,6 +75,12 @@ func (u *Unpins) Add(p api.UnpinPreview, force bool) {
 // Text writes the summary.
 func (u *Unpins) Text(w io.Writer) {
 	parts := []string{english.Plural(u.removed, "pin", "") + " would be unpinned"}
+	if u.trashed > 0 {
+		parts = append(parts, fmt.Sprintf("%d of them would go to the trash", u.trashed))
+	}
+	if u.maybeTrashed > 0 {
+		parts = append(parts, fmt.Sprintf("%d of them may go to the trash (a pin that was never complete does not)", u.maybeTrashed))
+	}
 	if u.last > 0 {
 		parts = append(parts, fmt.Sprintf("%d of them would lose the last copy at the next GC", u.last))
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -29,11 +31,12 @@ type Previews struct {
 	state     *state.Pinset
 	agreement *agreement.Agreement
 	lineage   *Lineage
+	denied    *denyrules.Checker
 }
 
 // NewPreviews returns the service that performs dry runs of unpins.
 func NewPreviews(pinset *state.Pinset, agreed *agreement.Agreement, lineage *Lineage) *Previews {
-	return &Previews{state: pinset, agreement: agreed, lineage: lineage}
+	return &Previews{state: pinset, agreement: agreed, lineage: lineage, denied: denyrules.NewChecker(pinset)}
 }
 
 // PreviewUnpins yields, in order, what each line would unpin, and changes nothing. It waits for
@@ -131,6 +134,9 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			} else if p.Protected && p.Pin.Claimed {
 				p.Err = api.AsError(c.leaveNames(p, namespace, lines[i].Force))
 			}
+			if p.Err == nil {
+				p.Err = api.AsError(c.addTrash(p, cmp.Or(namespace, api.DefaultNamespace), lines[i].Claim))
+			}
 			if p.Err == nil && p.LastCopy == nil {
 				sought, places = append(sought, p.Cid), append(places, i)
 			}
@@ -151,6 +157,32 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 		}
 	}
 	return out
+}
+
+// addTrash notes in a preview until when the trash would keep the pin. key, if set, selects one claim.
+func (c *Previews) addTrash(p *api.UnpinPreview, name string, key *string) error {
+	namespace, _ := c.state.Namespace(name)
+	retention, now := trash.Retention(namespace), time.Now().UTC().Truncate(time.Second)
+	if retention == 0 {
+		return nil
+	}
+	if denied, err := c.denied.Denies(p.Cid.Hash()); denied || err != nil {
+		return err
+	}
+	set, err := claims.Read(c.state, p.Cid)
+	sure := false
+	for _, claim := range set.Of(name) {
+		if key != nil && claim.ID.Key != *key || !claims.Restorable(claim, false) {
+			continue
+		}
+		until := set.Merged(trash.Hide(claim, now, now.Add(retention), "")).Options.ExpireAt
+		if p.TrashUntil == nil || until.After(*p.TrashUntil) {
+			p.TrashUntil = &until
+		}
+		sure = sure || !claim.Pending
+	}
+	p.TrashUnsure = p.TrashUntil != nil && !sure
+	return err
 }
 
 // leaveNames adapts a preview to an unpin that leaves the claims of IPNS names, if there are any.

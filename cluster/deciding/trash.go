@@ -27,7 +27,7 @@ type removal struct {
 // retention returns how long the trash of a namespace keeps a pin, or 0 if it is off.
 func (c *Decider) retention(name string) time.Duration {
 	namespace, _ := c.deps.State.Namespace(name)
-	return time.Duration(min(namespace.Trash.RetentionSeconds, api.MaxTrashSeconds)) * time.Second
+	return trash.Retention(namespace)
 }
 
 // planRemoval returns the command that removes claims and puts those that can be restored into the trash

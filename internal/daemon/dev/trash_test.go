@@ -51,6 +51,19 @@ func (c tenant) wantTrash(want ...api.Cid) {
 	}
 }
 
+// wantTrashPreview expects how long a dry run says that the trash keeps a pin.
+func (c tenant) wantTrashPreview(id api.Cid, want time.Duration, unsure bool) {
+	c.t.Helper()
+	p := c.previewUnpin(id, true)
+	var kept time.Duration
+	if p.TrashUntil != nil {
+		kept = time.Until(*p.TrashUntil).Round(time.Hour)
+	}
+	if p.Pin.Cid != id || kept != want || p.TrashUnsure != unsure {
+		c.t.Errorf("the dry run is %+v, want %v in the trash", p, want)
+	}
+}
+
 // restore expects the number of restored entries, and the codes of the failures.
 func (c tenant) restore(selection api.TrashSelection, pins uint64, failures ...api.Code) {
 	c.t.Helper()
@@ -82,6 +95,7 @@ func TestTrash(t *testing.T) {
 	for _, namespace := range []string{"a", api.DefaultNamespace} {
 		c := newTenant(t, p, namespace, api.NamespaceChange{})
 		off := c.pinned("unpinned while the trash is off", api.PinOptions{})
+		c.wantTrashPreview(off, 0, false)
 		c.unpin(off)
 		c.wantTrash()
 		c.change(api.NamespaceChange{TrashSeconds: new(uint64(week))})
@@ -111,6 +125,8 @@ func testTrashRoundTrip(t *testing.T, c tenant) {
 	id := c.pinned("a report of several blocks", api.PinOptions{Name: "report", Metadata: map[string]string{"k": "v"}, Protect: true,
 		ReplicationFactorMin: 2, ReplicationFactorMax: 2, Priority: api.PriorityLow, ExpireAt: time.Now().AddDate(1, 0, 0)})
 	before := must(c.Allocation(ctx, id))(t)
+	eventually(t, "the pin is measured", func() bool { return !c.previewUnpin(id, true).TrashUnsure })
+	c.wantTrashPreview(id, week*time.Second, false)
 	c.unpin(id)
 	entry := c.trash()[0]
 	if !entry.Options.Same(before.PinOptions) || entry.Bytes == 0 || entry.TrashedBy != "token:"+c.token.ID ||
@@ -281,6 +297,7 @@ func testTrashBypass(t *testing.T, c tenant) {
 	eventually(t, "the pin has failed", func() bool {
 		return api.ServiceStatusOf(api.Pin{}, must(c.Status(ctx, failed, false))(t)) == api.ServiceFailed
 	})
+	c.wantTrashPreview(failed, week*time.Second, c.token.Namespace != api.DefaultNamespace)
 	c.unpin(failed)
 	if c.token.Namespace == api.DefaultNamespace { // it does not record whether a pin was ever complete
 		c.wantTrash(failed)
@@ -296,6 +313,7 @@ func testTrashBypass(t *testing.T, c tenant) {
 	c.unpin(early)
 	must(admin.Deny(ctx, early, "spam"))(t)
 	must(admin.Deny(ctx, late, "spam"))(t)
+	c.wantTrashPreview(late, 0, false)
 	c.unpin(late)
 	c.restore(wholeTrash, 0, api.CodeForbidden)
 	c.wantTrash(early)

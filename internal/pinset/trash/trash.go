@@ -19,6 +19,11 @@ func Is(name string) bool { return strings.HasSuffix(name, suffix) }
 // Owner undoes Of. It returns any other name unchanged.
 func Owner(name string) string { return strings.TrimSuffix(name, suffix) }
 
+// Retention returns how long the trash of a namespace keeps a pin, or 0 if it is off.
+func Retention(namespace api.Namespace) time.Duration {
+	return time.Duration(min(namespace.Trash.RetentionSeconds, api.MaxTrashSeconds)) * time.Second
+}
+
 // Hide returns the entry of the trash for a claim that is unpinned at a time. It expires at until, or with
 // the claim if that is earlier. by is the principal that unpins it.
 func Hide(claim api.Claim, at, until time.Time, by string) api.Claim {

@@ -65,7 +65,7 @@ var layers = []layer{
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
-	{pkg: "cluster/asking", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
+	{pkg: "cluster/asking", may: with(useCase, "cluster/internal/claims", "internal/pinset/denyrules"), why: whyUseCase},
 	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
 	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "internal/pinset/denyrules", "internal/observe/tracing/span"), why: whyUseCase},
 	{pkg: "cluster/files", may: with(useCase, "internal/replica/replace"), why: whyUseCase},
