@@ -152,6 +152,9 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 	if r.Namespaces+r.Tokens+r.Records+r.Secrets > 0 {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
 	}
+	if r.Trashed > 0 {
+		fmt.Fprintf(w, "pins in a trash: %d; 'cluster-ctl trash restore' pins them again\n", r.Trashed)
+	}
 	if r.Expired > 0 {
 		fmt.Fprintf(w, "expired pins in the snapshot: %d; --extend-expiry restores such pins\n", r.Expired)
 	}

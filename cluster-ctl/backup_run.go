@@ -78,16 +78,19 @@ func (p *program) reportIncomplete(ctx context.Context, backup *archive.Archive,
 	if snapshot.Incomplete == 0 {
 		return nil
 	}
-	named := 0
+	named, trashed := 0, false
 	for pin, err := range backup.Pins(ctx, snapshot, true) {
 		if named++; err != nil || named > maxNamed || p.JSON { // the command in the message reports the error
 			break
 		}
 		show.ArchivedPin(p.Err, pin)
+		trashed = trashed || pin.Trashed
 	}
 	cause, code := "no peer has the missing blocks, as when a pin is still being fetched", exitIncomplete
 	if snapshot.Unreachable > 0 {
 		cause, code = "some peers did not answer; run the backup again when 'cluster-ctl peers ls' shows them", exitUnreachable
+	} else if trashed {
+		cause += "; 'cluster-ctl trash purge' removes an entry of a trash that you do not need"
 	}
 	return &incompleteBackupError{fmt.Sprintf("the snapshot has %s: %s. 'cluster-ctl backup ls --incomplete %s' lists them",
 		english.Plural(int(snapshot.Incomplete), "incomplete pin", ""), cause, snapshot.ID), code}

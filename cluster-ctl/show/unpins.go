@@ -29,6 +29,8 @@ func Unpin(w io.Writer, p api.UnpinPreview) {
 		fmt.Fprintf(w, " | still pinned as part of %s", p.KeptBy)
 	case p.LastCopy != nil && *p.LastCopy && p.TrashUntil != nil:
 		fmt.Fprint(w, " | then loses its last copy")
+	case p.LastCopy == nil && p.TrashUntil != nil:
+		fmt.Fprint(w, " | then may lose its last copy")
 	case p.LastCopy != nil && *p.LastCopy:
 		fmt.Fprint(w, " | loses its last copy")
 	}
@@ -79,7 +81,7 @@ func (u *Unpins) Text(w io.Writer) {
 		parts = append(parts, fmt.Sprintf("%d of them would go to the trash", u.trashed))
 	}
 	if u.maybeTrashed > 0 {
-		parts = append(parts, fmt.Sprintf("%d of them may go to the trash (a pin that was never complete does not)", u.maybeTrashed))
+		parts = append(parts, fmt.Sprintf("%d of them may go to the trash (not if all holders report that they never completed it)", u.maybeTrashed))
 	}
 	if u.last > 0 {
 		parts = append(parts, fmt.Sprintf("%d of them would lose the last copy at the next GC", u.last))

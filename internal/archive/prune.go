@@ -85,8 +85,8 @@ func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result Prune
 }
 
 func errDamagedSnapshot(id string) error {
-	return fmt.Errorf("nothing was removed, because snapshot %s is damaged; 'cluster-ctl backup verify' says how, "+
-		"and 'cluster-ctl backup prune --forget %s' removes it", id, id)
+	return fmt.Errorf("nothing was removed, because snapshot %s is damaged; 'cluster-ctl backup verify' says how to repair it, "+
+		"and if it stays damaged, 'cluster-ctl backup prune --forget %s' removes it", id, id)
 }
 
 func (s *session) selectSnapshots(ctx context.Context, options PruneOptions) (kept []api.BackupSnapshot, removed []string, err error) {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/cidform"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
 
 // Snapshot reads one snapshot of an archive.
@@ -73,6 +74,7 @@ type Summary struct {
 	Secrets    int    `json:"secrets"`    // IPNS names and webhooks
 	Trees      uint64 `json:"mfs_trees"`  // pins of a peer's MFS
 	Expired    uint64 `json:"expired"`    // pins of any namespace that were skipped
+	Trashed    uint64 `json:"trashed"`    // selected pins that are entries of a trash
 	Failures   uint64 `json:"failures"`   // calls of Options.Failure
 }
 
@@ -153,6 +155,9 @@ func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importe
 	}
 	var last api.Cid
 	options.Visit = func(pin api.Pin) {
+		if trash.Is(pin.Namespace) {
+			r.summary.Trashed++
+		}
 		if wanted[pin.Cid] {
 			found[pin.Cid] = true
 		}

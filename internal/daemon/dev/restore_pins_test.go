@@ -86,7 +86,7 @@ func TestRestoreExtendsExpiriesAndWaitsForTheTrash(t *testing.T) {
 	a.unpin(a.pinned("in the trash", brief))
 	admin, all := newRestoreTarget(t)
 	summary, failures, err := snapshotOf(t, source).restore(t, &lateHolders{Client: all}, restore.Options{RestoreTokens: true, ExtendExpiry: 48 * time.Hour})
-	if err != nil || len(failures) > 0 || summary.Pinned != 3 {
+	if err != nil || len(failures) > 0 || summary.Pinned != 3 || summary.Trashed != 1 {
 		t.Fatalf("got %+v, %v, %v", summary, failures, err)
 	}
 	a = connectAs(t, admin.peer, a.token)
