@@ -18,6 +18,8 @@ func TestRebuildWithObsoleteFiles(t *testing.T) {
 		for _, fault := range []string{"footer", "newest table"} {
 			t.Run(obsolete+" "+fault, func(t *testing.T) {
 				r, ctx := newClosedRepo(t), t.Context()
+				// Pebble deletes these in the background. A copy of one could lack the table that deletes its keys.
+				initial := r.contents(dbPath)
 				s, left := openTestHybrid(t, r.fs), map[string]string{}
 				write := func(key ds.Key, value []byte, leave string) {
 					if r.values[key] = value; value == nil {
@@ -27,7 +29,7 @@ func TestRebuildWithObsoleteFiles(t *testing.T) {
 					}
 					must(t, errors.Join(s.Sync(ctx, key), s.db.DB.Flush()))
 					for name, data := range r.contents(dbPath) {
-						if strings.HasSuffix(name, leave) {
+						if _, old := initial[name]; !old && strings.HasSuffix(name, leave) {
 							left[name] = data
 						}
 					}
