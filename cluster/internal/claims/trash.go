@@ -41,14 +41,30 @@ func (s Set) Merged(entry api.Claim) api.Claim {
 	return entry
 }
 
-// Crowded returns the oldest entries of a tenant's trash that must go so that, with put, it has at most
-// api.MaxClaimsPerCid requests for the CID. The newer ones keep the same content.
-func (s Set) Crowded(put []api.Claim) []api.Claim {
+// Crowded returns the entries of a tenant's trash that must go so that, with put, it has at most
+// api.MaxClaimsPerCid requests for the CID: the oldest ones whose content another keeps, and then the oldest.
+func (s Set) Crowded(put []api.Claim) (evicted []api.Claim) {
 	if len(put) == 0 || put[0].Namespace == trash.Of(api.DefaultNamespace) {
 		return nil
 	}
 	requests := slices.DeleteFunc(inNamespace(s.after(put, nil), put[0].Namespace), func(entry api.Claim) bool { return entry.ID.Key == "" })
-	return slices.DeleteFunc(requests[:max(0, len(requests)-api.MaxClaimsPerCid)], func(entry api.Claim) bool {
-		return slices.ContainsFunc(put, func(other api.Claim) bool { return other.ID == entry.ID })
-	})
+	stored := func(entry api.Claim) bool {
+		return !slices.ContainsFunc(put, func(other api.Claim) bool { return other.ID == entry.ID })
+	}
+	redundant := func(entry api.Claim) bool {
+		return stored(entry) && slices.ContainsFunc(requests, func(other api.Claim) bool {
+			return other.ID != entry.ID && trash.Keeps(other, entry) && (entry.Pending || !other.Pending)
+		})
+	}
+	for _, mayGo := range []func(api.Claim) bool{redundant, stored} {
+		for i := 0; i < len(requests) && len(requests) > api.MaxClaimsPerCid; {
+			if !mayGo(requests[i]) {
+				i++
+				continue
+			}
+			evicted = append(evicted, requests[i])
+			requests = slices.Delete(requests, i, i+1)
+		}
+	}
+	return evicted
 }
