@@ -150,7 +150,8 @@ func (c ClaimCommand) Version() uint32 {
 	return api.NamespacesSince
 }
 
-// claimRequiredVersion returns the lowest command version that can express op.
+// claimRequiredVersion returns the lowest command version that can express op. Version 14 can express a
+// pending entry of a trash, and refuses it: requiring 15 would make such a log entry undecodable.
 func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
 	if slices.ContainsFunc(op.GetPut(), layout.InTrash) {
 		return api.TrashSince
