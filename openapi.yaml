@@ -13255,6 +13255,9 @@ components:
         options:
           $ref: '#/components/schemas/PinOptions'
           description: as they are restored
+        pending:
+          description: the content of a customer's entry is not known to be complete
+          type: boolean
         trashed:
           description: when it was unpinned
           format: date-time

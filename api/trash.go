@@ -35,6 +35,7 @@ type TrashEntry struct {
 	Trashed   time.Time  `json:"trashed"`              // when it was unpinned
 	TrashedBy string     `json:"trashed_by,omitempty"` // the user or token; absent if anonymous, and for a pin that was replaced
 	Until     time.Time  `json:"until"`                // when it leaves the trash for good
+	Pending   bool       `json:"pending,omitempty"`    // the content of a customer's entry is not known to be complete
 }
 
 // ID returns the ID of the claim that the entry restores.

@@ -27,9 +27,17 @@ func trashState(t api.Trash) string {
 	return retention + " (" + TrashContent(t.Pins, t.Bytes) + ")"
 }
 
+// trashSize returns the size of an entry, or "pending" if its content is not known to be complete.
+func trashSize(e api.TrashEntry) string {
+	if e.Pending {
+		return "pending"
+	}
+	return humanize.IBytes(e.Bytes)
+}
+
 // TrashEntry writes an entry of a trash on one line.
 func TrashEntry(w io.Writer, e api.TrashEntry) {
-	fmt.Fprintf(w, "%s | %s | %s | unpinned %s%s | kept until %s\n", Name(e.ID().String()), Name(e.Options.Name), humanize.IBytes(e.Bytes),
+	fmt.Fprintf(w, "%s | %s | %s | unpinned %s%s | kept until %s\n", Name(e.ID().String()), Name(e.Options.Name), trashSize(e),
 		utc(e.Trashed), labelled(" by ", Name(e.TrashedBy)), utc(e.Until))
 }
 
@@ -42,7 +50,7 @@ func TrashListing(empty string) Listing[api.TrashEntry] {
 		Columns: []Column[entry]{
 			{Name: "CID", Cell: func(e entry) string { return e.ID().String() }},
 			{Name: "NAME", Fit: Wrapped, Cell: name},
-			{Name: "SIZE", Right: true, Cell: func(e entry) string { return humanize.IBytes(e.Bytes) }},
+			{Name: "SIZE", Right: true, Cell: trashSize},
 			{Name: "UNPINNED", Cell: func(e entry) string { return utc(e.Trashed) }},
 			{Name: "KEPT UNTIL", Fit: Optional, Cell: func(e entry) string { return utc(e.Until) }},
 			{Name: "BY", Fit: Optional, Cell: by},

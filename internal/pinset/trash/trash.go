@@ -47,7 +47,7 @@ func Original(entry api.Claim) api.Claim {
 func Describe(entry api.Claim) api.TrashEntry {
 	claim := Original(entry)
 	return api.TrashEntry{Cid: claim.ID.Cid, Key: claim.ID.Key, Options: claim.Options, Created: claim.Created, Bytes: claim.Bytes,
-		Trashed: entry.Created, TrashedBy: entry.Trashed.By, Until: entry.Options.ExpireAt}
+		Trashed: entry.Created, TrashedBy: entry.Trashed.By, Until: entry.Options.ExpireAt, Pending: entry.Pending}
 }
 
 // Keeps reports whether claim keeps all that entry does, for at least as long.
