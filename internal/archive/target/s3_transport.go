@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,8 @@ const (
 	connectTimeout = 15 * time.Second
 	// stallTimeout is how long a request may make no progress. It has no total deadline.
 	stallTimeout = time.Minute
+	// writeErrorDelay is how long a response may take to be read after a write has failed.
+	writeErrorDelay = 2 * time.Second
 )
 
 var errStalled = fmt.Errorf("the server made no progress for %s", stallTimeout)
@@ -31,7 +34,7 @@ type transport struct {
 func newTransport(roots *x509.CertPool) *transport {
 	return &transport{http: &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		DialContext:         delayWriteErrors((&net.Dialer{Timeout: connectTimeout}).DialContext),
 		TLSClientConfig:     &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: connectTimeout,
 		MaxIdleConnsPerHost: 16,
@@ -76,6 +79,42 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}),
 	}
 	return resp, nil
+}
+
+type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// delayWriteErrors makes a failed write wait until its connection is closed. A server that refuses an upload
+// responds and resets the connection, and net/http discards that response if it sees the write error first.
+func delayWriteErrors(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &delayedConn{Conn: conn, closed: make(chan struct{})}, nil
+	}
+}
+
+type delayedConn struct {
+	net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (c *delayedConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err != nil {
+		select {
+		case <-c.closed:
+		case <-time.After(writeErrorDelay):
+		}
+	}
+	return n, err
+}
+
+func (c *delayedConn) Close() error {
+	c.once.Do(func() { close(c.closed) })
+	return c.Conn.Close()
 }
 
 type closerFunc func() error
