@@ -138,7 +138,9 @@ func TestScheduledBackupToADirectory(t *testing.T) {
 	if _, notes, err := p.ctl(time.Minute, "backup", "schedule", "set", "--target", dir, "--every", "1d", "--keep-last", "1"); err != nil || !strings.Contains(notes, "every voter") {
 		t.Fatalf("%v: %s", err, notes)
 	}
-	first := p.awaitBackup("the first backup ends", func(s api.BackupStatus) bool { return !s.LastSuccess.IsZero() })
+	first := p.awaitBackup("the first backup and its prune end", func(s api.BackupStatus) bool {
+		return !s.LastSuccess.IsZero() && len(p.logLines("pruned the backup")) > 0
+	})
 
 	if err := os.Rename(dir, dir+".unmounted"); err != nil {
 		t.Fatal(err)
