@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -95,8 +96,9 @@ func (s *Scheduler) replace(ctx context.Context, req api.BackupScheduleRequest) 
 	if unusable != nil || r.Schedule.Archive != req.Archive {
 		r = record{Created: s.deps.Wall().UTC(), Requested: true}
 	}
+	newRecipient := slices.ContainsFunc(req.Recipients, func(key string) bool { return !slices.Contains(r.Schedule.Recipients, key) })
 	r.Schedule, r.Generation = req.BackupSchedule, rand.Text()
-	r.Requested, r.Running, r.Attempts = r.Requested || r.Running || r.Error != "", false, 0
+	r.Requested, r.Running, r.Attempts = r.Requested || r.Running || r.Error != "" || newRecipient, false, 0
 	if req.Keep == (api.BackupRetention{}) {
 		r.PruneAt, r.PruneAttempts, r.PruneError = time.Time{}, 0, ""
 	} else if !r.PruneAt.IsZero() {

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -284,4 +286,23 @@ func TestScheduleStaysInTheCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Until the next backup, a new recipient could restore no keys.
+func TestNewRecipientStartsABackup(t *testing.T) {
+	inWorld(t, func(w *world) {
+		req := hourly()
+		w.set(req)
+		w.until(5, "", "backup at 0")
+		identity, err := age.GenerateX25519Identity()
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Recipients = []string{identity.Recipient().String()}
+		w.set(req)
+		w.until(10, "", "backup at 5")
+		w.set(req)
+		w.set(hourly())
+		w.until(20, "")
+	})
 }
