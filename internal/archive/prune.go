@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -73,15 +74,23 @@ func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result Prune
 	if err := s.checkSurvivors(ctx, plan, used); err != nil {
 		return result, err
 	}
-	for _, id := range removed {
+	for i, id := range removed {
 		if err := s.remove(ctx, snapshotName(id)); err != nil {
-			return result, err
+			return result, withRemoved(err, removed[:i])
 		}
 	}
-	if err := s.removeLeftovers(ctx, kept); err != nil {
-		return result, err
+	if err = s.removeLeftovers(ctx, kept); err == nil {
+		err = s.prunePacks(ctx, plan, used, options.Progress)
 	}
-	return result, s.prunePacks(ctx, plan, used, options.Progress)
+	return result, withRemoved(err, removed)
+}
+
+// withRemoved adds to the error of a prune, if any, the snapshots that it has removed.
+func withRemoved(err error, ids []string) error {
+	if err == nil || len(ids) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w. Snapshots already removed: %s", err, strings.Join(ids, ", "))
 }
 
 func errDamagedSnapshot(id string) error {

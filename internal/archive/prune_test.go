@@ -282,3 +282,25 @@ func TestKeepWithinStartsAtASnapshotThatCounts(t *testing.T) {
 		t.Errorf("%v are removed", got)
 	}
 }
+
+// full has no space for packs.
+type full struct{ *memory }
+
+func (f full) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	if strings.HasPrefix(name, packsDir) {
+		return errors.New("the target is full")
+	}
+	return f.memory.Put(ctx, name, body, size)
+}
+
+func TestFailedPruneNamesWhatItRemoved(t *testing.T) {
+	t.Parallel()
+	c, m, first, second := history(t)
+	_, err := open(t, full{m}).Prune(t.Context(), PruneOptions{Keep: api.BackupRetention{Last: 1}})
+	wantError(t, err, "already removed: "+first.ID)
+	wantError(t, err, "free space")
+	wantContent(t, open(t, m), second, c.content(t))
+	if result, err := open(t, m).Prune(t.Context(), PruneOptions{}); err != nil || result.FreedBytes == 0 {
+		t.Errorf("the next prune gave %+v, %v", result, err)
+	}
+}

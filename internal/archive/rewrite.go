@@ -74,7 +74,7 @@ func (r *rewriter) flush(ctx context.Context) error {
 	if r.pack.blocks > 0 {
 		id, size, err := r.pack.upload(ctx)
 		if err != nil {
-			return err
+			return fmt.Errorf("rewrite packs, which needs free space for a new one before the old ones are deleted: %w", err)
 		}
 		if err := r.checkIntact(ctx, id, size); err != nil {
 			return fmt.Errorf("read a new pack back: %w", err)
