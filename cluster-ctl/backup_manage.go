@@ -101,6 +101,9 @@ func (p *program) backupVerify(c *cli.Context) error {
 	case report.Snapshots == 0:
 		return errors.New("the backup has no snapshot, so nothing can be restored; 'cluster-ctl backup run' makes one")
 	case report.Sound():
+		if options.Quick && !p.JSON {
+			p.Notef("note: --quick reads no content, so it does not find corrupt blocks")
+		}
 		return nil
 	case slices.ContainsFunc(report.Faults, func(f archive.Fault) bool { return !f.Repaired }):
 		return errors.New("the backup is damaged; check the target's disk, then run 'cluster-ctl backup verify --repair' and 'cluster-ctl backup run'")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -129,7 +130,8 @@ func (p *program) backupRestore(c *cli.Context) error {
 	}
 	fmt.Fprintf(display, "snapshot %s of %s\n", snapshot.ID, snapshot.Time.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if snapshot.Secrets > 0 && snapshot.Files.Secrets == "" && len(options.Cids) == 0 {
-		p.warn(fmt.Sprintf("the snapshot was made without --recipient, so it lacks the cluster's %d IPNS names and webhooks", snapshot.Secrets))
+		all, _ := opened.Snapshots(c.Context) // only for a hint
+		p.warn(omittedSecrets(snapshot, all))
 	}
 	summary, err := restore.Run(c.Context, reader, p.cluster.In(api.AllNamespaces), options)
 	display.bar.Close()
@@ -140,6 +142,17 @@ func (p *program) backupRestore(c *cli.Context) error {
 		return err
 	}
 	return &incompleteBackupError{english.Plural(int(summary.Failures), "item", "") + " named above cannot be restored completely", exitIncomplete}
+}
+
+// omittedSecrets returns the warning for a snapshot without secrets. all are the snapshots, oldest first.
+func omittedSecrets(snapshot api.BackupSnapshot, all []api.BackupSnapshot) string {
+	text := fmt.Sprintf("the snapshot was made without --recipient, so it lacks the cluster's %d IPNS names and webhooks", snapshot.Secrets)
+	for _, other := range slices.Backward(all) {
+		if other.Cluster == snapshot.Cluster && other.Files.Secrets != "" {
+			return text + "; the newest snapshot with secrets is " + other.ID
+		}
+	}
+	return text
 }
 
 func writeRestoreReport(w io.Writer, r restoreReport) {
@@ -153,7 +166,7 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
 	}
 	if r.Trashed > 0 {
-		fmt.Fprintf(w, "pins in a trash: %d; 'cluster-ctl trash restore' pins them again\n", r.Trashed)
+		fmt.Fprintf(w, "pins in a trash: %d; 'cluster-ctl namespace ls' shows whose, and 'cluster-ctl trash restore --namespace NAME' pins them again\n", r.Trashed)
 	}
 	if r.Expired > 0 {
 		fmt.Fprintf(w, "expired pins in the snapshot: %d; --extend-expiry restores such pins\n", r.Expired)
