@@ -9,6 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/reserve"
 )
 
 // useWait is how long Use waits for a disk to open. Indexing its packs can take much longer.
@@ -25,8 +26,8 @@ func (s *Set) find(path string) (*disk, error) {
 	all := s.all()
 	i := slices.IndexFunc(all, func(d *disk) bool { return d.Path == filepath.Clean(path) })
 	if i < 0 {
-		return nil, api.Errorf(api.CodeNotFound, "%q is not a disk of this peer; 'cluster-ctl disks ls' lists them, "+
-			"and a new one must first be added to ipfs.disks", path)
+		return nil, api.Errorf(api.CodeNotFound, "%q is not a disk of this peer; give the full path that 'cluster-ctl disks ls' shows, "+
+			"or add a new disk to ipfs.disks first", path)
 	}
 	return all[i], nil
 }
@@ -59,8 +60,9 @@ func (s *Set) Retire(path string, force bool) error {
 			"or clear that setting to move them to the repository, and restart the peer", d.Path)
 	}
 	if room -= min(room, others); size > room {
-		return api.Errorf(api.CodeNoSpace, "the %s on %s do not fit in the %s available on the other disks; add a disk, "+
-			"or move pins to other peers and run 'cluster-ctl ipfs gc'", humanize.IBytes(size), d.Path, humanize.IBytes(room))
+		return api.Errorf(api.CodeNoSpace, "the %s on %s do not fit in the %s available on the other disks, "+
+			"which each keep a reserve of at least %s free; add a disk, or move pins to other peers and run 'cluster-ctl ipfs gc'",
+			humanize.IBytes(size), d.Path, humanize.IBytes(room), humanize.IBytes(reserve.MinFree))
 	}
 	defer signal(s.retiring)
 	return s.update(d, func(e *entry) { e.Retiring = &size })
