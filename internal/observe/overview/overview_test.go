@@ -151,6 +151,11 @@ func TestVerdicts(t *testing.T) {
 		{"removed holder", func(w *world) { w.stats.Peers["gone"] = 1 }, degraded, degraded, "1 replica is still allocated to removed peers"},
 		{"unreported alert", func(w *world) { w.newAlert = api.AlertDiskFull }, healthy, degraded, "c is out of space"},
 		{"future alert", func(w *world) { w.alerts = []api.Alert{{Name: "novel", PeerName: "b", Message: "m"}} }, degraded, degraded, "b has the alert novel"},
+		{"missing disk", func(w *world) {
+			for _, name := range []string{api.AlertDiskFull, api.AlertPinsLost, api.AlertDisk} {
+				w.alerts = append(w.alerts, api.Alert{Name: name, PeerName: "b", Message: "m"})
+			}
+		}, degraded, degraded, "a disk of b needs attention (and 2 more problems)."},
 		{"last copy", func(w *world) {
 			w.down(2)
 			w.alerts = append(w.alerts, api.Alert{Name: api.AlertLastCopy, Message: "m"})

@@ -37,9 +37,9 @@ func (s *snapshot) verdict(found probes) api.Verdict {
 	}
 	problems = slices.Concat(s.leaderProblems(found), problems, s.replicaProblems())
 	problems = append(problems, s.unconfirmedAlerts(problems)...)
-	// An absent peer comes first among equals, because it usually causes the other problems.
+	// An absent peer, then an absent disk, comes first among equals, because it usually causes the other problems.
 	absent := func(p api.HealthProblem) int {
-		return slices.Index([]string{api.ProblemUnresponsive, api.AlertPing}, p.Name)
+		return slices.Index([]string{api.AlertDisk, api.ProblemUnresponsive, api.AlertPing}, p.Name)
 	}
 	slices.SortStableFunc(problems, func(a, b api.HealthProblem) int {
 		return cmp.Or(slices.Index(worstFirst, a.Status)-slices.Index(worstFirst, b.Status), absent(b)-absent(a))
