@@ -165,8 +165,9 @@ func diskConditions(disks []api.Disk) (out []api.Condition) {
 func diskRemedy(d api.Disk) string {
 	switch {
 	case d.State == api.DiskMissing, d.State == api.DiskFailed:
-		return "Its blocks are fetched from other peers. Mount or repair it, and it is used again; accept an empty replacement " +
-			"with 'cluster-ctl disks use', or give it up with 'cluster-ctl disks retire --force'."
+		return "Mount or repair it, and it is used again; accept an empty replacement with 'cluster-ctl disks use', " +
+			"or give it up with 'cluster-ctl disks retire --force'. It may hold the only copy of a pin, so keep it until " +
+			"'cluster-ctl health check' reports no pin that is incomplete or stuck."
 	case d.State == api.DiskRefused:
 		return "Nothing is read from it or written to it until that is corrected."
 	case d.State == api.DiskReadOnly:

@@ -320,7 +320,7 @@ func TestCorruptBlock(t *testing.T) {
 		}
 		nobody(true)
 		damage(a, nthCid(9999))
-		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "corrupt block "+nthCid(9999).String()) {
+		if info := r.want(a, api.StatusPinError); !strings.Contains(info.Error, "missing or corrupt block "+nthCid(9999).String()) {
 			t.Fatalf("a pin with a damaged block: %+v", info)
 		}
 		if r.condition(api.AlertPinsUnmended) == "" {
@@ -585,7 +585,7 @@ func TestUnusablePins(t *testing.T) {
 			t.Fatalf("a pin of what cannot be decoded: %+v", info)
 		}
 		message := r.condition(api.AlertPinsUnusable)
-		if !strings.Contains(message, "20 pins") || !strings.Contains(message, "unpin") || strings.Count(message, "no protobuf") != maxExamples {
+		if !strings.Contains(message, "20 pins") || !strings.Contains(message, "unpin") || strings.Count(message, "no protobuf") != 1 {
 			t.Fatalf("the condition is %q", message)
 		}
 		r.stop()

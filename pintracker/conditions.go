@@ -33,7 +33,7 @@ func (t *Tracker) Conditions() []api.Condition {
 		}
 	}
 	add(api.Condition{Name: api.AlertPinsLost}, n[record.KindLost], t.sample(unfinished, record.KindLost),
-		"incomplete on this peer; the missing blocks are being fetched from other replicas")
+		"incomplete on this peer; the missing blocks are fetched if another peer has them")
 	noSpace, unsupplied, noSpaceCount := splitUnrepaired(t.sample(unfinished, record.KindUnrepaired), n[record.KindUnrepaired])
 	add(api.Condition{Name: api.AlertPinsLost, Subject: "no_space", Remedy: noSpaceRemedy}, noSpaceCount, noSpace,
 		"incomplete on this peer, which has no space for the missing blocks")
@@ -74,13 +74,21 @@ func (t *Tracker) sample(filter api.TrackerStatus, kind int) []store.Entry {
 	return slices.DeleteFunc(page, func(e store.Entry) bool { return !e.Rec.Kinds()[kind] })
 }
 
-// examples lists the first pins of a sample.
+// examples lists the first pins of a sample. It gives one error for each cause, because the others
+// mostly differ only in a block's CID or size.
 func examples(sample []store.Entry) (api.CidList, string) {
 	var cids []api.Cid
 	var out []string
-	for _, e := range sample[:min(len(sample), maxExamples)] {
-		if c, err := keyToCID(e.Cid); err == nil {
-			cids = append(cids, api.NewCid(c))
+	for i, e := range sample[:min(len(sample), maxExamples)] {
+		c, err := keyToCID(e.Cid)
+		if err != nil {
+			continue
+		}
+		cids = append(cids, api.NewCid(c))
+		sameCause := func(other store.Entry) bool { return other.Rec.Code == e.Rec.Code && other.Rec.Reason == e.Rec.Reason }
+		if slices.ContainsFunc(sample[:i], sameCause) {
+			out = append(out, c.String())
+		} else {
 			out = append(out, fmt.Sprintf("%s (%s)", c, e.Rec.ErrorMessage()))
 		}
 	}
@@ -119,6 +127,6 @@ func (r *recentRepairs) conditions() []api.Condition {
 		return nil
 	}
 	return alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "repaired", Count: uint64(r.count), Cids: api.NewCidList(api.NewCid(last)),
-		Detail: fmt.Sprintf("%s on this peer %s found incomplete and repaired from other replicas, most recently %s",
+		Detail: fmt.Sprintf("%s on this peer %s found incomplete and repaired, most recently %s",
 			english.Plural(r.count, "pin", ""), english.PluralWord(r.count, "was", "were"), last)})
 }

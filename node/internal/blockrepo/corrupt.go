@@ -90,6 +90,9 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
+	if meansLost(e.Reason) {
+		return fmt.Sprintf("block %s is missing on this peer (%s); it must be fetched from another peer unless its disk comes back", e.Cid, e.Reason)
+	}
 	return fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it must be fetched again from another peer", e.Cid, e.Reason)
 }
 

@@ -216,5 +216,5 @@ func (d *CorruptBlocks) summarizeLost(all []cid.Cid) (corrupt []cid.Cid, _ []api
 		where, remedy = "on a disk that is out of use ("+strings.Join(absent, ", ")+")", "See the alert disk, and 'cluster-ctl disks ls'."
 	}
 	return corrupt, alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "disk", Count: uint64(lost), Remedy: remedy,
-		Detail: fmt.Sprintf("%s %s; those that pins need are fetched from other peers", english.Plural(lost, "block was", "blocks were"), where)})
+		Detail: fmt.Sprintf("%s %s; those that pins need are fetched if another peer has them", english.Plural(lost, "block was", "blocks were"), where)})
 }

@@ -77,8 +77,8 @@ func (s *Scrubber) isCorrupt(block cid.Cid) bool {
 
 // missingError returns the reason shown to users for a missing or corrupt block.
 func (s *Scrubber) missingError(missing cid.Cid) error {
-	if s.isCorrupt(missing) {
-		return api.Errorf(api.CodeNotFound, "corrupt block %s; fetching it again", missing).Because(api.ReasonBadBlock)
+	if s.isCorrupt(missing) { // the node also lists the blocks of an absent disk
+		return api.Errorf(api.CodeNotFound, "missing or corrupt block %s; fetching it again", missing).Because(api.ReasonBadBlock)
 	}
 	return api.Errorf(api.CodeNotFound, "missing block %s; fetching it again", missing).Because(api.ReasonIncomplete)
 }

@@ -114,7 +114,7 @@ var kinds = []Kind{
 		Remedy:  "Check the peer's disk if this happens again."},
 	{Name: "unmended", Summary: "PEER has lost blocks that no peer can supply", Critical: true,
 		Meaning: "Blocks were lost, and no peer has supplied them.",
-		Remedy:  "Bring back a peer that has the blocks, add the content again, or unpin it."},
+		Remedy:  "Bring back a disk or a peer that has the blocks, add the content again, or unpin it."},
 	{Name: "unproven", Summary: "a holder failed a storage proof",
 		Meaning: "Another peer failed a storage proof. It is repaired or replaced automatically.",
 		Remedy:  "The peer is checking and repairing the pin; check its disk or drain it if this alert persists or recurs."},
