@@ -33,7 +33,7 @@ func (t *Tracker) Recover(c cid.Cid) (bool, error) {
 	}
 	failed, err := t.reconciler.retry(key)
 	if failed {
-		t.resume()
+		t.Resume()
 	}
 	return failed, err
 }
@@ -53,7 +53,7 @@ func (t *Tracker) RecoverAll() iter.Seq2[api.PinInfo, error] {
 				return
 			}
 			after = page[len(page)-1].Cid
-			t.resume()
+			t.Resume()
 			infos, err := t.reconciler.pinInfos(page)
 			if err != nil {
 				yield(api.PinInfo{}, err)
@@ -123,8 +123,8 @@ func (r *reconciler) retryTooLarge(limit uint64) error {
 	}
 }
 
-// resume starts due work at once, ending any pause after a full disk.
-func (t *Tracker) resume() {
+// Resume starts due work at once, ending any pause after a full disk. Failed pins keep their backoff.
+func (t *Tracker) Resume() {
 	t.workers.pause(0)
 	t.reconciler.toFetch.wake()
 	t.reconciler.toUnpin.wake()

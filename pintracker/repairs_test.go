@@ -80,3 +80,17 @@ func TestRepairWithoutSpace(t *testing.T) {
 		}
 	})
 }
+
+func TestResumeEndsThePauseOfAFullDisk(t *testing.T) {
+	bubble(t, func(t *testing.T, r *rig) {
+		r.start()
+		defer r.stop()
+		r.tracker.workers.pause(diskFullPause)
+		r.source.pin(nthCid(1), api.ModeRecursive, "", self)
+		settle()
+		r.want(nthCid(1), api.StatusPinQueued)
+		r.tracker.Resume()
+		settle()
+		r.want(nthCid(1), api.StatusPinned)
+	})
+}

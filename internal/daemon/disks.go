@@ -86,6 +86,9 @@ func (d *Daemon) controlDisks(ctx context.Context, req api.DiskRequest) ([]api.D
 			return nil, err
 		}
 		d.logger.Info("a disk was changed by request", "path", req.Path, "retire", req.Retire, "force", req.Force, "use", req.Use)
+		if req.Use {
+			d.tracker.Resume()
+		}
 	}
 	return nodeDisks(d.node), nil
 }
