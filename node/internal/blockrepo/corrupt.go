@@ -302,21 +302,27 @@ func (d *CorruptBlocks) markRepaired(ctx context.Context, blocks ...ds.Key) erro
 	return d.clear(ctx, true, blocks...)
 }
 
-// clear deletes the records of blocks. repaired is false if they were not corrupt after all.
+// clear deletes the records of blocks. repaired is false if they were not corrupt after all. The blocks
+// count as present only after a sync, because a read that has fetched one does not sync it.
 func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.Key) error {
 	if !slices.ContainsFunc(blocks, func(block ds.Key) bool { return d.Check(block) != nil }) {
 		return nil
 	}
 	d.recordsMu.Lock()
 	defer d.recordsMu.Unlock()
+	blocks = slices.DeleteFunc(slices.Clone(blocks), func(block ds.Key) bool { return d.Check(block) == nil })
 	for _, block := range blocks {
-		if d.Check(block) == nil {
-			continue
-		}
 		if err := d.store.Delete(ctx, recordKey(block)); err != nil {
 			return fmt.Errorf("delete corrupt block record: %w", err)
 		}
-		d.remove(block, repaired)
+	}
+	if err := d.store.Sync(ctx, corruptPrefix); err != nil {
+		return fmt.Errorf("sync repaired blocks: %w", WrapDiskFull(err))
+	}
+	for _, block := range blocks {
+		if d.Check(block) != nil { // a batch may have it twice
+			d.remove(block, repaired)
+		}
 	}
 	return nil
 }

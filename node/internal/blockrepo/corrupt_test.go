@@ -155,3 +155,23 @@ func TestRecordingDoesNotBlockReaders(t *testing.T) {
 		t.Errorf("%v, after %d syncs", err, synced)
 	}
 }
+
+// A read may fetch a lost block, after which its pin counts as complete without being pinned again. (INV-PINNED)
+func TestRepairSurvivesAPowerCut(t *testing.T) {
+	for _, size := range []int{20, largeBlockSize} {
+		ctx, fs := t.Context(), vfs.NewCrashableMem()
+		inner := openTestHybrid(t, fs)
+		d, err := OpenCorruptBlocks(ctx, inner, make(chan struct{}, 1), slog.New(slog.DiscardHandler))
+		must(t, err)
+		block := rawBlock(t, bytes.Repeat([]byte("x"), size))
+		key := Key(block.Cid())
+		must(t, d.RecordMissing(ctx, key))
+		must(t, NewStore(inner, spaceFor(t, 1<<30), d, true).Put(ctx, key, block.RawData()))
+		must(t, d.Check(key))
+		restarted := openTestHybrid(t, fs.CrashClone(vfs.CrashCloneCfg{}))
+		if got, err := restarted.Get(ctx, key); err != nil || !bytes.Equal(got, block.RawData()) {
+			t.Errorf("a block of %d bytes has %d: %v", size, len(got), err)
+		}
+		must(t, errors.Join(inner.Close(), restarted.Close()))
+	}
+}
