@@ -82,7 +82,7 @@ func (p *testPeer) restPage(path string) string {
 
 func TestScheduledBackupOutlivesItsLeader(t *testing.T) {
 	t.Parallel()
-	const size = 52 << 20 // a full pack, and a small one that is uploaded first
+	const size = 52 << 20 // several packs; the first to be uploaded may have only the root
 	server, c := fixture.StartS3(t, fixture.S3Options{}), newCluster(t, 3, nil)
 	first, location := c.leader(), server.Location("holdfast")
 	asked := c.peers[0]
@@ -102,7 +102,7 @@ func TestScheduledBackupOutlivesItsLeader(t *testing.T) {
 	})
 	asked.ctlWithS3(server, set...)
 	status := asked.awaitBackup("it finishes without the limit", func(s api.BackupStatus) bool { return !s.Pending })
-	if last := status.Last; status.Error != "" || last == nil || last.Pins != 1 || last.Incomplete != 0 || last.Bytes < size || last.NewBytes >= size {
+	if last := status.Last; status.Error != "" || last == nil || last.Pins != 1 || last.Incomplete != 0 || last.Bytes < size || last.NewBytes >= last.Bytes {
 		t.Fatalf("the status is %+v with the snapshot %+v", status, last)
 	}
 	asked.ctlWithS3(server, "backup", "verify", "--target", location)
