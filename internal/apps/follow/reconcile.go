@@ -93,6 +93,9 @@ func (w *worker) pinTarget(ctx context.Context, r *record) ([]version, error) {
 		return nil, err
 	}
 	target := version{FollowVersion: api.FollowVersion{Cid: r.Target}}
+	if target.near, err = w.deps.earlierHolders(r.Target, all); err != nil {
+		return nil, err
+	}
 	var older []version
 	for _, v := range all {
 		if v.Cid == r.Target {

@@ -11,6 +11,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -27,6 +29,7 @@ type version struct {
 	Options string `json:"options"` // digest of the follow's pin options when the claim was written
 
 	claim api.Claim // zero until it is pinned
+	near  []peer.ID // the holders to prefer when it is first pinned
 }
 
 func (v version) complete() bool { return !v.Completed.IsZero() }
@@ -57,6 +60,16 @@ func (d *Deps) versions(ctx context.Context, r *record) (out []version, err erro
 	return out, nil
 }
 
+// earlierHolders returns the peers that probably have most blocks of target: the holders of the newest
+// complete version, or else of the newest. A target that is already pinned keeps its own.
+func (d *Deps) earlierHolders(target api.Cid, versions []version) ([]peer.ID, error) {
+	if _, pinned, err := d.Pinset.Get(target.Cid); err != nil || pinned || len(versions) == 0 {
+		return nil, err
+	}
+	pin, _, err := d.Pinset.Get(versions[max(slices.IndexFunc(versions, version.complete), 0)].Cid.Cid)
+	return pin.Allocations, err
+}
+
 // pinVersion writes the claim of a version, with the current pin options of its follow.
 func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, error) {
 	req := api.PinRequest{Cid: v.Cid, Claim: r.claimKey(), Options: r.options}
@@ -72,6 +85,9 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 		} else if v.complete() {
 			req.Options.MaxSize = v.claim.Options.MaxSize // a lower limit applies only to later versions
 		}
+	} else {
+		// With pin-update, it would inherit the options of the namespace's other requests for the earlier version.
+		req.Options.UserAllocations = v.near
 	}
 	v.Options = digest(r.Options)
 	encoded, err := json.Marshal(v)
@@ -81,6 +97,10 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 	req.Options.Metadata = map[string]string{metaFollow: r.name, metaVersion: string(encoded)}
 	maps.Copy(req.Options.Metadata, r.options.Metadata)
 	result, err := d.Cluster.Pin(ctx, req)
+	if api.CodeOf(err) == api.CodeInvalid && len(req.Options.UserAllocations) > 0 { // one of them has left the cluster
+		req.Options.UserAllocations = nil
+		result, err = d.Cluster.Pin(ctx, req)
+	}
 	if err != nil {
 		return v, fmt.Errorf("cannot pin %s: %w", v.Cid, err)
 	}
