@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
@@ -35,7 +36,7 @@ type Destination interface {
 
 // Cluster is the part of the cluster that an add uses. An add replaces a failed destination and
 // waits for the replacement only if the value also has the methods Allocation and Status of
-// cluster.Cluster.
+// cluster.Cluster. It ignores the option PinUpdate unless the value has AllocationIn and ReadAt.
 type Cluster interface {
 	// Allocate chooses the peers that are to store a pin with the given options.
 	Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error)
@@ -60,6 +61,8 @@ type Deps struct {
 	// are set, Block gets a short time for the blocks that they lack.
 	LocalBlock func(ctx context.Context, c cid.Cid) ([]byte, error)
 	Peers      func() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
+	// Reuse finds the blocks that peers already have. If nil, every block is sent to every destination.
+	Reuse *reuse.Peers
 	// Namespace returns the quota and usage of a namespace. It is called for every block. If nil, adds
 	// are not checked against quotas.
 	Namespace func(name string) (api.Namespace, bool)
@@ -133,6 +136,8 @@ func New(deps Deps, config Config) *Adder {
 //
 // A root of a CAR whose output has Missing set has no complete replica, and is pinned only with Partial.
 //
+// With PinUpdate, the content goes to the holders of that pin of the caller, and takes its options.
+//
 // If Add fails, nothing is pinned unless the error says so. The error codes are invalid
 // (parameters, upload or CAR), too_large, over_quota, rate_limited, no_space, unavailable, not_enough_peers, those
 // of Cluster.Pin, and unknown_outcome if the pin exists but too few peers are known to have the blocks.
@@ -143,6 +148,10 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	}
 	quota := a.quotaOf(ctx, params)
 	if err := quota.check(ctx, 0, 1); err != nil {
+		return err
+	}
+	base, err := a.baseOf(ctx, params)
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -160,7 +169,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	}
 	defer memory.close()
 	s := a.newSink(plan, memory)
-	s.meter = newMeter(quota, memory)
+	s.meter, s.base = newMeter(quota, memory), base
 	defer func() {
 		cancel()
 		s.close()
@@ -226,7 +235,11 @@ func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) er
 	if err := a.deps.Unpinned.CheckFailed(api.CallerOf(ctx).In(), size); err != nil {
 		return err
 	}
-	_, err = a.deps.Cluster.Allocate(ctx, plan.options())
+	if _, err = a.baseOf(ctx, params); api.CodeOf(err) == api.CodeNotFound {
+		return err
+	} else if err == nil {
+		_, err = a.deps.Cluster.Allocate(ctx, plan.options())
+	}
 	switch api.CodeOf(err) {
 	case api.CodeInvalid, api.CodeForbidden, api.CodeOverQuota:
 		return err
@@ -250,10 +263,10 @@ func (a *Adder) importUpload(ctx context.Context, upload *multipart.Reader, plan
 		s.meter.beginCopying()
 		return stored.read(ctx, c)
 	}
-	im := carImporter{plan: plan, readBlock: read, put: put, emit: out.emit,
+	im := carImporter{plan: plan, sink: s, readBlock: read, put: put, emit: out.emit,
 		memory: out.memory, links: newLinkChecker(out.memory), byCid: make(map[cid.Cid]int)}
 	var err error
-	out.roots, err = im.run(upload)
+	out.roots, err = im.run(ctx, upload)
 	return err
 }
 
@@ -298,8 +311,6 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 
 func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api.AddedOutput) (map[cid.Cid]*api.PinResult, error) {
 	plan := s.plan
-	options := plan.options()
-	options.PinUpdate = api.Cid{}
 	pinned := make(map[cid.Cid]*api.PinResult, len(roots))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentPins)
@@ -310,7 +321,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: options, Allocations: holders, Failed: s.failed(), Written: s.written,
+			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(), Written: s.written,
 				Size: s.meter.size(root.Cid.Cid), Keep: true}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
 				request.Allocations = nil

@@ -2,6 +2,7 @@ package adder
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,7 @@ const (
 // CID. It fails with api.CodeInvalid for a wrong hash, a wrong number of roots or an unknown codec.
 type carImporter struct {
 	plan      plan
+	sink      *sink
 	readBlock func(cid.Cid) ([]byte, error) // reads a block that the cluster already has
 	put       func(cid.Cid, []byte) error
 	emit      func(api.AddedOutput) error
@@ -37,7 +39,7 @@ type carImporter struct {
 
 // run imports an upload and returns the outputs of its roots. See AddParams.ManyRoots and
 // AddParams.Partial for what the upload can be.
-func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) {
+func (im *carImporter) run(ctx context.Context, upload *multipart.Reader) ([]api.AddedOutput, error) {
 	parts := 0
 	for {
 		part, err := upload.NextPart()
@@ -61,7 +63,7 @@ func (im *carImporter) run(upload *multipart.Reader) ([]api.AddedOutput, error) 
 	if parts == 0 {
 		return nil, api.Errorf(api.CodeInvalid, "upload has no CAR; send it as a multipart/form-data part")
 	}
-	if err := im.fillMissing(); err != nil {
+	if err := im.fillMissing(ctx); err != nil {
 		return nil, err
 	}
 	if im.plan.params.ManyRoots {
@@ -134,14 +136,17 @@ func (im *carImporter) checkRoots() error {
 
 const partsHint = "send the parts of a split CAR with POST /add?partial=true, or with 'cluster-ctl add' of this peer's version, without --resume or --complete"
 
-// fillMissing reads from the cluster the blocks that the roots need and the CARs do not contain, and
-// sends them to all destinations. As in Kubo, a CAR may hold only the new blocks, and also blocks that
+// fillMissing finds the blocks that the roots need and the CARs do not contain: on the destinations, or
+// else in the cluster. As in Kubo, a CAR may hold only the new blocks, and also blocks that
 // no root needs. If a block cannot be found, fillMissing notes it in the root, or fails if the caller
 // could not tell its client.
-func (im *carImporter) fillMissing() error {
+func (im *carImporter) fillMissing(ctx context.Context) error {
 	params := &im.plan.params
 	for i, root := range im.roots {
-		missing, err := im.links.complete(root.Cid.Cid, params.Mode.MaxDepth(), im.copyStored)
+		missing, settled, err := im.completeInPlace(ctx, root.Cid.Cid)
+		if err == nil && !settled {
+			missing, err = im.links.complete(root.Cid.Cid, params.Mode.MaxDepth(), im.copyStored)
+		}
 		switch {
 		case err != nil:
 			return err

@@ -253,7 +253,7 @@ func FuzzCAR(f *testing.F) {
 		params.Format = "car"
 		put := make(map[cid.Cid]bool)
 		memory := &reservation{lease: share.NewMemory(64 << 20).Lease(api.DefaultNamespace)}
-		im := carImporter{plan: plan{params: params, car: true}, memory: memory, emit: func(api.AddedOutput) error { return nil },
+		im := carImporter{sink: &sink{adder: &Adder{}}, plan: plan{params: params, car: true}, memory: memory, emit: func(api.AddedOutput) error { return nil },
 			readBlock: func(cid.Cid) ([]byte, error) { return nil, api.ErrNotFound }, links: newLinkChecker(memory), byCid: make(map[cid.Cid]int),
 			put: func(c cid.Cid, data []byte) error {
 				if sum, err := c.Prefix().Sum(data); err != nil || !sum.Equals(c) {
@@ -262,7 +262,7 @@ func FuzzCAR(f *testing.F) {
 				put[c] = true
 				return nil
 			}}
-		roots, err := im.run(parts(t, part{"x", bytes.NewReader(data)}))
+		roots, err := im.run(t.Context(), parts(t, part{"x", bytes.NewReader(data)}))
 		if err == nil && len(roots) != 1 {
 			t.Errorf("%d roots", len(roots))
 		}

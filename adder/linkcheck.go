@@ -114,15 +114,33 @@ func (s *linkChecker) addLink(c cid.Cid) (uint32, error) {
 //
 // It takes the last link first. If a DAG arrives in parts and in order, it thus stops before it has
 // read the earlier parts.
-func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error) (cid.Cid, error) {
+func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error) (missing cid.Cid, err error) {
+	s.eachMissing(root, depth, func(at uint32, c cid.Cid) bool {
+		if err = find(c); err != nil || s.missing[at].Defined() {
+			missing = c
+		}
+		return !missing.Defined()
+	})
+	return missing, err
+}
+
+// omitted returns the missing blocks that the stream links to below root, in the order of complete.
+func (s *linkChecker) omitted(root cid.Cid) (cids []cid.Cid) {
+	s.eachMissing(root, -1, func(_ uint32, c cid.Cid) bool {
+		cids = append(cids, c)
+		return true
+	})
+	return cids
+}
+
+// eachMissing walks level by level until visit returns false. It follows the links of blocks that visit adds.
+func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32, c cid.Cid) bool) {
 	s.walks++
 	for level := []uint32{s.index[keyOf(root)]}; len(level) > 0 && len(s.missing) > 0; depth-- {
 		var below []uint32
 		for _, at := range level {
-			if c, missing := s.missing[at]; missing {
-				if err := find(c); err != nil || s.missing[at].Defined() {
-					return c, err
-				}
+			if c, missing := s.missing[at]; missing && !visit(at, c) {
+				return
 			}
 			for _, child := range slices.Backward(s.links[s.nodes[at].from:s.nodes[at].to]) {
 				if depth != 0 && s.nodes[child].walk != s.walks {
@@ -132,7 +150,6 @@ func (s *linkChecker) complete(root cid.Cid, depth int, find func(cid.Cid) error
 		}
 		level = below
 	}
-	return cid.Undef, nil
 }
 
 func keyOf(c cid.Cid) blockKey {

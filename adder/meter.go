@@ -21,6 +21,8 @@ type meter struct {
 	bytes uint64             // total size of the distinct blocks received
 	sizes map[cid.Cid]uint64 // DAG size of each root; set by measure
 
+	surveyed uint64 // the size of the only root according to a destination, if blocks were omitted
+
 	copying bool // further blocks come from the cluster, not from the client
 }
 
@@ -129,7 +131,7 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 		if err != nil {
 			return err
 		}
-		size := m.walk(at, uint32(len(m.sizes)+1))
+		size := max(m.walk(at, uint32(len(m.sizes)+1)), m.surveyed)
 		m.sizes[root.Cid.Cid], total = size, total+size
 		if err := m.quota.check(ctx, total, len(m.sizes)); err != nil {
 			return err
@@ -150,6 +152,13 @@ func (m *meter) chargeUnpinned() error {
 		return nil
 	}
 	return m.quota.deps.Unpinned.Charge(m.quota.namespace, bytes)
+}
+
+// setSize records the size of the only root, some of whose blocks the meter will not see.
+func (m *meter) setSize(size uint64) {
+	if m != nil {
+		m.surveyed = size
+	}
 }
 
 // beginCopying marks the end of the blocks that the client sends.

@@ -60,13 +60,19 @@ func (s *sink) watch(ctx context.Context, t *target) {
 	}
 }
 
-// await waits until queue, which may be nil, has taken the current batch, or t is done or dropped.
-func (s *sink) await(ctx context.Context, t *target, queue chan<- []api.Block) error {
+// await waits until t has queued next, until is closed, or t is done or dropped. next and until may be nil.
+func (s *sink) await(ctx context.Context, t *target, next *offer, until <-chan struct{}) error {
+	queue := t.batches
+	if next == nil {
+		queue, next = nil, &offer{}
+	}
 	s.waiting.Store(true)
 	defer s.waiting.Store(false)
 	for {
 		select {
-		case queue <- s.batch:
+		case queue <- *next:
+			return nil
+		case <-until:
 			return nil
 		case <-t.done:
 			return nil
@@ -149,7 +155,7 @@ func (s *sink) replace(ctx context.Context) bool {
 
 // spares returns other peers with which the working ones reach the minimum, as far as there are any.
 func (s *sink) spares(ctx context.Context, working, failed []peer.ID) []peer.ID {
-	options := s.plan.options()
+	options := s.placementOptions()
 	options.ReplicationFactorMin, options.ReplicationFactorMax = s.minimum, s.minimum
 	spares, _, err := writeack.Spares(ctx, s.adder.deps.Cluster, options, working, failed)
 	if err != nil {

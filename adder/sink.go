@@ -41,6 +41,10 @@ type sink struct {
 	recent   map[string]struct{}
 	older    map[string]struct{}
 
+	base      *api.Pin  // the pin that the add updates, or nil
+	preferred []peer.ID // the peers that have blocks which a CAR omits
+	complete  []peer.ID // the destinations that have all of those; nil if the batches hold the entire content
+
 	sent      retained
 	streaming bool        // a batch was sent and discarded
 	waiting   atomic.Bool // the add is waiting for a destination
@@ -70,8 +74,10 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if err := s.meter.add(ctx, c, data); err != nil {
 		return err
 	}
-	if err := s.place(ctx); err != nil {
-		return err
+	if !s.plan.car { // the links of a small CAR may yet decide where it goes
+		if err := s.place(ctx); err != nil {
+			return err
+		}
 	}
 	if c.Prefix().MhType == multihash.IDENTITY {
 		return nil
@@ -82,10 +88,19 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	s.batch = append(s.batch, api.Block{Cid: api.NewCid(c), Data: data})
 	s.bytes += len(data)
 	s.written += uint64(len(data))
-	if s.bytes < s.adder.config.BatchBytes && len(s.batch) < blocksPerBatch {
+	if !s.full() {
 		return nil
 	}
 	return s.flush(ctx)
+}
+
+func (s *sink) full() bool {
+	return s.bytes >= s.adder.config.BatchBytes || len(s.batch) >= blocksPerBatch
+}
+
+// enqueue gives the current batch to a destination.
+func (s *sink) enqueue(ctx context.Context, t *target) error {
+	return s.await(ctx, t, new(t.asker.offer(ctx, s.batch, s.full())), nil)
 }
 
 // markSent records a block as sent and reports whether it was sent recently.
@@ -115,14 +130,7 @@ func (s *sink) place(ctx context.Context) error {
 		return nil
 	}
 	deps := s.adder.deps
-	options, caller := s.plan.options(), api.CallerOf(ctx)
-	if (s.plan.params.Local || s.plan.params.Near) && len(options.UserAllocations) == 0 {
-		// Prefer this peer if it is eligible. The preference is not stored in the pin, where it would
-		// displace holders that already have the content.
-		options.UserAllocations = []peer.ID{deps.Self}
-		caller.Token = "" // API tokens may not choose peers, but this choice is the peer's own
-	}
-	placement, err := deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
+	placement, err := s.allocate(ctx)
 	if err != nil {
 		return api.Errorf(api.CodeOf(err), "allocate peers for the blocks: %w", err)
 	}
@@ -141,14 +149,35 @@ func (s *sink) place(ctx context.Context) error {
 	return s.check(ctx)
 }
 
+// allocate asks for destinations. Unless the user has named peers, it prefers the eligible ones among those
+// that have much of the content, and then this peer if the parameters say so. The preference is not stored
+// in the pin, where it would displace holders that already have the content.
+func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
+	options, caller, preferred := s.placementOptions(), api.CallerOf(ctx), s.preferred
+	if s.base != nil {
+		preferred = s.liveHolders()
+	}
+	if self := s.adder.deps.Self; (s.plan.params.Local || s.plan.params.Near) && !slices.Contains(preferred, self) {
+		preferred = append(slices.Clip(preferred), self)
+	}
+	if len(options.UserAllocations) == 0 && (len(preferred) > 0 || s.base != nil) {
+		options.UserAllocations = preferred
+		caller.Token = "" // API tokens may not choose peers or tags, but this choice is the peer's own
+	}
+	return s.adder.deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
+}
+
 func (s *sink) flush(ctx context.Context) error {
+	if err := s.place(ctx); err != nil {
+		return err
+	}
 	if !s.reserveResend() {
 		if err := s.beginStreaming(ctx); err != nil {
 			return err
 		}
 	}
 	for _, t := range slices.Clone(s.targets) {
-		if err := s.await(ctx, t, t.batches); err != nil {
+		if err := s.enqueue(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -184,13 +213,18 @@ func (s *sink) diskFull() bool {
 	return slices.ContainsFunc(s.failures, func(f failure) bool { return api.CodeOf(f.err) == api.CodeNoSpace })
 }
 
-// tooFewError explains why too few destinations remain. A full disk is reported first, because the
-// user can act on it.
+// tooFewError explains why too few destinations remain.
 func (s *sink) tooFewError() error {
 	if len(s.failures) == 0 {
 		return api.Errorf(api.CodeNotEnoughPeers, "only %d peers are available to store the blocks, but %d are required",
 			len(s.targets), s.minimum)
 	}
+	return s.explainFailures(fmt.Sprintf("only %d peers could store the blocks, but %d are required", len(s.targets), s.minimum))
+}
+
+// explainFailures returns an error with the failures that had a consequence. A full disk is reported first,
+// because the user can act on it.
+func (s *sink) explainFailures(consequence string) error {
 	slices.SortStableFunc(s.failures, func(a, b failure) int { return failureRank(a) - failureRank(b) })
 	rest := ""
 	for _, f := range s.failures[1:] {
@@ -200,8 +234,7 @@ func (s *sink) tooFewError() error {
 	if api.CodeOf(first.err) == api.CodeUnavailable {
 		rest += "; add the content again"
 	}
-	return api.Errorf(api.CodeOf(first.err), "only %d peers could store the blocks, but %d are required; nothing was pinned: peer %s: %w%s",
-		len(s.targets), s.minimum, first.peer, first.err, rest)
+	return api.Errorf(api.CodeOf(first.err), "%s; nothing was pinned: peer %s: %w%s", consequence, first.peer, first.err, rest)
 }
 
 func failureRank(f failure) int {
@@ -211,7 +244,7 @@ func failureRank(f failure) int {
 	return 1
 }
 
-// finish flushes every destination and returns the peers that hold every block.
+// finish flushes every destination and returns the peers that hold every batch.
 func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	if s.plan.params.OnlyHash {
 		return nil, nil
@@ -226,7 +259,10 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	}
 	s.batch = nil
 	s.discardSent()
-	return s.working(), nil
+	if err := ctx.Err(); err != nil { // check then records no failures
+		return nil, uploadError(ctx, err)
+	}
+	return s.holders()
 }
 
 // sendLast sends the last batch to the destinations that lack it, and waits for all.
@@ -236,7 +272,7 @@ func (s *sink) sendLast(ctx context.Context) error {
 			continue
 		}
 		if len(s.batch) > 0 {
-			if err := s.await(ctx, t, t.batches); err != nil {
+			if err := s.enqueue(ctx, t); err != nil {
 				return err
 			}
 		}
@@ -244,7 +280,7 @@ func (s *sink) sendLast(ctx context.Context) error {
 		t.sealed = true
 	}
 	for _, t := range slices.Clone(s.targets) {
-		if err := s.await(ctx, t, nil); err != nil {
+		if err := s.await(ctx, t, nil, nil); err != nil {
 			return err
 		}
 	}
@@ -275,7 +311,7 @@ func (s *sink) close() (stored []peer.ID) {
 	}
 	closing.Wait()
 	for i, t := range s.targets {
-		if kept[i] {
+		if kept[i] && s.hasAll(t.peer) {
 			stored = append(stored, t.peer)
 		}
 	}

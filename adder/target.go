@@ -18,7 +18,8 @@ var errStalled = errors.New("peer accepted no blocks")
 type target struct {
 	peer    peer.ID
 	missed  [][]api.Block       // sent before batches
-	batches chan []api.Block    // closed after the last batch
+	asker   *asker              // nil if every block is sent
+	batches chan offer          // closed after the last batch
 	done    chan struct{}       // closed once the destination is flushed, or has failed and is closed
 	err     error               // valid after done; nil if the peer has every block
 	close   func() (broke bool) // closes a flushed destination
@@ -31,8 +32,11 @@ type target struct {
 // openTarget starts a target, which first gets the missed batches. It ends when batches is closed, on
 // the first error, or when ctx is cancelled.
 func (a *Adder) openTarget(ctx context.Context, id peer.ID, missed [][]api.Block) *target {
-	t := &target{peer: id, missed: missed, batches: make(chan []api.Block, a.queueLength()),
+	t := &target{peer: id, missed: missed, batches: make(chan offer, a.queueLength()),
 		done: make(chan struct{}), unresponsive: make(chan silence)}
+	if a.deps.Reuse != nil && id != a.deps.Self {
+		t.asker = &asker{peer: a.deps.Reuse.At(id), leased: make(chan struct{})}
+	}
 	ctx, t.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(t.done)
@@ -106,7 +110,7 @@ func (t *target) forward(ctx context.Context, destination Destination, stallTime
 				return nil
 			}
 			stallTimer.Reset(stall)
-			if err := destination.Put(ctx, batch); err != nil {
+			if err := t.deliver(ctx, destination, batch); err != nil {
 				return err
 			}
 			alive.Reset(keepAlive)

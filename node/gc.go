@@ -183,7 +183,7 @@ func (g *gcRun) markPartialAgain(ctx context.Context, partial *mark.Set) (*mark.
 	disks := g.open.store.Disks()
 	losses, absent := disks.Losses(), disks.Absent()
 	kept := mark.New(partialStore{markStore{g.open}}, partial)
-	switch err := g.mark(ctx, kept, g.partialSources()); {
+	switch err := g.mark(ctx, kept, append([]rootSource{{"list recent adds", g.addedRoots}}, g.partialSources()...)); {
 	case err != nil || !kept.Incomplete():
 		return kept, err
 	case len(absent) > 0:

@@ -81,6 +81,15 @@ func (g *gcRun) wantedRoots(ctx context.Context, _ *openNode, add func(mark.Root
 	return errors.Join(err, ctx.Err())
 }
 
+// addedRoots adds as GC roots the DAGs of KeepDAG. They are listed before wantedRoots, since one expires only
+// after its pin has arrived, and not in the first marking, which would keep those that expire during the run.
+func (g *gcRun) addedRoots(_ context.Context, _ *openNode, add func(mark.Root) bool) error {
+	for _, c := range g.node.recentWrites.Roots() {
+		add(mark.Root{Cid: c, Wanted: true})
+	}
+	return nil
+}
+
 func rootOf(c cid.Cid, mode api.PinMode) mark.Root {
 	return mark.Root{Cid: gcRootCid(c, mode != api.ModeDirect), Levels: dag.LevelsOf(mode.MaxDepth())}
 }

@@ -181,7 +181,7 @@ func TestAddRefusals(t *testing.T) {
 		{"layout=flat", contentType, 400, "parameter layout invalid"},
 		{"hash=sha3-512&cid-version=0", contentType, 400, "parameter hash invalid"},
 		{"format=car&wrap-with-directory=true", contentType, 400, "wrap-with-directory"},
-		{"pin-update=" + cidA.String(), contentType, 400, "pin-update"},
+		{"pin-update=x", contentType, 400, "pin-update"},
 		{"shard=true", contentType, 501, "parameter shard"},
 		{"nocopy=true", contentType, 501, "parameter nocopy"},
 	} {

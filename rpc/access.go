@@ -108,6 +108,9 @@ var accessRules = map[string]rule{
 	"Node.CollectGarbage":       {roles: members, doc: "runs GC and streams the removed blocks"},
 	"Node.GetBlocks":            {roles: members, doc: "streams those of the requested blocks that the peer's node has"},
 	"Node.PutBlocks":            {roles: members, doc: "stores the blocks of an add and acknowledges them once they are on disk"},
+	"Reuse.Has":                 {roles: members, doc: "reports which of some blocks the peer's node has"},
+	"Reuse.Keep":                {roles: members, doc: "reports which blocks of an add the node has intact, and protects them from GC"},
+	"Reuse.Survey":              {roles: members, doc: "lists the blocks of an added DAG that the node lacks, and protects the others from GC"},
 	serviceJoiner + ".Join":     {roles: everyone, selfOnly: true, doc: "requests admission with a join token"},
 	serviceJoiner + ".Standing": {roles: everyone, doc: "reports whether the caller is a member"},
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 )
 
 // stubHandler implements every service with empty replies.
@@ -109,8 +110,17 @@ func (stubHandler) AdoptName(context.Context, api.NameAdoption) (api.OwnedName, 
 	return api.OwnedName{}, nil
 }
 
+type stubReuse struct{}
+
+func (stubReuse) Has(context.Context, []api.Cid) ([]bool, error)  { return nil, nil }
+func (stubReuse) Keep(context.Context, []api.Cid) ([]bool, error) { return nil, nil }
+func (stubReuse) Survey(context.Context, reuse.Survey) iter.Seq2[reuse.Finding, error] {
+	return func(func(reuse.Finding, error) bool) {}
+}
+
 func stubServices() Services {
 	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{},
+		Reuse: stubReuse{},
 		Disks: func(context.Context, api.DiskRequest) ([]api.Disk, error) { return nil, nil },
 		Reads: &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}
 }

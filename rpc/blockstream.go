@@ -57,13 +57,19 @@ func (s *BlockStream) Flush() error {
 	if err := s.send(api.BlockBatch{End: true}); err != nil {
 		return err
 	}
-	for s.waiting > 0 {
+	err := s.Drain()
+	s.flushed = err == nil
+	return err
+}
+
+// Drain returns nil once the peer has written the batches sent so far. They need not be durable yet.
+func (s *BlockStream) Drain() error {
+	for s.failed == nil && s.waiting > 0 {
 		if err := s.receive(); err != nil {
 			return err
 		}
 	}
-	s.flushed = true
-	return nil
+	return s.failed
 }
 
 // Close flushes, if necessary, and ends the stream.

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 )
 
@@ -122,6 +123,8 @@ type Services struct {
 	Relay   Relay   // may be nil
 	// Operations is for the packages of this module. If it is nil, peers forward through Cluster and Follows.
 	Operations *operation.Registry
+	// Reuse is for the packages of this module. If it is nil, adds send this peer every block.
+	Reuse reuse.Peer
 	// Workers lists this peer's background workers. It may be nil.
 	Workers func() api.PeerWorkers
 	// Disks applies a request to this peer's disks and lists them. It may be nil.

@@ -140,6 +140,7 @@ func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 		serviceDisks:      &disksService{control: s.Disks},
 		serviceDebug:      &debugService{files: s.Debug},
 		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
+		serviceReuse:      &reuseService{handler: s.Reuse},
 		serviceRelay:      &relayService{handler: s.Relay},
 		serviceReads:      &readsService{handler: s.Reads},
 	}

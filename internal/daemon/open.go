@@ -364,6 +364,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 		Workers: d.localWorkers,
 		Disks:   d.controlDisks,
 		Debug:   d.debugFiles,
+		Reuse:   d.reuseServer(),
 
 		Operations: d.cluster.Operations(),
 	}, d.roleOf)
@@ -386,6 +387,7 @@ func (d *Daemon) openAdder() (err error) {
 		Block:      d.node.Block,
 		LocalBlock: d.node.LocalBlock,
 		Peers:      d.blockSources().NewSession,
+		Reuse:      d.reusePeers(),
 		Namespace:  d.state.Namespace,
 		Memory:     d.memory,
 		Unpinned:   d.unpinned,

@@ -120,8 +120,6 @@ func checkAdd(p *api.AddParams, _ param.Source) error {
 	switch {
 	case p.Format == "car" && p.Wrap:
 		return api.Errorf(api.CodeInvalid, "parameter wrap-with-directory cannot be used with format=car, which has its own root")
-	case p.PinUpdate.Defined():
-		return api.Errorf(api.CodeInvalid, "parameter pin-update cannot be used with an add; use it to pin the added CID afterwards")
 	case p.CidVersion == 0 && p.HashFun != "sha2-256":
 		return api.Errorf(api.CodeInvalid, "parameter hash invalid: cid-version 0 supports only sha2-256; use cid-version=1")
 	}

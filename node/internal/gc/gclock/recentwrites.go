@@ -2,8 +2,11 @@ package gclock
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 )
@@ -26,6 +29,7 @@ type RecentWrites struct {
 type generation struct {
 	adds   int // started in this generation, and running or lingering
 	blocks bloom.Set
+	roots  []cid.Cid
 }
 
 // NewRecentWrites returns a set that remembers an add's blocks until linger after it ends.
@@ -97,6 +101,22 @@ func (w *RecentWrites) Add(hashes ...string) {
 	for _, hash := range hashes {
 		w.newer.blocks.Add(hash)
 	}
+}
+
+// AddRoot remembers a DAG whose local blocks an add uses without writing them.
+func (w *RecentWrites) AddRoot(root cid.Cid) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.older.adds+w.newer.adds > 0 {
+		w.newer.roots = append(w.newer.roots, root)
+	}
+}
+
+// Roots returns the remembered DAGs.
+func (w *RecentWrites) Roots() []cid.Cid {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Concat(w.older.roots, w.newer.roots)
 }
 
 // Has reports whether an add may have written the block recently. There are no false negatives.

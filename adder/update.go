@@ -1,0 +1,82 @@
+package adder
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// pinReader is a Cluster that shows the pins of a namespace.
+type pinReader interface {
+	consistentReader
+	AllocationIn(ctx context.Context, namespace string, c api.Cid) (api.Pin, error)
+}
+
+// baseOf returns the caller's pin that an add names with pin-update, or nil.
+func (a *Adder) baseOf(ctx context.Context, params api.AddParams) (*api.Pin, error) {
+	reader, ok := a.deps.Cluster.(pinReader)
+	if !params.PinUpdate.Defined() || !ok {
+		return nil, nil
+	}
+	// The pin may just have been made through another peer.
+	if _, err := reader.ReadAt(ctx, api.ReadPoint{Consistent: true}); err != nil {
+		return nil, api.Errorf(api.CodeOf(err), "pin-update: %w", err)
+	}
+	base, err := reader.AllocationIn(ctx, api.CallerOf(ctx).In(), params.PinUpdate)
+	if err != nil {
+		return nil, api.Errorf(api.CodeOf(err), "pin-update: %w", err)
+	}
+	if base.Mode.MaxDepth() >= 0 || params.Mode.MaxDepth() >= 0 {
+		return nil, api.Errorf(api.CodeInvalid, "pin-update: both %s and the added content must be pinned recursively; omit pin-update", base.Cid)
+	}
+	return &base, nil
+}
+
+// placementOptions returns the options by which destinations are chosen.
+func (s *sink) placementOptions() api.PinOptions {
+	asked := s.plan.options()
+	if s.base == nil {
+		return asked
+	}
+	options := asked.Updating(s.base.PinOptions)
+	options.ExpireAt = asked.ExpireAt // the leader renews the lifetime
+	if s.meter != nil {               // it also lowers inherited factors to the quota, where it would refuse requested ones
+		namespace, _ := s.adder.deps.Namespace(s.meter.quota.namespace)
+		for _, factor := range []*int{&options.ReplicationFactorMin, &options.ReplicationFactorMax} {
+			if most := int(namespace.Quota.MaxReplication); most > 0 && (*factor > most || *factor == api.Everywhere) {
+				*factor = most
+			}
+		}
+	}
+	return options
+}
+
+// liveHolders returns the holders of the updated pin, without those that are down or were removed.
+func (s *sink) liveHolders() []peer.ID {
+	holders := slices.Clone(s.base.Allocations)
+	if peers := s.adder.deps.Reuse; peers != nil {
+		up := peers.Up()
+		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return !slices.Contains(up, id) })
+	}
+	return holders
+}
+
+// pinOptions returns the options with which a root is pinned.
+func (s *sink) pinOptions(root api.Cid) api.PinOptions {
+	options, base := s.plan.options(), s.base
+	if base == nil || base.Cid == root {
+		options.PinUpdate = api.Cid{}
+	}
+	// If the root is already pinned, the leader takes an unset expiry for "never".
+	if base != nil && options.ExpireAt.IsZero() && !base.ExpireAt.IsZero() {
+		options.ExpireAt = base.ExpireAt
+		if age := s.plan.wall().Sub(base.Timestamp.Truncate(time.Second)); age > 0 && !base.Timestamp.IsZero() {
+			options.ExpireAt = base.ExpireAt.Add(age)
+		}
+	}
+	return options
+}

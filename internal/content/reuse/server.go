@@ -1,0 +1,89 @@
+package reuse
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// MaxCids is the most blocks that one call may ask about.
+const MaxCids = 4096
+
+// Node is this peer's IPFS node. It should also implement Keeper.
+type Node interface {
+	Has(context.Context, []cid.Cid) ([]bool, error)
+	LocalBlock(context.Context, cid.Cid) ([]byte, error)
+	PutBlocks(context.Context, []blocks.Block) error
+}
+
+// Keeper finds local blocks and treats them as if PutBlocks had just written them: the lease of a
+// running add protects them from GC, and the next Sync makes them durable.
+type Keeper interface {
+	// KeepBlocks reports which of the blocks are present and match their CIDs.
+	KeepBlocks(context.Context, []cid.Cid) ([]bool, error)
+	// KeepDAG runs a survey. The caller knows that its Base is complete.
+	KeepDAG(ctx context.Context, survey Survey, progress func(bytes uint64) error) (Finding, error)
+}
+
+// Server answers the questions of adds about this peer's blocks.
+type Server struct {
+	Node Node
+	// Pinned reports whether this peer has a complete copy of a pin.
+	Pinned func(cid.Cid) bool
+}
+
+func (s Server) keeper() Keeper {
+	if keeper, ok := s.Node.(Keeper); ok {
+		return keeper
+	}
+	return rewriter{s.Node}
+}
+
+// Has reports which blocks are present. It neither verifies nor protects them.
+func (s Server) Has(ctx context.Context, cids []api.Cid) ([]bool, error) {
+	return lookUp(ctx, cids, s.Node.Has)
+}
+
+// Keep calls Keeper.KeepBlocks.
+func (s Server) Keep(ctx context.Context, cids []api.Cid) ([]bool, error) {
+	return lookUp(ctx, cids, s.keeper().KeepBlocks)
+}
+
+func lookUp(ctx context.Context, cids []api.Cid, in func(context.Context, []cid.Cid) ([]bool, error)) ([]bool, error) {
+	if len(cids) > MaxCids {
+		return nil, api.Errorf(api.CodeTooLarge, "the request names %d blocks; the maximum is %d", len(cids), MaxCids)
+	}
+	plain := make([]cid.Cid, len(cids))
+	for i, c := range cids {
+		if plain[i] = c.Cid; !c.Defined() {
+			return nil, api.Errorf(api.CodeInvalid, "the request names a block without a CID")
+		}
+	}
+	return in(ctx, plain)
+}
+
+var errAbandoned = errors.New("the caller has abandoned the survey")
+
+// Survey yields the progress of Keeper.KeepDAG and then its result.
+func (s Server) Survey(ctx context.Context, survey Survey) iter.Seq2[Finding, error] {
+	return func(yield func(Finding, error) bool) {
+		if survey.Base.Defined() && !s.Pinned(survey.Base.Cid) {
+			survey.Base = api.Cid{}
+		}
+		wanted := true
+		found, err := s.keeper().KeepDAG(ctx, survey, func(bytes uint64) error {
+			if wanted = wanted && yield(Finding{Bytes: bytes}, nil); !wanted {
+				return errAbandoned
+			}
+			return nil
+		})
+		if wanted {
+			yield(found, err)
+		}
+	}
+}

@@ -1,0 +1,34 @@
+package daemon
+
+import (
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+)
+
+// reuseServer tells adds which blocks this peer has.
+func (d *Daemon) reuseServer() reuse.Server {
+	return reuse.Server{Node: d.node, Pinned: func(c cid.Cid) bool {
+		info, _, err := d.tracker.Status(c)
+		return err == nil && info.Status == api.StatusPinned
+	}}
+}
+
+// reusePeers lets this peer's adds ask any member which blocks it has.
+func (d *Daemon) reusePeers() *reuse.Peers {
+	return &reuse.Peers{
+		At: func(id peer.ID) reuse.Peer {
+			if id == d.ID() {
+				return d.reuseServer()
+			}
+			return d.remote.Reuse(id)
+		},
+		Up: func() []peer.ID {
+			others, _ := blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View())
+			return append([]peer.ID{d.ID()}, others...)
+		},
+	}
+}

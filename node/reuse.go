@@ -1,0 +1,97 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+)
+
+var _ reuse.Keeper = (*Node)(nil)
+
+// KeepBlocks reports which blocks are local and match their CIDs. A Lease protects them from GC as
+// if PutBlocks had written them (INV-KEPT).
+func (n *Node) KeepBlocks(ctx context.Context, cids []cid.Cid) ([]bool, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "keep blocks")
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	for _, c := range cids {
+		n.recentWrites.Add(dag.Key(c))
+	}
+	if err := o.awaitRemovals(ctx); err != nil {
+		return nil, withCause(ctx, err)
+	}
+	kept := make([]bool, len(cids))
+	for i, c := range cids {
+		if err := ctx.Err(); err != nil {
+			return nil, withCause(ctx, err)
+		}
+		if b, err := o.read(ctx, c); err == nil { // after any error, the add writes the block
+			kept[i] = true
+			o.leaves.add([]blocks.Block{b})
+		}
+	}
+	return kept, nil
+}
+
+// awaitRemovals waits for a running batch of GC, which does not know what was protected since it began.
+func (o *openNode) awaitRemovals(ctx context.Context) error {
+	release, err := o.gcLock.BeginWrite(ctx)
+	if err == nil {
+		release()
+	}
+	return err
+}
+
+// KeepDAG lists the blocks of a DAG that are not local. A Lease protects the others from GC (INV-KEPT). It
+// is for the packages of this module.
+func (n *Node) KeepDAG(ctx context.Context, survey reuse.Survey, progress func(bytes uint64) error) (reuse.Finding, error) {
+	o, ctx, done, err := n.ops.begin(ctx, "survey "+survey.Root.String())
+	if err != nil {
+		return reuse.Finding{}, err
+	}
+	defer done()
+	found, err := n.survey(ctx, o, survey, progress)
+	if errors.Is(err, dag.ErrBase) {
+		survey.Base = api.Cid{}
+		found, err = n.survey(ctx, o, survey, progress)
+	}
+	return found, withCause(ctx, err)
+}
+
+func (n *Node) survey(ctx context.Context, o *openNode, survey reuse.Survey, progress func(uint64) error) (reuse.Finding, error) {
+	w, err := dag.NewWalk(survey.Root.Cid, -1)
+	if err != nil {
+		return reuse.Finding{}, err
+	}
+	w.Decoders, w.Pending = n.decoders, n.pendingLinks.Lease(survey.Namespace)
+	defer w.Pending.Close()
+	n.recentWrites.AddRoot(survey.Root.Cid)
+	if err := o.awaitRemovals(ctx); err != nil {
+		return reuse.Finding{}, err
+	}
+	update := &fetch{node: n, open: o, walk: w}
+	if survey.Base.Defined() {
+		release, err := update.useBase(ctx, survey.Base.Cid, api.Amount{})
+		if err != nil {
+			return reuse.Finding{}, err
+		}
+		defer release()
+	}
+	visit := o.visitLocal
+	if survey.Verify {
+		visit = o.visitVerified
+	}
+	found, err := reuse.Walk(ctx, w, visit, progress)
+	if _, corruptFound, _ := o.corrupt.Counts(); err == nil && update.base != nil && corruptFound != update.base.corruptFound {
+		return reuse.Finding{}, dag.ErrBase
+	}
+	return found, err
+}

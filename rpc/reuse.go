@@ -1,0 +1,65 @@
+package rpc
+
+import (
+	"context"
+	"iter"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+)
+
+const serviceReuse = "Reuse"
+
+// Reuse returns the calls with which an add finds the blocks that a peer has. It is for the packages of
+// this module.
+func (c *Client) Reuse(to peer.ID) reuse.Peer { return reuseClient{c, to} }
+
+type reuseClient struct {
+	client *Client
+	to     peer.ID
+}
+
+func (c reuseClient) Has(ctx context.Context, cids []api.Cid) ([]bool, error) {
+	return call[[]api.Cid, []bool](ctx, c.client, c.to, serviceReuse, "Has", cids)
+}
+
+func (c reuseClient) Keep(ctx context.Context, cids []api.Cid) ([]bool, error) {
+	return call[[]api.Cid, []bool](ctx, c.client, c.to, serviceReuse, "Keep", cids)
+}
+
+func (c reuseClient) Survey(ctx context.Context, survey reuse.Survey) iter.Seq2[reuse.Finding, error] {
+	return frames(ctx, c.client, c.to, serviceReuse, "Survey", survey, longIdleTimeout, noSurvey)
+}
+
+func errNoReuse() error {
+	return api.Errorf(api.CodeUnsupported, "the peer does not report which blocks it has")
+}
+
+func noSurvey(yield func(reuse.Finding, error) bool) { yield(reuse.Finding{}, errNoReuse()) }
+
+type reuseService struct{ handler reuse.Peer }
+
+func (s *reuseService) Has(ctx context.Context, cids []api.Cid, out *Reply[[]bool]) error {
+	if s.handler == nil {
+		return out.set(nil, errNoReuse())
+	}
+	return out.set(s.handler.Has(ctx, cids))
+}
+
+func (s *reuseService) Keep(ctx context.Context, cids []api.Cid, out *Reply[[]bool]) error {
+	if s.handler == nil {
+		return out.set(nil, errNoReuse())
+	}
+	return out.set(s.handler.Keep(ctx, cids))
+}
+
+func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out chan<- Frame[reuse.Finding]) error {
+	return sendFrames(ctx, in, out, func(ctx context.Context, survey reuse.Survey) iter.Seq2[reuse.Finding, error] {
+		if s.handler == nil {
+			return noSurvey
+		}
+		return s.handler.Survey(ctx, survey)
+	})
+}
