@@ -21,9 +21,16 @@ type drainer interface {
 	Drain() error
 }
 
+// finisher is a Destination that saves a message and its reply if it knows which batch is the last.
+type finisher interface {
+	// PutLast is Put followed by Flush. Another Flush does nothing.
+	PutLast(batch []api.Block) error
+}
+
 // offer is a batch in the queue of a target.
 type offer struct {
 	blocks  []api.Block
+	last    bool
 	lacking <-chan []api.Block // if not nil, receives those of the blocks that must be sent
 	written chan struct{}      // if not nil, is closed once the peer has written this batch
 }
@@ -99,6 +106,9 @@ func (t *target) deliver(ctx context.Context, destination Destination, o offer) 
 	}
 	if o.written != nil {
 		return drain(ctx, destination, o.blocks, o.written)
+	}
+	if f, ok := destination.(finisher); ok && o.last {
+		return f.PutLast(o.blocks)
 	}
 	return destination.Put(ctx, o.blocks)
 }

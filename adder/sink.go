@@ -99,8 +99,10 @@ func (s *sink) full() bool {
 }
 
 // enqueue gives the current batch to a destination.
-func (s *sink) enqueue(ctx context.Context, t *target) error {
-	return s.await(ctx, t, new(t.asker.offer(ctx, s.batch, s.full())), nil)
+func (s *sink) enqueue(ctx context.Context, t *target, last bool) error {
+	next := t.asker.offer(ctx, s.batch, s.full())
+	next.last = last
+	return s.await(ctx, t, &next, nil)
 }
 
 // markSent records a block as sent and reports whether it was sent recently.
@@ -177,7 +179,7 @@ func (s *sink) flush(ctx context.Context) error {
 		}
 	}
 	for _, t := range slices.Clone(s.targets) {
-		if err := s.enqueue(ctx, t); err != nil {
+		if err := s.enqueue(ctx, t, false); err != nil {
 			return err
 		}
 	}
@@ -272,7 +274,7 @@ func (s *sink) sendLast(ctx context.Context) error {
 			continue
 		}
 		if len(s.batch) > 0 {
-			if err := s.enqueue(ctx, t); err != nil {
+			if err := s.enqueue(ctx, t, true); err != nil {
 				return err
 			}
 		}

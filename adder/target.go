@@ -110,7 +110,7 @@ func (t *target) forward(ctx context.Context, destination Destination, stallTime
 				return nil
 			}
 			stallTimer.Reset(stall)
-			if err := t.deliver(ctx, destination, batch); err != nil {
+			if err := t.deliver(ctx, destination, batch); err != nil || batch.last {
 				return err
 			}
 			alive.Reset(keepAlive)

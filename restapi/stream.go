@@ -195,7 +195,7 @@ func (o *streamWriter) sendBuffered() {
 	_, err := io.WriteString(o.w, before)
 	if err == nil && o.buffered != nil {
 		o.buffered.End()
-		_, err = io.Copy(o.w, o.buffered)
+		_, err = io.Copy(struct{ io.Writer }{o.w}, o.buffered) // ReadFrom would allocate 32 KiB
 	}
 	if err == nil {
 		_, err = io.WriteString(o.w, after)

@@ -50,11 +50,14 @@ func (s *BlockStream) Put(blocks []api.Block) error {
 
 // Flush returns nil once the peer has every block on disk. Put must not be called afterwards. The
 // peer protects the blocks from GC until Close, for at most five minutes (first release: ten seconds).
-func (s *BlockStream) Flush() error {
+func (s *BlockStream) Flush() error { return s.PutLast(nil) }
+
+// PutLast is Put followed by Flush, in one message.
+func (s *BlockStream) PutLast(blocks []api.Block) error {
 	if s.failed != nil || s.flushed {
 		return s.failed
 	}
-	if err := s.send(api.BlockBatch{End: true}); err != nil {
+	if err := s.send(api.BlockBatch{Blocks: blocks, End: true}); err != nil {
 		return err
 	}
 	err := s.Drain()

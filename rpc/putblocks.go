@@ -163,7 +163,8 @@ func (c *blockServer) handlePut(s network.Stream) (failed bool) {
 
 // read forwards batches to out until the stream ends or ctx is done.
 func (c *blockServer) read(ctx context.Context, s network.Stream, waiting backlog, out chan<- api.BlockBatch) error {
-	caller, from := s.Conn().RemotePeer(), bufio.NewReaderSize(s, streamBufferSize)
+	caller, from := s.Conn().RemotePeer(), c.buffers.reader(s)
+	defer c.buffers.releaseReader(from)
 	for {
 		if _, err := from.Peek(1); errors.Is(err, io.EOF) {
 			return nil
@@ -312,7 +313,7 @@ func (t *libp2pTransport) putBlocks(ctx context.Context, to peer.ID, batches <-c
 		_ = s.SetWriteDeadline(time.Now()) // the peer has stopped reading
 		ended <- err
 	}()
-	if err := writeBatches(s, batches, ended); err != nil {
+	if err := t.writeBatches(s, batches, ended); err != nil {
 		// The peer may have been rolled back; negotiate the protocol again next time.
 		_ = t.host.Peerstore().RemoveProtocols(to, api.BlocksProtocol)
 		_ = s.Reset()
@@ -327,8 +328,9 @@ func isUnknownProtocol(err error) bool {
 
 // writeBatches sends batches until there are no more or the replies end. It returns the error from
 // ended, because a peer that rejects the stream stops reading, which makes writes fail too.
-func writeBatches(s network.Stream, batches <-chan api.BlockBatch, ended <-chan error) error {
-	out := bufio.NewWriterSize(s, streamBufferSize)
+func (t *libp2pTransport) writeBatches(s network.Stream, batches <-chan api.BlockBatch, ended <-chan error) error {
+	out := t.buffers.writer(s)
+	defer t.buffers.releaseWriter(out)
 	for {
 		select {
 		case batch, more := <-batches:
