@@ -154,7 +154,7 @@ func (im *carImporter) fillMissing(ctx context.Context) error {
 		case params.Partial || params.ManyRoots || params.NoPin:
 			im.roots[i].Missing = new(api.NewCid(missing))
 		default:
-			return api.Errorf(api.CodeInvalid, "%s; nothing was pinned: %s", incomplete(missing), partsHint)
+			return api.Errorf(api.CodeInvalid, "%s; nothing was pinned: %s", incomplete(missing), partsHint).Because(api.ReasonIncomplete)
 		}
 	}
 	return nil
