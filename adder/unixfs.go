@@ -8,17 +8,11 @@ import (
 	"path"
 	"time"
 
-	"github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/files"
-	"github.com/ipfs/boxo/ipld/merkledag"
-	"github.com/ipfs/boxo/ipld/unixfs"
-	"github.com/ipfs/boxo/ipld/unixfs/importer/balanced"
-	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
-	"github.com/ipfs/boxo/ipld/unixfs/importer/trickle"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 )
 
 // progressBytes is the number of bytes read between two progress outputs.
@@ -35,9 +29,10 @@ type importer struct {
 	mtime time.Time
 }
 
-type link struct {
-	cid  cid.Cid
-	size uint64 // cumulative size
+type link = dagbuild.Link
+
+func (im *importer) builder() dagbuild.Builder {
+	return dagbuild.Builder{Format: &im.plan.format, Put: im.put}
 }
 
 // run imports an upload and collects the outputs of its roots: the wrapping directory with Wrap,
@@ -96,7 +91,7 @@ func (im *importer) addRoot(ctx context.Context, name string, node files.Node) (
 		return api.AddedOutput{}, err
 	}
 	if name == "" {
-		name = l.cid.String()
+		name = l.Cid.String()
 	}
 	return im.output(name, l), nil
 }
@@ -135,7 +130,7 @@ func (im *importer) addChild(ctx context.Context, into *directory, at, name stri
 		return err
 	}
 	if name == "" {
-		name = l.cid.String()
+		name = l.Cid.String()
 		full = path.Join(at, name)
 	}
 	if err := im.memory.acquire(bytesPerEntry + len(name)); err != nil {
@@ -155,7 +150,7 @@ func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (
 	}
 	switch node := node.(type) {
 	case *files.Symlink:
-		return im.addSymlink(node)
+		return im.builder().Symlink(node.Target, im.stat(node))
 	case files.File:
 		var from io.Reader = node
 		if im.plan.params.Progress {
@@ -164,7 +159,7 @@ func (im *importer) addLeaf(ctx context.Context, name string, node files.Node) (
 				return im.out.emit(o)
 			}}
 		}
-		return im.addFile(from, node)
+		return im.builder().File(from, im.stat(node))
 	}
 	return link{}, api.Errorf(api.CodeInvalid, "%q is not a file, a directory or a symbolic link", name)
 }
@@ -190,78 +185,20 @@ func (p *peekIterator) Next() bool {
 }
 
 // stat returns the mode and modification time to store for a file or directory.
-func (im *importer) stat(node files.Node) (mode os.FileMode, mtime time.Time) {
+func (im *importer) stat(node files.Node) dagbuild.Stat {
 	u := im.plan.params.Unixfs
-	mode, mtime = u.Mode, u.Mtime
+	mode, mtime := u.Mode, u.Mtime
 	if u.KeepMode && mode == 0 {
 		mode = node.Mode()
 	}
 	if u.KeepMtime && mtime.IsZero() {
 		mtime = node.ModTime()
 	}
-	return mode, mtime
-}
-
-// addFile imports the content of from, with the metadata of node.
-func (im *importer) addFile(from io.Reader, node files.Node) (link, error) {
-	splitter, err := chunk.FromString(from, im.plan.params.Chunker)
-	if err != nil {
-		return link{}, err
-	}
-	params := helpers.DagBuilderParams{Dagserv: writeOnly{im.put}, RawLeaves: im.plan.rawLeaves,
-		Maxlinks: im.plan.params.Unixfs.FileLinks, CidBuilder: im.plan.builder}
-	params.FileMode, params.FileModTime = im.stat(node)
-	builder, err := params.New(splitter)
-	if err != nil {
-		return link{}, err
-	}
-	layout := balanced.Layout
-	if im.plan.trickle {
-		layout = trickle.Layout
-	}
-	root, err := layout(builder)
-	if err != nil {
-		return link{}, err
-	}
-	return linkTo(root)
-}
-
-func (im *importer) addSymlink(symlink *files.Symlink) (link, error) {
-	data, err := unixfs.SymlinkData(symlink.Target)
-	if err != nil {
-		return link{}, err
-	}
-	if _, mtime := im.stat(symlink); !mtime.IsZero() {
-		content, err := unixfs.FSNodeFromBytes(data)
-		if err != nil {
-			return link{}, err
-		}
-		content.SetModTime(mtime)
-		if data, err = content.GetBytes(); err != nil {
-			return link{}, err
-		}
-	}
-	node := merkledag.NodeWithData(data)
-	if err := node.SetCidBuilder(im.plan.builder); err != nil {
-		return link{}, err
-	}
-	return im.putNode(node)
-}
-
-func (im *importer) putNode(node ipld.Node) (link, error) {
-	if err := im.put(node.Cid(), node.RawData()); err != nil {
-		return link{}, err
-	}
-	return linkTo(node)
-}
-
-func linkTo(node ipld.Node) (link, error) {
-	size, err := node.Size()
-	return link{cid: node.Cid(), size: size}, err
+	return dagbuild.Stat{Mode: mode, Mtime: mtime}
 }
 
 func (im *importer) output(name string, l link) api.AddedOutput {
-	return api.AddedOutput{Name: name, Cid: api.NewCid(l.cid), Size: l.size, Mode: im.mode, Mtime: im.mtime}
+	return api.AddedOutput{Name: name, Cid: api.NewCid(l.Cid), Size: l.Size, Mode: im.mode, Mtime: im.mtime}
 }
 
 // progressReader emits progress outputs while a file is read.
@@ -283,37 +220,3 @@ func (r *progressReader) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
-
-// writeOnly is a DAGService for boxo's importers, which never read blocks back.
-type writeOnly struct {
-	put func(cid.Cid, []byte) error
-}
-
-func (w writeOnly) Add(_ context.Context, node ipld.Node) error {
-	return w.put(node.Cid(), node.RawData())
-}
-
-func (w writeOnly) AddMany(ctx context.Context, nodes []ipld.Node) error {
-	for _, node := range nodes {
-		if err := w.Add(ctx, node); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w writeOnly) Get(_ context.Context, c cid.Cid) (ipld.Node, error) {
-	return nil, ipld.ErrNotFound{Cid: c}
-}
-
-func (w writeOnly) GetMany(_ context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
-	out := make(chan *ipld.NodeOption, len(cids))
-	for _, c := range cids {
-		out <- &ipld.NodeOption{Err: ipld.ErrNotFound{Cid: c}}
-	}
-	close(out)
-	return out
-}
-
-func (w writeOnly) Remove(context.Context, cid.Cid) error       { return nil }
-func (w writeOnly) RemoveMany(context.Context, []cid.Cid) error { return nil }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
 )
 
 // Files describes local files to add. As in 'ipfs add', symbolic links are added as links unless
@@ -217,12 +218,7 @@ func (f Files) resolve(given string) (at, name string, err error) {
 	return at, filepath.Base(filepath.Join(working, at)), err
 }
 
-func addError(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return api.Errorf(api.CodeNotFound, "cannot add: %w", err)
-	}
-	return api.Errorf(api.CodeInvalid, "cannot add: %w", err)
-}
+func addError(err error) error { return filetree.ReadError(err) }
 
 // chunkSize is the size of file reads and of the buffer that batches small files.
 const chunkSize = 128 << 10
@@ -266,11 +262,7 @@ func (f *formWriter) writeRoots(ctx context.Context, roots []root) error {
 			}
 			continue
 		}
-		info, err := os.Lstat(r.path)
-		if err != nil {
-			return addError(err)
-		}
-		if err := f.entry(ctx, r.path, r.name, info.Mode()); err != nil {
+		if err := filetree.Walk(ctx, r.path, r.name, f.files.Hidden, f); err != nil {
 			return err
 		}
 	}
@@ -290,56 +282,24 @@ func (f *formWriter) pipe(r root) error {
 	return f.content(r.name, flushingReader{file, f.out})
 }
 
-// entry writes a file, a symbolic link, or a directory and its contents.
-func (f *formWriter) entry(ctx context.Context, at, name string, mode fs.FileMode) error {
-	if err := context.Cause(ctx); err != nil {
-		return err
-	}
-	switch {
-	case mode.IsDir():
-		return f.directory(ctx, at, name)
-	case mode&fs.ModeSymlink != 0:
-		target, err := os.Readlink(at)
-		if err != nil {
-			return addError(err)
-		}
-		w, err := f.part(name, "application/symlink")
-		if err != nil {
-			return err
-		}
+// File implements filetree.Visitor.
+func (f *formWriter) File(name string, file *os.File) error { return f.content(name, file) }
+
+// Symlink implements filetree.Visitor.
+func (f *formWriter) Symlink(name, target string) error {
+	w, err := f.part(name, "application/symlink")
+	if err == nil {
 		_, err = io.WriteString(w, target)
-		return err
-	case mode.IsRegular():
-		file, err := os.Open(at)
-		if err != nil {
-			return addError(err)
-		}
-		defer file.Close()
-		return f.content(name, file)
 	}
-	return api.Errorf(api.CodeInvalid, "%s is not a file, directory or symbolic link (%s)", at, mode.Type())
+	return err
 }
 
-func (f *formWriter) directory(ctx context.Context, at, name string) error {
-	if 1+strings.Count(name, "/") > api.MaxAddDepth {
-		return addError(api.ErrTooDeep)
-	}
+// Directory implements filetree.Visitor.
+func (f *formWriter) Directory(name string, _ int, visitEntries func() error) error {
 	if _, err := f.part(name, "application/x-directory"); err != nil {
 		return err
 	}
-	entries, err := os.ReadDir(at)
-	if err != nil {
-		return addError(err)
-	}
-	for _, e := range entries {
-		if !f.files.Hidden && strings.HasPrefix(e.Name(), ".") {
-			continue
-		}
-		if err := f.entry(ctx, filepath.Join(at, e.Name()), path.Join(name, e.Name()), e.Type()); err != nil {
-			return err
-		}
-	}
-	return nil
+	return visitEntries()
 }
 
 func (f *formWriter) content(name string, r io.Reader) error {

@@ -57,7 +57,7 @@ var layers = []layer{
 	{pkg: "consensus", may: with(storage, "internal/p2p/msgpack"), why: whyComponent},
 	{pkg: "pintracker", may: storage, why: whyComponent},
 	{pkg: "monitor", why: whyComponent},
-	{pkg: "adder", may: []string{"internal/content/dag", "internal/content/reuse", "internal/replica/writeack"}, why: whyComponent},
+	{pkg: "adder", may: []string{"internal/content/dagbuild", "internal/content/dag", "internal/content/reuse", "internal/replica/writeack"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
@@ -143,6 +143,8 @@ var layers = []layer{
 
 	{pkg: "internal/archive/target", may: storage, why: whySupport},
 	{pkg: "internal/content/dag", may: storage, why: whySupport},
+	{pkg: "internal/content/dagbuild", why: whySupport},
+	{pkg: "internal/content/filetree", why: whySupport},
 	{pkg: "internal/denylist", may: []string{"internal/parse"}, why: whySupport},
 	{pkg: "internal/http/httpx", why: whySupport},
 	{pkg: "internal/content/kuborpc", why: whySupport},
