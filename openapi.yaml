@@ -1605,6 +1605,74 @@ paths:
                   - method: GET
                     parameters: []
                     path: /backup/status
+                  - method: GET
+                    parameters:
+                      - name
+                      - namespace
+                    path: /sync/versions
+                  - method: POST
+                    parameters:
+                      - namespace
+                    path: /sync/links/{cid}
+                  - method: POST
+                    parameters:
+                      - part
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /sync/versions
+                  - method: POST
+                    parameters:
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /sync/versions/{cid}
+                  - method: POST
+                    parameters:
+                      - name
+                      - keep
+                      - force
+                      - namespace
+                    path: /sync/retire
+                  - method: DELETE
+                    parameters:
+                      - name
+                      - namespace
+                    path: /sync/parts
                   - method: POST
                     parameters: []
                     path: /backup/pinset
@@ -8426,6 +8494,380 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists one page of the pinset by time or by size. An order by time uses an index. An order by size, or `status`, reads all matching pins for each page.
+  /sync/links/{cid}:
+    post:
+      description: 'Scope: `read`.'
+      operationId: postSyncLinksCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: Up to 64 KiB of positions, one per line. `/` is the root, and `/3/0` the first link of its fourth link.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                position: /
+              schema:
+                $ref: '#/components/schemas/BlockLinks'
+          description: one JSON value per line; the schema describes one line
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "410":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: gone
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Lists the links of UnixFS blocks below a CID that the caller may download. Denied blocks are left out.
+  /sync/parts:
+    delete:
+      description: 'Scope: `add`.'
+      operationId: deleteSyncParts
+      parameters:
+        - description: name of the versions; required
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "204":
+          description: success, no content
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Unpins the parts of the unfinished uploads of a name.
+  /sync/retire:
+    post:
+      description: 'Scope: `unpin`.'
+      operationId: postSyncRetire
+      parameters:
+        - description: name of the versions; required
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: number of versions that stay, at least 1; required
+          in: query
+          name: keep
+          schema:
+            minimum: 0
+            type: integer
+        - description: retire protected versions too
+          in: query
+          name: force
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example: []
+              schema:
+                items:
+                  $ref: '#/components/schemas/SyncVersion'
+                type: array
+          description: success
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Has the older versions of a name unpinned once the newest has enough copies, and lists them. One that is not `retired` stays.
+  /sync/versions:
+    get:
+      description: 'Scope: `read`.'
+      operationId: getSyncVersions
+      parameters:
+        - description: name of the versions; required
+          in: query
+          name: name
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example: []
+              schema:
+                items:
+                  $ref: '#/components/schemas/SyncVersion'
+                type: array
+          description: success
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Lists the versions of a name, newest first, and then the parts of unfinished uploads.
+    post:
+      description: 'Scope: `add`.'
+      operationId: postSyncVersions
+      parameters:
+        - description: pin the CAR for three days, as a part of an unfinished upload
+          in: query
+          name: part
+          schema:
+            type: boolean
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: A CAR with one root.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                cid: null
+                copies: 2
+                name: ""
+              schema:
+                $ref: '#/components/schemas/AddedOutput'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Adds a CAR as the newest version of `name`. `pin-update` selects the holders, and passes on no options. If a block is neither in the CAR nor in the cluster, the error is `conflict`.
+  /sync/versions/{cid}:
+    post:
+      description: 'Scope: `add`.'
+      operationId: postSyncVersionsCid
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      responses:
+        "204":
+          description: success, no content
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Makes an existing version of `name` the newest, with these options.
   /token:
     post:
       description: 'Scope: `admin`.'
@@ -10735,6 +11177,36 @@ components:
         - total_out
         - rate_in
         - rate_out
+      type: object
+    BlockLink:
+      properties:
+        cid:
+          type: string
+        leaf:
+          description: its codec or size shows that the linked block has no links
+          type: boolean
+        name:
+          description: of a directory entry, without the prefix that it has in a sharded directory
+          type: string
+        size:
+          description: cumulative size, as the link states it
+          minimum: 0
+          type: integer
+      required:
+        - cid
+        - size
+      type: object
+    BlockLinks:
+      properties:
+        links:
+          items:
+            $ref: '#/components/schemas/BlockLink'
+          type: array
+        position:
+          description: the number of each link that leads to it from the root, such as /3/0; / is the root
+          type: string
+      required:
+        - position
       type: object
     BulkLine:
       properties:
@@ -13181,6 +13653,27 @@ components:
       required:
         - since
         - reason
+      type: object
+    SyncVersion:
+      properties:
+        cid:
+          type: string
+        number:
+          description: higher for a later version; concurrent ones can have the same; 0 for a part
+          minimum: 0
+          type: integer
+        part:
+          description: it keeps blocks of an unfinished upload
+          type: boolean
+        protected:
+          description: retiring it needs force
+          type: boolean
+        retired:
+          description: it goes once a later version has enough copies
+          type: boolean
+      required:
+        - cid
+        - number
       type: object
     Token:
       properties:

@@ -111,13 +111,17 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 }
 
 // dagParams parses the flags of pinFlags and dagFlags.
-func (p *program) dagParams(c *cli.Context) (params api.AddParams, err error) {
+func (p *program) dagParams(c *cli.Context) (api.AddParams, error) {
+	return p.dagParamsFor(c, c.String("format"))
+}
+
+func (p *program) dagParamsFor(c *cli.Context, format string) (params api.AddParams, err error) {
 	params = api.NewAddParams()
 	if params.PinOptions, err = p.pinOptions(c); err != nil {
 		return params, err
 	}
 	params.ExpireIn = c.Duration("expire-in")
-	params.Format, params.Layout, params.Chunker, params.HashFun = c.String("format"), c.String("layout"), c.String("chunker"), c.String("hash")
+	params.Format, params.Layout, params.Chunker, params.HashFun = format, c.String("layout"), c.String("chunker"), c.String("hash")
 	params.CidVersion, params.RawLeaves = c.Int("cid-version"), c.Bool("raw-leaves")
 	params.Wrap = c.Bool("wrap-with-directory") || c.NArg() > 1
 	if params.HashFun != "sha2-256" && !c.IsSet("cid-version") {

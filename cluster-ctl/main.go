@@ -120,6 +120,7 @@ func (p *program) commands() []*cli.Command {
 		proofCommand(p),
 		policyCommand(p),
 		addCommand(p),
+		syncCommand(p),
 		group("upload", "List and cancel unfinished resumable uploads", uploadLsCommand(p), uploadCancelCommand(p)),
 		uploadURLCommand(p),
 		downloadLinkCommand(p),

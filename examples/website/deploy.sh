@@ -1,12 +1,14 @@
 #!/bin/sh
-# Uploads a built site, and prints its CID once two peers have all of it. CI runs this script, with
-# CLUSTER_CTL_HOST and CLUSTER_TOKEN set.
+# Uploads what changed in a built site, and prints its CID once two peers have all of it. CI runs this
+# script, with CLUSTER_CTL_HOST and CLUSTER_TOKEN set.
 set -eu
-[ $# -eq 2 ] || { echo "usage: $0 DIRECTORY|FILE.car PIN-NAME" >&2; exit 2; }
+[ $# -ge 2 ] || { echo "usage: $0 DIRECTORY|FILE.car PIN-NAME [FLAG...]" >&2; exit 2; }
+site=$1 name=$2
+shift 2
 
-if [ -d "$1" ]; then
+if [ -d "$site" ]; then
 	# --hidden includes .well-known.
-	cluster-ctl add --recursive --hidden --cid-version 1 --name "$2" --replication 2 -Q "$1"
+	cluster-ctl sync --hidden --cid-version 1 --name "$name" --replication 2 -Q "$@" "$site"
 else
-	cluster-ctl add --format car --name "$2" --replication 2 -Q "$1"
+	cluster-ctl add --format car --name "$name" --replication 2 -Q "$@" "$site"
 fi

@@ -21,6 +21,7 @@ func (d *Daemon) openOperations() {
 		d.debugOperations(),
 		d.backupSource().Bindings(),
 		d.restoreOperations(),
+		d.syncOperations(),
 	)...)
 	d.endpoints = append(d.endpoints, d.cluster.Endpoints()...)
 }

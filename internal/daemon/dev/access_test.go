@@ -37,18 +37,18 @@ var (
 			"GET /content/tar/ipfs/{path...}, GET /content/tar/ipns/{path...}, " +
 			"GET /content/car/ipfs/{path...}, GET /content/car/ipns/{path...}, " +
 			"GET /follows, GET /follows/ipns/{follow}, GET /owned-names, GET /owned-names/{label}, " +
-			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, " +
+			"GET /pins/{cid}/explain, GET /pins/{cid}/proof, GET /publications, GET /uploads, GET /sync/versions, POST /sync/links/{cid}, " +
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
 			"POST /trash/restore, POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
 			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
 		"unpin": "DELETE /pins/{cid}, DELETE /pins/ipfs/{path...}, DELETE /pins/ipns/{path...}, DELETE /pins/ipld/{path...}, " +
 			"DELETE /orbitdb/{manifest}, DELETE /follows/ipns/{follow}, " +
-			"POST /unpins/{token}",
+			"POST /unpins/{token}, POST /sync/retire",
 		"purge":     "DELETE /trash",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
-			"DELETE /uploads/{id}",
+			"DELETE /uploads/{id}, POST /sync/versions, POST /sync/versions/{cid}, DELETE /sync/parts",
 		"metrics": "GET /metrics, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics, GET /monitor/metrics/{name}, " +
 			"GET /health/check, GET /overview",
 		"node": "GET /names/{key}, POST /names/{key}",

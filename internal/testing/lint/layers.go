@@ -89,7 +89,7 @@ var layers = []layer{
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
 	{pkg: "rpc", may: []string{"internal/content/reuse", "internal/p2p/iplimit", "internal/p2p/msgpack"}, why: whyHandler},
-	{pkg: "client", may: []string{"internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
+	{pkg: "client", may: []string{"internal/content/filetree", "internal/http/httpx/route", "internal/replica/pinwait"}, why: "programs that import it should get few dependencies"},
 	{pkg: "internal/http/auth", may: []string{"internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
 	{pkg: "internal/http/dashboard", may: []string{"client", "internal/http/httpx"}, why: "it reaches the cluster only through the REST API"},
 	{pkg: "internal/http/httpserver", may: []string{"internal/http/auth", "internal/http/httpx", "internal/p2p/iplimit", "internal/parse/textfile"}, why: whyHandler},
@@ -131,6 +131,7 @@ var layers = []layer{
 	{pkg: "internal/http/tenancy", may: []string{"cluster", "state", "internal/http/auth", "internal/observe/eventfeed", "internal/observe/webhook"}, why: "it only narrows the cluster to one namespace"},
 	{pkg: "internal/observe/tracing", may: []string{"rpc", "internal/http/auth", "internal/http/httpx", "internal/observe/tracing/span"}, why: whyFeature},
 	{pkg: "internal/observe/tracing/span", why: "the core packages import it"},
+	{pkg: "internal/content/versions", may: []string{"internal/replica/replace"}, why: whyFeature},
 	{pkg: "internal/content/link", may: []string{"internal/http/auth"}, why: whyFeature},
 	{pkg: "internal/pinset/sorted", why: whyFeature},
 	{pkg: "internal/content/upload", may: with(storage, "internal/http/auth", "internal/http/httpx"), why: whyFeature},
@@ -190,6 +191,8 @@ var layers = []layer{
 	{pkg: "cluster-ctl", main: true, why: "it is a client", may: []string{
 		"allocator", "client", "cluster-ctl", "internal/archive", "internal/parse", "internal/pinset/importer", "internal/replica/pinwait", "internal/replica/proof", "internal/util", "internal/version"}},
 	{pkg: "cluster-ctl/internal/dist", may: []string{"internal/parse"}, why: "it reaches the cluster only through the client"},
+	{pkg: "cluster-ctl/internal/dirsync", why: "it reaches the cluster only through the client",
+		may: []string{"internal/content/dag", "internal/content/dagbuild", "internal/content/filetree"}},
 	{pkg: "cluster-ctl/internal/extract", why: "it only writes files"},
 	{pkg: "cluster-ctl/show", may: []string{"internal/archive"}, why: "it only prints"},
 	{pkg: "cluster-ctl/source", why: "it only reads pins from other systems"},
@@ -243,4 +246,6 @@ var (
 		"github.com/libp2p/go-libp2p/p2p/transport/", "github.com/libp2p/go-libp2p/p2p/protocol/",
 	}
 	lightExceptions = []string{"github.com/ipfs/boxo/util"} // go-block-format needs it
+	// lightParts are further exceptions: a light package may have the dependencies of this part.
+	lightParts = map[string]string{"./cluster-ctl": "./internal/content/dagbuild"} // sync must build the DAG that a peer does
 )

@@ -1,0 +1,41 @@
+package api
+
+import "time"
+
+// SyncVersion is a pin that 'cluster-ctl sync' has made under a name.
+type SyncVersion struct {
+	Cid       Cid    `json:"cid"`
+	Number    uint64 `json:"number"`              // higher for a later version; concurrent ones can have the same; 0 for a part
+	Part      bool   `json:"part,omitempty"`      // it keeps blocks of an unfinished upload
+	Retired   bool   `json:"retired,omitempty"`   // it goes once a later version has enough copies
+	Protected bool   `json:"protected,omitempty"` // retiring it needs force
+}
+
+// SyncPin describes the pin of a new version or part.
+type SyncPin struct {
+	// Options must have a Name. PinUpdate only selects the holders: no option is inherited.
+	Options  PinOptions
+	ExpireIn time.Duration // as in AddParams
+	Part     bool
+}
+
+// SyncRetention selects the versions of a name that are to go.
+type SyncRetention struct {
+	Name  string
+	Keep  int  // how many of the newest stay; at least 1
+	Force bool // retire protected versions too
+}
+
+// BlockLinks lists the links of one block.
+type BlockLinks struct {
+	Position string      `json:"position"` // the number of each link that leads to it from the root, such as /3/0; / is the root
+	Links    []BlockLink `json:"links,omitempty"`
+}
+
+// BlockLink is a link of a dag-pb block.
+type BlockLink struct {
+	Cid  Cid    `json:"cid"`
+	Name string `json:"name,omitempty"` // of a directory entry, without the prefix that it has in a sharded directory
+	Size uint64 `json:"size"`           // cumulative size, as the link states it
+	Leaf bool   `json:"leaf,omitempty"` // its codec or size shows that the linked block has no links
+}

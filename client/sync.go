@@ -1,0 +1,50 @@
+package client
+
+import (
+	"context"
+	"io"
+	"iter"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+)
+
+// The methods in this file are the steps of 'cluster-ctl sync'. Each can be repeated, through any peer.
+
+// SyncVersions lists the versions of a name, newest first, and then the parts of its unfinished uploads.
+func (c *Client) SyncVersions(ctx context.Context, name string) ([]api.SyncVersion, error) {
+	return invoke(ctx, c.sender, ops.SyncVersions, name)
+}
+
+// SyncLinks yields the links of the blocks at up to 64 KiB of positions below a pin; see api.BlockLinks.
+func (c *Client) SyncLinks(ctx context.Context, root api.Cid, positions []string) iter.Seq2[api.BlockLinks, error] {
+	return list(ctx, c.sender, ops.SyncLinks, ops.SyncLinksRequest{Root: root, Positions: []byte(strings.Join(positions, "\n"))})
+}
+
+// SyncUpload adds a CAR as a version or a part. The error has code conflict if it omits a block that the cluster
+// lacks. Once any of it has been read, the request is not retried.
+func (c *Client) SyncUpload(ctx context.Context, pin api.SyncPin, car io.Reader) (api.AddedOutput, error) {
+	k, err := callOf(ops.SyncUpload, ops.SyncRequest{SyncPin: pin})
+	if err != nil {
+		return api.AddedOutput{}, err
+	}
+	k.upload, k.contentType = &upload{r: car}, operation.BodyMedia
+	return fetch[api.AddedOutput](ctx, c.sender, k)
+}
+
+// SyncPromote makes an existing version the newest, with new options.
+func (c *Client) SyncPromote(ctx context.Context, pin api.SyncPin, version api.Cid) error {
+	return perform(ctx, c.sender, ops.SyncPromote, ops.SyncRequest{SyncPin: pin, Cid: version})
+}
+
+// SyncRetire has older versions unpinned once the newest has enough copies, and returns them. One that is not Retired stays.
+func (c *Client) SyncRetire(ctx context.Context, retention api.SyncRetention) ([]api.SyncVersion, error) {
+	return invoke(ctx, c.sender, ops.SyncRetire, retention)
+}
+
+// SyncDropParts unpins the parts of the unfinished uploads of a name.
+func (c *Client) SyncDropParts(ctx context.Context, name string) error {
+	return perform(ctx, c.sender, ops.SyncDropParts, name)
+}

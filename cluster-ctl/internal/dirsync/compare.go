@@ -1,0 +1,129 @@
+package dirsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+)
+
+// comparedVersions is how many of the newest versions are searched for blocks.
+const comparedVersions = 3
+
+// compare marks the blocks that the caller's complete pins have, and returns the pin whose holders the new version should get.
+func (r *run) compare(ctx context.Context, pins []api.SyncVersion) (base api.Cid, err error) {
+	for i := range r.tree.blocks {
+		r.tree.blocks[i].present = false
+	}
+	candidates, err := r.candidates(ctx, pins)
+	if err != nil {
+		return base, err
+	}
+	var visited dag.Set
+	for _, pin := range candidates {
+		if r.tree.find(r.tree.root).present {
+			break
+		}
+		info, err := r.cluster.Status(ctx, pin.Cid, false)
+		if err != nil {
+			return base, err
+		}
+		if !copies.In(info).HasCopy() {
+			r.warn(fmt.Sprintf("%s has no complete copy on a reachable peer, so its blocks are not reused", pin.Cid))
+			continue
+		}
+		if base = cmp.Or(base, pin.Cid); r.distrusted[pin.Cid] {
+			continue
+		}
+		r.compared = append(r.compared, pin.Cid)
+		switch err := r.descend(ctx, pin, &visited); {
+		case api.CodeOf(err) == api.CodeGone, errors.Is(err, api.ErrNotFound) && r.failures > 1: // at first, an older peer is as likely
+			r.warn(fmt.Sprintf("cannot reuse all blocks of %s: %v", pin.Cid, err))
+		case err != nil:
+			return base, err
+		}
+	}
+	return base, nil
+}
+
+// candidates returns the pins to compare with, the most useful first.
+func (r *run) candidates(ctx context.Context, pins []api.SyncVersion) (out []api.SyncVersion, _ error) {
+	same, err := r.cluster.Allocation(ctx, api.NewCid(r.tree.root))
+	if err != nil && !errors.Is(err, api.ErrNotFound) {
+		return nil, err
+	}
+	if err == nil && same.Mode == api.ModeRecursive {
+		out = append(out, api.SyncVersion{Cid: same.Cid})
+	}
+	if len(pins) == 0 || pins[0].Part { // the content may have been uploaded with 'add' so far
+		var newest api.Pin
+		for pin, err := range r.cluster.Allocations(ctx, api.PinFilter{Name: r.Params.Name}) {
+			if err != nil {
+				return nil, err
+			}
+			if pin.Mode == api.ModeRecursive && pin.Timestamp.After(newest.Timestamp) {
+				newest = pin
+			}
+		}
+		if newest.Cid.Defined() {
+			out = append(out, api.SyncVersion{Cid: newest.Cid})
+		}
+	}
+	for i, pin := range pins {
+		if pin.Part || i < comparedVersions {
+			out = append(out, pin)
+		}
+	}
+	return out, nil
+}
+
+// descend walks a pin from its root, and stops at each block that the tree has too.
+func (r *run) descend(ctx context.Context, pin api.SyncVersion, visited *dag.Set) error {
+	if shared, err := r.tree.markPresent(pin.Cid.Cid); shared || err != nil {
+		return err
+	}
+	for pending := []string{"/"}; len(pending) > 0; {
+		var batch []string
+		pending, batch = takeBatch(pending)
+		for parent, err := range r.cluster.SyncLinks(ctx, pin.Cid, batch) {
+			if err != nil {
+				return err
+			}
+			for i, link := range parent.Links {
+				shared, err := r.tree.markPresent(link.Cid.Cid)
+				if err != nil {
+					return err
+				}
+				if !shared && !pin.Part && !r.tree.looksLikeLeaf(link) && visited.Visit(link.Cid.Cid) {
+					pending = append(pending, path.Join(parent.Position, strconv.Itoa(i)))
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// takeBatch splits off the last positions, as many as fit in a request. Going deep first keeps the rest short.
+func takeBatch(positions []string) (rest, batch []string) {
+	first := len(positions) - 1
+	for size := len(positions[first]); first > 0; first-- {
+		if size += 1 + len(positions[first-1]); size > ops.MaxSyncPositionBytes {
+			break
+		}
+	}
+	return positions[:first], slices.Clone(positions[first:])
+}
+
+// looksLikeLeaf spares the peer from reading the old content of a small file that has changed. A wrong guess
+// can cost the upload of link.Size bytes.
+func (t *tree) looksLikeLeaf(link api.BlockLink) bool {
+	return link.Leaf || link.Size <= 2*t.largestLeaf && t.hasName(nameKind{link.Name, true}) && !t.hasName(nameKind{link.Name, false})
+}

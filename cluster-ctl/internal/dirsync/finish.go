@@ -1,0 +1,92 @@
+package dirsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// ErrSuperseded means that a concurrent run has stored a later version.
+var ErrSuperseded = errors.New("another sync of this name has stored a later version")
+
+// finish publishes the stored version and retires the old ones. A later run does what is left.
+func (r *run) finish(ctx context.Context) error {
+	name, err := r.ownedName(ctx) // before the versions, so that a later run's publication is never overwritten
+	if err != nil {
+		return err
+	}
+	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	switch {
+	case err != nil:
+		return err
+	case len(pins) == 0 || pins[0].Part:
+		return errors.New("it was unpinned at once; run the command again")
+	case pins[0].Cid != r.result.Cid:
+		return fmt.Errorf("%w, %s", ErrSuperseded, pins[0].Cid)
+	}
+	if slices.ContainsFunc(pins, isPart) {
+		if err := r.cluster.SyncDropParts(ctx, r.Params.Name); err != nil {
+			return fmt.Errorf("cannot unpin the parts of the upload: %w", err)
+		}
+	}
+	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target {
+		request := api.NamePublish{Label: r.Publish, Previous: cmp.Or(name.Path, api.NoPath),
+			NameTarget: api.NameTarget{Path: target, NoPin: name.Path != "" && !name.Pinned && !strings.HasPrefix(string(name.Path), "/ipns/")}}
+		if _, err := r.cluster.PublishOwnedName(ctx, request); err != nil {
+			return fmt.Errorf("cannot publish it: %w", err)
+		}
+	}
+	if len(r.surplus(pins)) == 0 {
+		return nil
+	}
+	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force})
+	if err != nil {
+		return fmt.Errorf("cannot retire the older versions (--keep 0 leaves them): %w", err)
+	}
+	r.noteRetired(old)
+	return nil
+}
+
+func isPart(pin api.SyncVersion) bool { return pin.Part }
+
+// ownedName returns the name to publish, if there is one.
+func (r *run) ownedName(ctx context.Context) (api.OwnedName, error) {
+	if r.Publish == "" {
+		return api.OwnedName{}, nil
+	}
+	name, err := r.cluster.OwnedName(ctx, r.Publish)
+	if errors.Is(err, api.ErrNotFound) {
+		err = fmt.Errorf("--publish needs a name from 'cluster-ctl name create': %w", err)
+	}
+	return name, err
+}
+
+// surplus predicts the answer of SyncRetire once the new version is the newest.
+func (r *run) surplus(pins []api.SyncVersion) []api.SyncVersion {
+	older := slices.DeleteFunc(slices.Clone(pins), func(v api.SyncVersion) bool { return v.Part || v.Retired || v.Cid == r.result.Cid })
+	if r.Keep == 0 || len(older) < r.Keep {
+		return nil
+	}
+	for i := range older {
+		older[i].Retired = r.Force || !older[i].Protected
+	}
+	return older[r.Keep-1:]
+}
+
+func (r *run) noteRetired(old []api.SyncVersion) {
+	for _, v := range old {
+		switch {
+		case v.Retired:
+			r.result.Retired = append(r.result.Retired, v.Cid)
+		case v.Protected && !r.Force:
+			r.warn(fmt.Sprintf("the older version %s is protected and stays pinned; --force retires it", v.Cid))
+		default:
+			r.warn(fmt.Sprintf("the older version %s stays pinned until the next sync, because the new one has fewer copies", v.Cid))
+		}
+	}
+}

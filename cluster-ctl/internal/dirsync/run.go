@@ -1,0 +1,206 @@
+package dirsync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+)
+
+// Cluster is the part of client.Client that a sync uses.
+type Cluster interface {
+	Allocation(context.Context, api.Cid) (api.Pin, error)
+	Allocations(context.Context, api.PinFilter) iter.Seq2[api.Pin, error]
+	Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	OwnedName(context.Context, string) (api.OwnedName, error)
+	PublishOwnedName(context.Context, api.NamePublish) (api.OwnedName, error)
+	SyncVersions(context.Context, string) ([]api.SyncVersion, error)
+	SyncLinks(context.Context, api.Cid, []string) iter.Seq2[api.BlockLinks, error]
+	SyncUpload(context.Context, api.SyncPin, io.Reader) (api.AddedOutput, error)
+	SyncPromote(context.Context, api.SyncPin, api.Cid) error
+	SyncRetire(context.Context, api.SyncRetention) ([]api.SyncVersion, error)
+	SyncDropParts(context.Context, string) error
+}
+
+// Options describe one run.
+type Options struct {
+	Path      string
+	Hidden    bool          // include dot files
+	Params    api.AddParams // the format of the DAG, and the options of the pin with its Name
+	Keep      int           // versions, with the new one; 0 keeps all
+	Force     bool          // retire protected versions too
+	Publish   string        // an owned name, or ""
+	DryRun    bool
+	PartBytes uint64         // size of the first parts; 0 means 8 MiB
+	Progress  func(Progress) // never called concurrently; may be nil
+}
+
+// Progress counts the bytes that have been read, and then those that have been sent.
+type Progress struct {
+	Sending     bool
+	Done, Total uint64 // Total is 0 while reading
+}
+
+// Result is what a run did, or what a dry run would do.
+type Result struct {
+	Name        string    `json:"name"`
+	Cid         api.Cid   `json:"cid"`
+	Previous    api.Cid   `json:"previous"` // the newest version before the run; equal to Cid if nothing changed
+	Files       uint64    `json:"files"`
+	NewBytes    uint64    `json:"new_bytes"` // of distinct blocks
+	ReusedBytes uint64    `json:"reused_bytes"`
+	Retired     []api.Cid `json:"retired"`
+	Published   string    `json:"published,omitempty"` // /ipns/KEY
+	DryRun      bool      `json:"dry_run,omitempty"`
+	Warnings    []string  `json:"warnings,omitempty"`
+}
+
+const (
+	maxScans    = 3  // of files that keep changing
+	maxFailures = 10 // of one step; the pauses outlast the detection of a lost peer
+)
+
+type run struct {
+	Options
+	cluster Cluster
+	tree    *tree
+	result  Result
+
+	failures     int    // of the current step
+	sent, toSend uint64 // bytes of blocks
+	hasParts     bool
+	compared     []api.Cid        // the pins whose blocks were taken to be present
+	distrusted   map[api.Cid]bool // those of them that may have lost a block
+}
+
+// Run makes the files at o.Path the newest version of their name. After an error, the older versions are still
+// pinned unless the new one is complete, and the next run continues.
+func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
+	format, err := dagbuild.NewFormat(o.Params)
+	if err != nil {
+		return Result{}, err
+	}
+	if o.PartBytes = cmp.Or(o.PartBytes, defaultPartBytes); o.Progress == nil {
+		o.Progress = func(Progress) {}
+	}
+	r := &run{Options: o, cluster: cluster, distrusted: map[api.Cid]bool{}, result: Result{Name: o.Params.Name, DryRun: o.DryRun, Retired: []api.Cid{}}}
+	if err := r.begin(ctx); err != nil {
+		return r.result, err
+	}
+	for scans := 1; ; scans++ {
+		if r.tree, err = scan(ctx, o, &format); err == nil {
+			r.result.Cid, r.result.Files = api.NewCid(r.tree.root), r.tree.files
+			err = r.retry(ctx, r.store)
+			r.tree.spool.close()
+		}
+		if err == nil {
+			break
+		}
+		if scans == maxScans || !errors.Is(err, errChanged) && !errors.Is(err, fs.ErrNotExist) {
+			return r.result, err
+		}
+	}
+	r.result.NewBytes = min(r.sent, r.tree.bytes)
+	r.result.ReusedBytes = r.tree.bytes - r.result.NewBytes
+	if o.DryRun {
+		return r.result, nil
+	}
+	if err := r.retry(ctx, r.finish); err != nil {
+		return r.result, fmt.Errorf("%s was stored, but: %w", r.result.Cid, err)
+	}
+	return r.result, nil
+}
+
+// begin finds the mistakes that should not wait for the scan.
+func (r *run) begin(ctx context.Context) error {
+	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	for i := 1; i < maxFailures && mayBeOlderPeer(err); i++ {
+		pins, err = r.cluster.SyncVersions(ctx, r.Params.Name)
+	}
+	if api.CodeOf(err) == api.CodeUnsupported {
+		return fmt.Errorf("%w; until then, 'cluster-ctl add -r' gives the same CID", err)
+	}
+	if err != nil {
+		return err
+	}
+	if len(pins) > 0 && !pins[0].Part {
+		r.result.Previous = pins[0].Cid
+	}
+	name, err := r.ownedName(ctx)
+	r.result.Published = name.Name
+	return err
+}
+
+// mayBeOlderPeer reports whether err may come from a peer that a load balancer chose during an upgrade.
+func mayBeOlderPeer(err error) bool {
+	return api.CodeOf(err) == api.CodeUnsupported || errors.Is(err, api.ErrNotFound)
+}
+
+// store pins the tree as the newest version.
+func (r *run) store(ctx context.Context) error {
+	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	if err != nil {
+		return err
+	}
+	base, err := r.compare(ctx, pins)
+	if err != nil {
+		return err
+	}
+	listed := func(c api.Cid, part bool) bool {
+		return slices.ContainsFunc(pins, func(pin api.SyncVersion) bool { return pin.Cid == c && pin.Part == part })
+	}
+	switch r.hasParts = slices.ContainsFunc(pins, isPart); {
+	case r.DryRun:
+		r.sent = sizeOf(r.tree.missing())
+		r.noteRetired(r.surplus(pins))
+		return nil
+	case base == r.result.Cid && listed(base, false) && !r.distrusted[base]:
+		return r.cluster.SyncPromote(ctx, r.pin(), base)
+	}
+	if err = r.upload(ctx, base, listed(base, true)); errors.Is(err, api.ErrConflict) {
+		r.warn("the cluster lacked a block of an earlier upload, so all blocks were sent again")
+		for _, pin := range r.compared {
+			r.distrusted[pin] = true
+		}
+	}
+	return err
+}
+
+func (r *run) pin() api.SyncPin {
+	return api.SyncPin{Options: r.Params.PinOptions, ExpireIn: r.Params.ExpireIn}
+}
+
+// retry repeats a step after the loss of a peer or a concurrent change.
+func (r *run) retry(ctx context.Context, step func(context.Context) error) error {
+	passing := []api.Code{api.CodeUnavailable, api.CodeNoLeader, api.CodeUnknownOutcome, api.CodeRateLimited, api.CodeConflict}
+	pause := backoff.New(100*time.Millisecond, 4*time.Second)
+	for r.failures = 0; ; {
+		before := r.sent
+		err := step(ctx)
+		if !mayBeOlderPeer(err) && !slices.Contains(passing, api.CodeOf(err)) {
+			return err
+		}
+		if r.sent > before && r.sent <= r.tree.bytes { // progress, and not the same blocks again
+			r.failures = 0
+			pause.Reset()
+		}
+		if r.failures++; r.failures == maxFailures || !pause.Wait(ctx) {
+			return err
+		}
+	}
+}
+
+func (r *run) warn(text string) {
+	if text != "" && !slices.Contains(r.result.Warnings, text) {
+		r.result.Warnings = append(r.result.Warnings, text)
+	}
+}

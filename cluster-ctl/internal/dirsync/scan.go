@@ -1,0 +1,105 @@
+package dirsync
+
+import (
+	"bytes"
+	"context"
+	"hash/maphash"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
+	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
+)
+
+// scanner builds a tree. It implements filetree.Visitor.
+type scanner struct {
+	tree    *tree
+	builder dagbuild.Builder
+	entries []dagbuild.Entry // of the current directory
+	path    string           // of the current file; "" between files
+	offset  uint64           // of its next leaf
+	read    uint64           // bytes of all files
+}
+
+// scan reads the files once. The caller must close the spool of the result.
+func scan(ctx context.Context, o Options, format *dagbuild.Format) (*tree, error) {
+	spool, err := newSpool()
+	if err != nil {
+		return nil, err
+	}
+	s := &scanner{tree: &tree{spool: spool, seed: maphash.MakeSeed()}}
+	s.builder = dagbuild.Builder{Format: format, Put: func(c cid.Cid, data []byte) error {
+		if err := s.put(c, data); err != nil {
+			return err
+		}
+		o.Progress(Progress{Done: s.read})
+		return context.Cause(ctx)
+	}}
+	if err = filetree.Walk(ctx, o.Path, "root", o.Hidden, s); err == nil {
+		s.tree.root, err = s.entries[0].Cid, s.tree.index()
+	}
+	if err != nil {
+		spool.close()
+		return nil, err
+	}
+	return s.tree, nil
+}
+
+func (s *scanner) File(name string, file *os.File) error {
+	s.path, s.offset = file.Name(), 0
+	link, err := s.builder.File(file, dagbuild.Stat{})
+	s.path = ""
+	s.tree.files++
+	return s.addEntry(name, link, err)
+}
+
+func (s *scanner) Symlink(name, target string) error {
+	link, err := s.builder.Symlink(target, dagbuild.Stat{})
+	s.tree.files++
+	return s.addEntry(name, link, err)
+}
+
+func (s *scanner) Directory(name string, entries int, visitEntries func() error) error {
+	parent := s.entries
+	s.entries = make([]dagbuild.Entry, 0, entries)
+	s.tree.blocks = slices.Grow(s.tree.blocks, entries+entries/4) // with shards; growing in steps would raise the peak of a huge directory
+	if err := visitEntries(); err != nil {
+		return err
+	}
+	link, err := s.builder.Directory(s.entries, dagbuild.Stat{})
+	s.entries = parent
+	return s.addEntry(name, link, err)
+}
+
+// addEntry adds what has just been built to the current directory, unless that has failed.
+func (s *scanner) addEntry(name string, link dagbuild.Link, err error) error {
+	if err != nil {
+		return err
+	}
+	t, name := s.tree, strings.Clone(path.Base(name))
+	s.entries = append(s.entries, dagbuild.Entry{Name: name, Link: link})
+	t.names = append(t.names, maphash.Comparable(t.seed, nameKind{name, t.blocks[len(t.blocks)-1].leaf}))
+	return nil
+}
+
+func (s *scanner) put(c cid.Cid, data []byte) error {
+	r, leaf := recipe{cid: c, head: data}, c.Type() == cid.Raw || dag.IsDataOnly(data, len(data))
+	if leaf && s.path != "" {
+		content, err := dagbuild.Content(c, data)
+		if err != nil {
+			return err
+		}
+		start := bytes.Index(data, content)
+		r.head, r.tail = data[:start], data[start+len(content):]
+		r.path, r.offset, r.length = s.path, s.offset, uint64(len(content))
+		s.offset, s.read = s.offset+r.length, s.read+r.length
+	}
+	at, err := s.tree.spool.append(r)
+	s.tree.blocks = append(s.tree.blocks, block{key: keyOf(c), at: at, size: uint32(len(data)), leaf: leaf})
+	return err
+}

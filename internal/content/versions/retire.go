@@ -1,0 +1,80 @@
+package versions
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+)
+
+// removalWait is how long retire waits for the leader, so that the next command finds one pin of that name, and its quota free.
+const removalWait = 2 * time.Second
+
+// retire has the versions beyond r.Keep replaced by the newest (INV-REPLACE).
+func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.SyncVersion, _ error) {
+	versions, _, err := s.claims(ctx, r.Name)
+	versions = slices.DeleteFunc(versions, func(v api.Claim) bool { return v.ReplacedBy.Defined() })
+	if err != nil || len(versions) <= r.Keep {
+		return nil, err
+	}
+	newest, retired := versions[0], map[api.Cid]api.Claim{}
+	var awaited []api.Cid
+	for _, old := range versions[r.Keep:] {
+		outcome, err := s.replace(ctx, old, newest, r.Force)
+		if errors.Is(err, api.ErrNotFound) {
+			continue
+		}
+		if err != nil && api.CodeOf(err) != api.CodeProtected {
+			return nil, err
+		}
+		version := describe(old)
+		if version.Retired = outcome != replace.Postponed; version.Retired {
+			retired[version.Cid], awaited = old, append(awaited, version.Cid)
+		}
+		out = append(out, version)
+	}
+	replace.AwaitRemoval(ctx, func(_ context.Context, c api.Cid) (api.Pin, error) { return s.pinOf(retired[c]) }, removalWait, awaited...)
+	return out, nil
+}
+
+func (s Service) replace(ctx context.Context, old, next api.Claim, force bool) (_ replace.Outcome, err error) {
+	r := replace.Request{Claim: &old.ID.Key, Force: force}
+	if r.Old, err = s.pinOf(old); err == nil {
+		r.Next, err = s.pinOf(next)
+	}
+	if err != nil {
+		return replace.Postponed, err
+	}
+	return replace.Retire(ctx, s.Cluster, r)
+}
+
+// pinOf returns a claim as a pin with its revision. It fails with api.ErrNotFound if the claim is gone, or has become a later version.
+func (s Service) pinOf(claim api.Claim) (api.Pin, error) {
+	pin, _, err := s.Pinset.Get(claim.ID.Cid.Cid) // first, so that the revision is not newer than the claim
+	if err != nil {
+		return pin, err
+	}
+	current, err := s.Pinset.ClaimsOf(claim.Namespace, claim.ID.Cid.Cid)
+	if err == nil && !slices.ContainsFunc(current, func(c api.Claim) bool { return c.ID == claim.ID && numberOf(c) == numberOf(claim) }) {
+		err = api.ErrNotFound
+	}
+	pin.Cid, pin.PinOptions = claim.ID.Cid, claim.Options
+	return pin, err
+}
+
+func (s Service) dropParts(ctx context.Context, name string) error {
+	_, parts, err := s.claims(ctx, name)
+	for _, part := range parts {
+		pin, err := s.pinOf(part)
+		if err == nil { // with a revision, the unpin guard does not count it
+			_, err = s.Cluster.Unpin(ctx, api.UnpinRequest{Cid: pin.Cid, Claim: &part.ID.Key, Revision: pin.Revision})
+		}
+		if err != nil && !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	return err
+}

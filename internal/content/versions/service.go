@@ -1,0 +1,116 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"iter"
+	"mime/multipart"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+)
+
+// The metadata of the claims.
+const (
+	metaName   = "holdfast-sync"
+	metaNumber = "holdfast-sync-version"
+)
+
+// Cluster changes the pins of the caller in each context.
+type Cluster interface {
+	replace.Cluster
+	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	// Barrier waits until the Pinset has all acknowledged writes.
+	Barrier(context.Context) error
+}
+
+// Pinset reads this peer's replica.
+type Pinset interface {
+	replace.Pinset
+	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
+}
+
+// Adder imports uploads; see adder.Adder.
+type Adder interface {
+	Add(context.Context, *multipart.Reader, api.AddParams, func(api.AddedOutput) error) error
+}
+
+// PinFunc commits the pin of an add.
+type PinFunc func(context.Context, api.PinRequest) (api.PinResult, error)
+
+// Service serves the versions of the caller in each context.
+type Service struct {
+	Cluster Cluster
+	Pinset  Pinset
+	Adder   func(api.PinOptions, PinFunc) Adder // returns one that places by these options alone, and pins through that function
+	Wall    func() time.Time
+}
+
+// Bindings returns the operations of the service.
+func (s Service) Bindings() []operation.Binding {
+	return []operation.Binding{
+		ops.SyncVersions.Bind(s.list),
+		ops.SyncUpload.Bind(s.upload),
+		ops.SyncPromote.Bind(operation.NoResponse(s.promote)),
+		ops.SyncRetire.Bind(s.retire),
+		ops.SyncDropParts.Bind(operation.NoResponse(s.dropParts)),
+	}
+}
+
+// versionKey has the form of a pin request's key, so that a version goes to the trash and can be unpinned alone.
+func versionKey(name string) string {
+	sum := sha256.Sum256([]byte(metaName + "/" + name))
+	return hex.EncodeToString(sum[:8])
+}
+
+// partKey has another form, because a part in the trash would only use up the quota.
+func partKey(name string) string { return "part" + versionKey(name) }
+
+func numberOf(claim api.Claim) uint64 {
+	number, _ := strconv.ParseUint(claim.Options.Metadata[metaNumber], 10, 63) // a part has none
+	return number
+}
+
+func describe(claim api.Claim) api.SyncVersion {
+	return api.SyncVersion{Cid: claim.ID.Cid, Number: numberOf(claim), Part: !claim.ID.IsRequest(),
+		Retired: claim.ReplacedBy.Defined(), Protected: claim.Options.Protect}
+}
+
+// claims returns the current claims of a name, newest first. Every peer gives concurrent versions the same order.
+func (s Service) claims(ctx context.Context, name string) (versions, parts []api.Claim, err error) {
+	by, err := caller.Require(ctx)
+	if err == nil {
+		err = s.Cluster.Barrier(ctx)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for claim, err := range s.Pinset.NewestClaims(ctx, api.PinFilter{Namespace: by.In(), Meta: map[string]string{metaName: name}}) {
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case claim.ID.Key == versionKey(name):
+			versions = append(versions, claim)
+		case claim.ID.Key == partKey(name):
+			parts = append(parts, claim)
+		}
+	}
+	slices.SortStableFunc(versions, func(a, b api.Claim) int { return cmp.Compare(numberOf(b), numberOf(a)) })
+	return versions, parts, nil
+}
+
+func (s Service) list(ctx context.Context, name string) (out []api.SyncVersion, _ error) {
+	versions, parts, err := s.claims(ctx, name)
+	for _, claim := range append(versions, parts...) {
+		out = append(out, describe(claim))
+	}
+	return out, err
+}
