@@ -62,6 +62,7 @@ type Config struct {
 	ProvideInterval   time.Duration
 	IPFSDisks         []string // directories for packs, instead of the repository
 	IPFSStorageMax    Bytes
+	IPFSReadCache     Bytes  // memory of the read cache; 0: none
 	IPFSKeepFiles     bool   // replicate the node's MFS as a pin
 	IPFSMount         string // FUSE mount point; "": not mounted
 	MountAllowOther   bool   // all local users may read the mount
@@ -205,6 +206,7 @@ func New() Config {
 		RepairRate:     1000,
 		ScrubInterval:  30 * 24 * time.Hour,
 		ScrubBytes:     32 << 20,
+		IPFSReadCache:  64 << 20,
 		UnpinPercent:   25,
 		UnpinFree:      100,
 		UnpinWindow:    time.Hour,

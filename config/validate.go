@@ -138,6 +138,7 @@ func (c Config) validateRanges() (p problems) {
 	p.addIf(c.RepairRate < 1, "repair.pins_per_second: %d; must be at least 1", c.RepairRate)
 	p.addIf(c.ScrubInterval != 0 && c.ScrubInterval < time.Hour,
 		"scrub.interval: %s; must be at least 1h, or 0 for manual scrubs only", c.ScrubInterval)
+	p.addIf(c.IPFSReadCache != 0 && c.IPFSReadCache < 1<<20, "ipfs.read_cache: %d bytes; must be at least 1MiB, or 0 for no cache", c.IPFSReadCache)
 	p.addIf(c.ScrubBytes < 1<<20, "scrub.bytes_per_second: %d bytes; must be at least 1MiB", c.ScrubBytes)
 	p.addIf(c.BackupInterval < time.Minute, "backup.interval: %s; must be at least 1m", c.BackupInterval)
 	p.addIf(c.BackupKeep < 1, "backup.keep: %d; must be at least 1", c.BackupKeep)

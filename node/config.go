@@ -172,6 +172,8 @@ type Config struct {
 	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
 	// that have not changed since the first.
 	Wanted func() contract.Wanted
+	// AfterGC, if set, is called at the end of each GC run, also of one that failed.
+	AfterGC func()
 }
 
 // Validate checks Dir, the addresses, the network mode and the option values, and returns all
@@ -260,6 +262,11 @@ func (c Config) withDetachableCallbacks() (out Config, release func()) {
 				return config.Wanted()
 			}
 			return func(context.Context, func(api.Pin) bool) error { return errClosing }
+		}
+	}
+	c.AfterGC = func() {
+		if config := target.Load(); config != nil && config.AfterGC != nil {
+			config.AfterGC()
 		}
 	}
 	c.forwardMemberCallbacks(&target)

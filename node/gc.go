@@ -54,6 +54,7 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 	case <-ctx.Done():
 		return fmt.Errorf("collect garbage: %w", withCause(ctx, ctx.Err()))
 	}
+	defer n.config.AfterGC()
 	begun := time.Now()
 	removed, total, err := (&gcRun{node: n, open: o, report: report}).sweep(ctx)
 	if err == nil {

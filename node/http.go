@@ -169,7 +169,7 @@ func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 			defer end()
 			ctx = n.withMembers(watched, false)
 		} else if elsewhere != nil {
-			read = n.readAhead.Wrap(ctx, elsewhere())
+			read = n.transientRead(ctx, elsewhere())
 		}
 		gateway.Serve(o.gateway, read, w, r.WithContext(ctx))
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -46,5 +47,10 @@ func (n *Node) withMembers(ctx context.Context, store bool) context.Context {
 	case store:
 		return peerread.WithSession(ctx, n.config.Elsewhere())
 	}
-	return peerread.WithoutStoring(ctx, n.readAhead.Wrap(ctx, n.config.Elsewhere()))
+	return peerread.WithoutStoring(ctx, n.transientRead(ctx, n.config.Elsewhere()))
+}
+
+// transientRead adds read-ahead, and the request's cache if it has one, to a read that stores nothing.
+func (n *Node) transientRead(ctx context.Context, members contract.Reading) contract.Reading {
+	return n.readAhead.Wrap(ctx, peerread.CacheOf(ctx).Wrap(members))
 }

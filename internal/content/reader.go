@@ -37,6 +37,7 @@ type Deps struct {
 	Node Node
 	// Peers starts a session that reads blocks from the other peers.
 	Peers func() contract.Reading
+	Cache *peerread.Cache // for the blocks from Peers; may be nil
 	// Permit returns how much of the DAG at root the caller in ctx may read, or an error if nothing.
 	Permit func(ctx context.Context, root api.Cid) (api.PinMode, error)
 	Denied *denylist.Lists // may be nil
@@ -121,11 +122,14 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx = r.deps.Cache.Begin(ctx)
 	lifetime, cancel := context.WithCancel(ctx)
 	metered, free := dag.MeterReads(lifetime, dag.KeepsFiles)
 	count := func(b blocks.Block) error { return dag.CountRead(metered, b) }
 	release := func() { cancel(); free(); leave() }
-	remote := r.deps.remote(func() contract.Reading { return r.readAhead.Wrap(lifetime, r.deps.Peers()) })
+	remote := r.deps.remote(func() contract.Reading {
+		return r.readAhead.Wrap(lifetime, peerread.CacheOf(ctx).Wrap(r.deps.Peers()))
+	})
 	req := &request{store: &store{deps: &r.deps, remote: remote, count: count}, paths: []string{string(path)}, release: release}
 	if err := req.resolve(ctx); err != nil {
 		release()

@@ -60,7 +60,8 @@ func (d *Daemon) contentReader(service *tenancy.Service) *content.Reader {
 	}
 	return content.New(content.Deps{
 		Node:          d.node,
-		Peers:         d.blockSources().NewSession,
+		Peers:         readSessions(d.blockSources()),
+		Cache:         d.readCache,
 		Permit:        permit,
 		Denied:        d.denied,
 		Network:       d.opts.Config.GatewayFetch,

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/schedule"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/content/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/reload"
@@ -118,6 +119,7 @@ type Daemon struct {
 	httpTraffic   overview.Traffic
 	tenantFaults  *tenantfault.Counter
 	overview      *overview.Service
+	readCache     *peerread.Cache // nil if it is disabled
 	denied        *denylist.Lists // the denylist files and the cluster's rules
 	deniedErr     error           // why the denylists of a peer with an external node could not be loaded
 	issuer        join.Issuer
@@ -156,6 +158,7 @@ func New(opts Options) (*Daemon, error) {
 		metrics:    telemetry.New(),
 		workers:    worker.NewRegistry(logger, opts.Seams.wall()),
 		memory:     newRequestMemory(),
+		readCache:  newReadCache(opts.Config),
 		membership: join.NewMembership(opts.Peer, !opts.Seams.simulated(), logger),
 		settings:   reload.New(opts.Config, opts.sources, opts.Cluster.Secret, opts.LogLevel, logger),
 	}, nil

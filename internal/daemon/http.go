@@ -226,7 +226,7 @@ func (d *Daemon) openHandlers() {
 		Service:      service,
 		Adder:        adder,
 		Namespace:    d.state.Namespace,
-		Node:         d.node.RPC(),
+		Node:         d.readCache.Handler(d.node.RPC()),
 		Names:        d.optionalNames(),
 		Unpinned:     d.unpinned,
 		WebUI:        d.node.WebUI(),

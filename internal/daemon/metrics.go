@@ -64,6 +64,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Moves:      moveMetrics(d.cluster),
 		Backup:     d.backupMetrics(),
 		Webhooks:   new(telemetry.Webhooks(d.webhooks.Stats())),
+		ReadCache:  new(telemetry.ReadCache(d.readCache.Stats())),
 	}
 	out.Tracker.TenantPins = d.tenantFaults.Tenants(out.Tracker.Pins)
 	for _, alert := range d.cluster.Alerts() {

@@ -38,6 +38,7 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 	}
 	c.Elsewhere = func() contract.Reading { return d.blockSources().NewSession() }
 	c.Current = d.gc.CheckExternal
+	c.AfterGC = d.readCache.Clear
 	d.openDownloadDenylists()
 	rules := denyrules.NewChecker(d.state)
 	d.denied, c.Denied = d.denied.With(rules), c.Denied.With(rules)
@@ -76,12 +77,13 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		StorageMax:      uint64(c.IPFSStorageMax),
 		Aside:           o.reserve.Missing,
 		Wanted:          d.gc.Roots,
+		AfterGC:         d.readCache.Clear,
 		Turn:            func(ctx context.Context, urgent bool) func() { return d.cluster.Turn(ctx, urgent) },
 		Lend: func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 			return sources().FromNode(ctx, node, wanted)
 		},
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
-		Elsewhere:          func() contract.Reading { return sources().NewSession() },
+		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		FetchRate:          uint64(c.FetchBytes),
 		PinMost:            uint64(c.PinMost),
 		Bootstrap:          network.Bootstrap,

@@ -17,5 +17,5 @@ func (d *Daemon) sitesConfig() follow.SitesConfig {
 
 // siteGateway returns the node's gateway, which serves the last complete version of the cluster's names.
 func (d *Daemon) siteGateway() http.Handler {
-	return site.Handler(d.follows.Sites().Lookup, d.node.Gateway(d.blockSources().NewSession))
+	return site.Handler(d.follows.Sites().Lookup, d.readCache.Handler(d.node.Gateway(readSessions(d.blockSources()))))
 }

@@ -149,6 +149,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Essential("files", d.files.Run).After(d.node.Ready()))
 	g.Go(worker.Essential("sites", d.follows.Sites().Run))
 	g.Go(worker.Essential("uploads", d.uploads.Run))
+	g.Go(d.readCacheSweeper())
 	g.Start("GC guards", d.gc.Run)
 	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
 }

@@ -32,6 +32,8 @@ type Config struct {
 	// Current returns nil if the peer's pinset is up to date. Otherwise the peer may not have seen the
 	// pins of finished adds, so their temporary pins stay (INV-KEPT). It may be nil.
 	Current func(ctx context.Context) error
+	// AfterGC, if set, is called at the end of each GC run, also of one that failed.
+	AfterGC func()
 	// A fetch that receives no block for StallTimeout is restarted, and fails after StallLimit
 	// consecutive stalls. The defaults are 20s and 3.
 	StallTimeout time.Duration

@@ -36,6 +36,9 @@ func (n *Node) GC(ctx context.Context, report func(api.RepoGCKey)) error {
 		return withCause(ctx, err)
 	}
 	defer release()
+	if n.config.AfterGC != nil {
+		defer n.config.AfterGC()
+	}
 	type removed struct {
 		Key   cid.Cid
 		Error string

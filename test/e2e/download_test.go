@@ -23,7 +23,7 @@ import (
 // independent counts, and is judged correctly while its peers freeze and die.
 func TestDownloadsAndHealthCheck(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, map[string]string{"CLUSTER_IPFS_READ_CACHE": "0"}) // the content must be lost with its holder
 	asked, holder := c.peers[1], c.peers[2]
 	big := make([]byte, 5<<20+17)
 	_, _ = rand.NewChaCha8([32]byte{31}).Read(big)

@@ -15,7 +15,7 @@ import (
 )
 
 // maxCachedBytes limits the blocks that one read keeps in memory. The cache is for the blocks along
-// a path, which boxo reads again for every segment.
+// a path, which boxo reads again for every segment, and which a Cache may refuse or evict.
 const maxCachedBytes = 4 << 20
 
 // Options configure a Reader.

@@ -23,7 +23,7 @@ import (
 // full returns a Snapshot with every part set.
 func full() Snapshot {
 	size := uint64(1)
-	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{}, Namespaces: &Namespaces{}, Events: &Events{}, Webhooks: &Webhooks{},
+	return Snapshot{Version: "1", Commit: "c", Raft: &Raft{State: "leader", SnapshotTime: time.Unix(1, 0)}, Pinset: &Pinset{}, Namespaces: &Namespaces{}, Events: &Events{}, Webhooks: &Webhooks{}, ReadCache: &ReadCache{},
 		Backup:  &Backup{Last: &api.BackupSnapshot{}},
 		Workers: []api.Worker{{Name: "backups", State: api.WorkerFailing, LastSuccess: time.Unix(5, 0)}},
 		Tracker: &Tracker{TenantPins: map[api.TrackerStatus]uint64{api.StatusPinError: 0}, Pins: map[api.TrackerStatus]uint64{api.StatusPinned: 3}, Failed: map[api.PinReason]uint64{api.ReasonDiskFull: 2, api.ReasonInternal: 1}, ScrubProgress: 0.5, ScrubEnded: time.Unix(7, 0)},

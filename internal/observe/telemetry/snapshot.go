@@ -20,6 +20,7 @@ type Snapshot struct {
 	Drain      *Drain
 	Moves      *Moves
 	Webhooks   *Webhooks
+	ReadCache  *ReadCache
 	Backup     *Backup
 	Workers    []api.Worker
 	Alerts     []string // names; duplicates are ignored

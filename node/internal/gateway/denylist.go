@@ -65,6 +65,7 @@ func (s filteredStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err := ctx.Err(); err != nil {
 		return nil, err // the store ignores cancellation
 	}
+	logBlock(ctx, c)
 	b, err := s.Blockstore.Get(ctx, c)
 	if err == nil {
 		err = requestFrom(ctx).checkBlock(b)

@@ -47,7 +47,8 @@ func New(c Config) (http.Handler, error) {
 		source = peerread.MembersOnly(c.Blocks.Blockstore(), noteMissing)
 	}
 	content := blockservice.New(filteredStore{source.Blockstore(), filter}, source.Exchange())
-	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(siteNames{c.Names, filter}), boxo.WithValueStore(c.Records))
+	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(siteNames{c.Names, filter}), boxo.WithValueStore(c.Records),
+		boxo.WithResolver(newResolver(content, filter)))
 	if err != nil {
 		return nil, err
 	}
