@@ -30,6 +30,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))
 		return
 	}
+	w.Header().Set("Connection", "close") // as IPFS Cluster does
 	out := s.newStreamWriter(w, r)
 	defer out.close()
 	switch {
