@@ -159,6 +159,11 @@ func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 	if s.base != nil {
 		preferred = s.liveHolders()
 	}
+	if caller.Token != "" && (len(preferred) > 0 || s.base != nil) { // what the token itself asks for must still be allowed
+		if _, err := s.adder.deps.Cluster.Allocate(ctx, s.plan.options()); api.CodeOf(err) == api.CodeForbidden {
+			return api.Placement{}, err
+		}
+	}
 	if self := s.adder.deps.Self; (s.plan.params.Local || s.plan.params.Near) && !slices.Contains(preferred, self) {
 		preferred = append(slices.Clip(preferred), self)
 	}

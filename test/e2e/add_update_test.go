@@ -85,6 +85,12 @@ func TestAddMovesOnlyWhatChanged(t *testing.T) {
 	if _, err := addAs(t, bob.clientOf(other), linkingCAR(3, old.Cid), "car", old.Cid); api.CodeOf(err) != api.CodeNotFound {
 		t.Errorf("an update of another namespace's pin: %v", err)
 	}
+	everywhere := api.NewAddParams()
+	everywhere.Format, everywhere.NoPin, everywhere.ReplicationFactorMin, everywhere.ReplicationFactorMax = "car", true, api.Everywhere, api.Everywhere
+	delta := client.Files{Paths: []string{"-"}, Stdin: bytes.NewReader(linkingCAR(3, old.Cid))}
+	if err := alice.clientOf(other).AddPaths(t.Context(), delta, everywhere, func(api.AddedOutput) error { return nil }); api.CodeOf(err) != api.CodeForbidden {
+		t.Errorf("a customer's delta CAR for every peer: %v", err)
+	}
 	want := 4*old.Size + 2*41 // with the two linking blocks
 	if n, err := other.rest.Namespace(t.Context(), "alice"); err != nil || n.Usage.Bytes != want {
 		t.Errorf("the namespace is charged %d bytes, want %d: %v", n.Usage.Bytes, want, err)
