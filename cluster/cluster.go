@@ -199,6 +199,9 @@ type Deps struct {
 	// Demand asks for this peer's. Both are optional, and matter only for learners.
 	Expedite func(index uint64, to []peer.ID)
 	Demand   func()
+	// Received is told, on the leader and before the commit, which peer received a request to pin a CID.
+	// It is optional, and must not block.
+	Received func(c api.Cid, via peer.ID)
 	// DrainWarnings describes what draining a peer will not move. It is optional.
 	DrainWarnings func(context.Context, peer.ID) []string
 	// LeaderChanged returns a channel that is closed when the leader next changes. It is optional.
@@ -302,7 +305,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 		deciding.Config{DefaultMin: cfg.DefaultMin, DefaultMax: cfg.DefaultMax, SpreadBy: cfg.SpreadBy, Require: cfg.Require,
 			Avoid: cfg.Avoid, BelowMaxGrace: cfg.BelowMaxGrace, Unpins: cfg.Unpins},
 		deciding.Deps{State: deps.State, Log: deps.Log, Monitor: deps.Peers, Statuses: c.Statuses, Agreement: c.agreement,
-			Peers: others, Expedite: deps.Expedite, Wall: deps.Wall, Logger: deps.Logger})
+			Peers: others, Expedite: deps.Expedite, Received: deps.Received, Wall: deps.Wall, Logger: deps.Logger})
 	c.Pins = deciding.NewPins(cfg.Self, decider, deps.Remote, c.Pinset)
 
 	seats := membership.NewSeats(

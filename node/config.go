@@ -164,6 +164,12 @@ type Config struct {
 	Lend func(ctx context.Context, node peer.ID, wanted []cid.Cid) iter.Seq2[blocks.Block, error]
 	// Nearby, if set, returns the members' IPFS nodes that Fetch prefers, such as those in the same zone.
 	Nearby func() []peer.ID
+	// Receivers, if set, returns the IPFS nodes of the other members through which roots were pinned, as far
+	// as they are known. Fetch asks those first. It must return promptly.
+	Receivers func(ctx context.Context, roots []cid.Cid) map[cid.Cid]peer.ID
+	// FetchStateOf, if set, calls FetchState on the member that runs the given IPFS node. Together with Lend
+	// it lets Fetch copy blocks from a holder that is downloading them from outside the cluster.
+	FetchStateOf func(ctx context.Context, node peer.ID, of api.FetchQuery) (api.FetchState, error)
 	// Elsewhere, if set, starts a read of related blocks from the other members, which are then asked
 	// for missing blocks before bitswap. RPC commands that only read, and the gateway with
 	// GatewayFetch, do not store the blocks that members supply.
@@ -310,6 +316,22 @@ func (c *Config) forwardMemberCallbacks(target *atomic.Pointer[Config]) {
 				return config.Nearby()
 			}
 			return nil
+		}
+	}
+	if c.Receivers != nil {
+		c.Receivers = func(ctx context.Context, roots []cid.Cid) map[cid.Cid]peer.ID {
+			if config := target.Load(); config != nil {
+				return config.Receivers(ctx, roots)
+			}
+			return nil
+		}
+	}
+	if c.FetchStateOf != nil {
+		c.FetchStateOf = func(ctx context.Context, node peer.ID, of api.FetchQuery) (api.FetchState, error) {
+			if config := target.Load(); config != nil {
+				return config.FetchStateOf(ctx, node, of)
+			}
+			return api.FetchState{}, errClosing
 		}
 	}
 	if c.Elsewhere != nil {

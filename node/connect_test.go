@@ -84,13 +84,14 @@ func TestOriginsAreDialled(t *testing.T) {
 		for _, id := range []peer.ID{"a", "b", "c", "d", "e", "f", "friend"} {
 			origins = append(origins, peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/10.0.0.1/tcp/1")}})
 		}
+		needed := make(chan struct{})
 		dial := func(c Config, lasts time.Duration) map[peer.ID]int {
 			h, filters := &lopsided{}, multiaddr.NewFilters()
 			filters.AddFilter(net.IPNet{IP: net.IPv4(10, 0, 0, 0).To4(), Mask: net.CIDRMask(8, 32)}, multiaddr.ActionDeny)
 			n := newPeerManager(c, slog.New(slog.DiscardHandler), "self")
 			n.setMembers([]peer.AddrInfo{{ID: "member"}})
 			end := n.dialOrigins(t.Context(), &openNode{core: &core.IpfsNode{Identity: "self", PeerHost: h, Filters: filters}},
-				append([]peer.AddrInfo{{ID: "member"}}, origins...))
+				append([]peer.AddrInfo{{ID: "member"}}, origins...), needed)
 			time.Sleep(lasts)
 			end()
 			if !filters.AddrBlocked(origins[0].Addrs[0]) {
@@ -103,6 +104,10 @@ func TestOriginsAreDialled(t *testing.T) {
 		}
 		if dialed := dial(Config{Public: true}, 2*originDialDelay); len(dialed) != len(origins) {
 			t.Errorf("after the delay: %v", dialed)
+		}
+		close(needed)
+		if dialed := dial(Config{Public: true}, originDialDelay/2); len(dialed) != len(origins) {
+			t.Errorf("when the members lack the root: %v", dialed)
 		}
 		if dialed := dial(Config{Public: true}, 2*time.Hour); dialed["a"] > 130 {
 			t.Errorf("in two hours: %v", dialed)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
 
@@ -94,8 +96,8 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	if progress == nil {
 		progress = func(uint64, uint64) {}
 	}
-	f := &fetch{node: n, open: o, walk: w, root: c, holders: holders, progress: progress, permit: more,
-		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize}
+	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more,
+		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize, recent: time.Since(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
@@ -148,23 +150,32 @@ func (o *openNode) sizeLimits(ctx context.Context, limit uint64, pin *api.Pin) (
 
 // fetch is the state of one Fetch call.
 type fetch struct {
-	node       *Node
-	open       *openNode
-	walk       *dag.Walk
-	root       cid.Cid
-	sizeLimit  uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
-	maxSize    uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
-	holders    []peer.AddrInfo
-	progress   func(blocks, bytes uint64)
-	permit     func(context.Context) error // Fetch's more callback; nil once it has been called
-	tokens     *ratelimit.Reservation
-	buffered   *bufferGauge // of the current session
-	blockSize  int          // estimated size of the next blocks
-	base       *basePin     // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
-	stalled    bool         // a bitswap session has stalled
-	overflowed bool         // the last session had no room for a block
-	denied     bool         // every member has denied having the pending blocks, and none has arrived since
-	supplier   peer.ID      // the member that a search has just found, or ""
+	node        *Node
+	open        *openNode
+	walk        *dag.Walk
+	root        cid.Cid
+	mode        api.PinMode
+	recent      bool   // see receiverAge
+	sizeLimit   uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
+	maxSize     uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
+	holders     []peer.AddrInfo
+	progress    func(blocks, bytes uint64)
+	permit      func(context.Context) error // Fetch's more callback; nil once it has been called
+	tokens      *ratelimit.Reservation
+	buffered    *bufferGauge // of the current session
+	blockSize   int          // estimated size of the next blocks
+	base        *basePin     // the earlier pin whose shared subtrees are skipped; nil: traverse the entire DAG
+	stalled     bool         // a bitswap session has stalled
+	overflowed  bool         // the last session had no room for a block
+	denied      bool         // every member has denied having the pending blocks, and none has arrived since
+	supplier    peer.ID      // the member that a search has just found, or ""
+	receiver    peer.ID      // the member through which the content was pinned, or ""
+	needOrigins func()       // ends the delay before the origins are dialled
+
+	download    *peerfetch.Download
+	prefetching bool       // missing holds the blocks that a downloader has listed, instead of the traversal's
+	prefetched  api.Amount // stored by Prefetch since the traversal last ran
+	reached     api.Amount // the totals when the traversal last resumed
 
 	missing     []cid.Cid          // not requested yet
 	unavailable []cid.Cid          // blocks that none of the cluster members tried could supply
@@ -173,26 +184,21 @@ type fetch struct {
 }
 
 func (f *fetch) run(ctx context.Context) error {
-	defer func() { f.progress(f.walk.Progress()) }()
+	defer func() { f.progress(f.totals()) }()
 	f.pending, f.repeats = map[string]cid.Cid{}, map[string]int{}
 	if err := f.advance(ctx); err != nil || len(f.missing) == 0 {
 		return err
 	}
-	defer f.node.peers.dialOrigins(ctx, f.open, f.holders)()
+	lacking := make(chan struct{})
+	f.needOrigins = sync.OnceFunc(func() { close(lacking) })
+	defer f.node.peers.dialOrigins(ctx, f.open, f.holders, lacking)()
 	f.node.peers.connect(ctx, f.open, f.holders)
-	// Most pins are a single small block, so the roots of concurrent fetches are requested in batches.
-	if f.atRoot() {
-		if b, ok := f.node.roots.get(ctx, f.root, f.holders); ok {
-			f.missing = nil
-			f.tokens.Received(len(b.RawData()))
-			if err := f.walk.VisitStored(b, func() (blocks.Block, error) { return f.open.read(ctx, f.root) }); err != nil {
-				return err
-			}
-			if err := f.advance(ctx); err != nil {
-				return err
-			}
-		}
+	if !f.atRoot() {
+		f.findReceiver(ctx)
+	} else if err := f.fetchRoot(ctx); err != nil || len(f.missing) == 0 {
+		return err
 	}
+	defer f.beginDownload()()
 	for stalls := 0; len(f.missing) > 0; {
 		if err := f.awaitPermit(ctx); err != nil { // wait before opening a session, which costs memory
 			return err
@@ -225,6 +231,21 @@ func (f *fetch) run(ctx context.Context) error {
 	return nil
 }
 
+// fetchRoot requests the root in a batch with those of concurrent fetches, because most pins are a single
+// small block.
+func (f *fetch) fetchRoot(ctx context.Context) error {
+	result := f.node.roots.get(ctx, rootWant{cid: f.root, holders: f.holders, recent: f.recent, lacking: f.needOrigins})
+	if f.receiver = result.receiver; result.block == nil {
+		return nil
+	}
+	f.missing = nil
+	f.tokens.Received(len(result.block.RawData()))
+	if err := f.walk.VisitStored(result.block, func() (blocks.Block, error) { return f.open.read(ctx, f.root) }); err != nil {
+		return err
+	}
+	return f.advance(ctx)
+}
+
 var (
 	errStalled   = errors.New("fetch stalled")
 	errNextRound = errors.New("fetch needs another round")
@@ -241,7 +262,7 @@ func (f *fetch) awaitPermit(ctx context.Context) error {
 		return nil
 	}
 	f.permit = nil
-	f.progress(f.walk.Progress())
+	f.progress(f.totals())
 	if err := more(ctx); err != nil {
 		return err
 	}
@@ -255,7 +276,7 @@ func (f *fetch) checkpoint(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	f.progress(f.walk.Progress())
+	f.progress(f.totals())
 	if err := f.checkMaxSize(); err != nil {
 		return err
 	}

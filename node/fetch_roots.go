@@ -51,27 +51,38 @@ type rootWants map[string][]rootWant
 type rootWant struct {
 	cid     cid.Cid
 	holders []peer.AddrInfo
-	done    chan<- blocks.Block // buffered; receives the stored block, or nil
+	recent  bool              // see receiverAge
+	lacking func()            // called if the members do not supply the block
+	done    chan<- rootResult // buffered
+
+	// Set by the batch.
+	receiver      peer.ID
+	askedReceiver bool
+}
+
+type rootResult struct {
+	block    blocks.Block // nil if no peer sent it promptly or the write failed
+	receiver peer.ID      // the member through which it was pinned, or ""
 }
 
 func newRootBatcher() *rootBatcher {
 	return &rootBatcher{wants: make(chan rootWant), slots: make(chan struct{}, maxRootBatches)}
 }
 
-// get fetches and stores a root block. It returns false if no peer sent the block promptly or the
-// write failed.
-func (r *rootBatcher) get(ctx context.Context, c cid.Cid, holders []peer.AddrInfo) (blocks.Block, bool) {
-	done := make(chan blocks.Block, 1)
+// get fetches and stores a root block. It sets want.done.
+func (r *rootBatcher) get(ctx context.Context, want rootWant) rootResult {
+	done := make(chan rootResult, 1)
+	want.done = done
 	select {
-	case r.wants <- rootWant{cid: c, holders: holders, done: done}:
+	case r.wants <- want:
 	case <-ctx.Done():
-		return nil, false
+		return rootResult{}
 	}
 	select {
-	case b := <-done:
-		return b, b != nil
+	case result := <-done:
+		return result
 	case <-ctx.Done():
-		return nil, false
+		return rootResult{}
 	}
 }
 
@@ -127,7 +138,7 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 	defer func() {
 		for _, ws := range wants { // the roots that did not arrive
 			for _, w := range ws {
-				w.done <- nil
+				w.done <- rootResult{receiver: w.receiver}
 			}
 		}
 	}()
@@ -172,33 +183,40 @@ func (r *rootBatcher) fetch(parent context.Context, n *Node, o *openNode, wants 
 	leave(true)
 }
 
-// fetchFromMembers requests the roots from members, with one request per set of holders. Roots that
+// fetchFromMembers requests the roots from their receivers, and then from their holders. Roots that
 // do not arrive promptly stay in wants.
-func (r *rootBatcher) fetchFromMembers(parent context.Context, n *Node, o *openNode, wants rootWants) error {
-	groups := map[string][]rootWant{} // keyed by the IDs of their holders
+func (r *rootBatcher) fetchFromMembers(ctx context.Context, n *Node, o *openNode, wants rootWants) error {
+	wants.findReceivers(ctx, n)
+	if err := r.request(ctx, n, o, wants, wants.byReceiver(n)); err != nil {
+		return err
+	}
+	if err := r.request(ctx, n, o, wants, wants.byHolders(n)); err != nil {
+		return err
+	}
 	for _, ws := range wants {
-		var key string
-		for _, holder := range ws[0].holders {
-			key += string(holder.ID)
+		for _, w := range ws {
+			w.lacking()
 		}
-		groups[key] = append(groups[key], ws[0])
+	}
+	return nil
+}
+
+// request makes requests to members in parallel, and stores the roots that arrive within rootTimeout.
+func (r *rootBatcher) request(parent context.Context, n *Node, o *openNode, wants rootWants, groups map[string]*rootRequest) error {
+	if len(groups) == 0 {
+		return nil
 	}
 	ctx, cancel := context.WithCancel(parent)
 	arrivals, rest, buffered := make(chan blocks.Block, arrivalBuffer), make(chan []cid.Cid), n.fetchBuffer.open()
 	defer buffered.close()
 	requested := 0
 	for _, group := range groups {
-		source := n.members.Source(idsOf(group[0].holders), n.peers.memberIDs())
-		if source == nil {
+		if group.source == nil {
 			continue
 		}
-		requests := newRequestGroup(source, arrivals, rest, buffered)
+		requests := newRequestGroup(group.source, arrivals, rest, buffered)
 		defer requests.running.Wait()
-		cids := make([]cid.Cid, len(group))
-		for i, w := range group {
-			cids[i] = w.cid
-		}
-		if err := requests.request(ctx, cids); err != nil {
+		if err := requests.request(ctx, group.cids); err != nil {
 			break
 		}
 		requested++
@@ -244,7 +262,7 @@ func (r *rootBatcher) deliver(wants rootWants, b blocks.Block) {
 		if err != nil {
 			block = nil
 		}
-		w.done <- block
+		w.done <- rootResult{block, w.receiver}
 	}
 	delete(wants, dag.Key(b.Cid()))
 }

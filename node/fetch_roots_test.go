@@ -17,7 +17,7 @@ func TestRootsAreBatched(t *testing.T) {
 		r := newRootBatcher()
 		const beyond = 100
 		for i := range maxRootBatch + beyond {
-			go r.get(t.Context(), rawBlock(t, fmt.Append(nil, i)).Cid(), nil)
+			go r.get(t.Context(), rootWant{cid: rawBlock(t, fmt.Append(nil, i)).Cid()})
 		}
 		for _, want := range []int{maxRootBatch, beyond} {
 			if wants, _ := r.nextBatch(t.Context()); len(wants) != want {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
@@ -19,42 +21,55 @@ import (
 // memberRetryInterval is how long a fetch uses bitswap before it asks cluster members directly again.
 const memberRetryInterval = time.Minute
 
-// round fetches from cluster members first and then over bitswap. It returns errNextRound if it
-// should be called again.
+// round fetches from cluster members first, then from a holder that is downloading the pin, and then over
+// bitswap. It returns errNextRound if it should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
-	if f.overflowed {
-		f.overflowed = false
-		f.node.fetchBuffer.awaitRoom(ctx)
-	}
+	f.awaitRoom(ctx)
 	if !f.atRoot() || !first { // skip the members if rootBatcher has just requested the root from them
 		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err
 		}
 	}
+	if !f.atRoot() { // every holder fetches the root itself, so that pins of one block wait for nobody
+		if err := f.copyFromDownloader(ctx); err != nil || len(f.missing) == 0 {
+			return err
+		}
+	}
+	f.needOrigins()
 	f.node.peers.demand.add(idsOf(f.holders)) // bitswap asks only connected nodes
+	if f.receiver != "" {
+		f.node.peers.demand.add([]peer.ID{f.receiver})
+	}
 	sessionCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var again <-chan time.Time
-	if f.node.members != nil {
-		again = time.After(memberRetryInterval)
-	}
+	again, end := f.whenToAskMembers(ctx)
+	defer end()
 	return f.session(ctx, f.open.core.Bitswap.NewSession(sessionCtx), nil, again)
+}
+
+// awaitRoom waits for room in the fetch buffer if the last session had none.
+func (f *fetch) awaitRoom(ctx context.Context) {
+	if f.overflowed {
+		f.overflowed = false
+		f.node.fetchBuffer.awaitRoom(ctx)
+	}
 }
 
 // fetchFromMembers fetches blocks directly from cluster members and leaves those they lack in f.missing.
 func (f *fetch) fetchFromMembers(ctx context.Context) error {
-	from := f.node.members.Source
-	if f.stalled {
-		from = f.node.members.LastResort
-	}
-	source := from(idsOf(f.holders), f.node.peers.memberIDs())
+	source := f.node.members.Source(f.receiver, idsOf(f.holders), f.node.peers.memberIDs(), f.stalled)
 	if f.supplier != "" {
 		source, f.supplier = f.node.members.Only(f.supplier), ""
 	}
 	if source == nil {
 		return nil
 	}
-	err := f.session(ctx, source, make(chan []cid.Cid), nil)
+	return f.memberSession(ctx, source, nil)
+}
+
+// memberSession is a session with members. It leaves the blocks that they lack in f.missing.
+func (f *fetch) memberSession(ctx context.Context, source fetcher, stop <-chan struct{}) error {
+	err := f.session(ctx, source, make(chan []cid.Cid), stop)
 	f.missing, f.unavailable = append(f.missing, f.unavailable...), nil
 	if errors.Is(err, errStalled) {
 		return nil
@@ -69,7 +84,7 @@ func (f *fetch) fetchFromMembers(ctx context.Context) error {
 //   - errStalled when no block arrived for StallTimeout;
 //   - errNextRound when again fires, when a search has found a member with the blocks, when
 //     there was no room for a block, or when the fetch must call awaitPermit.
-func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan time.Time) error {
+func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.Cid, again <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(parent)
 	queue := arrivalBuffer
 	if rest == nil {
@@ -80,7 +95,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 	defer f.buffered.close()
 	requests := newRequestGroup(source, arrivals, rest, f.buffered)
 	defer requests.running.Wait()
-	search := memberSearch{fetch: f, enabled: again != nil}
+	search := memberSearch{fetch: f, enabled: rest == nil && again != nil}
 	defer search.running.Wait()
 	defer cancel()
 	defer f.requeue()
@@ -120,7 +135,7 @@ func (f *fetch) session(parent context.Context, source fetcher, rest chan []cid.
 		case <-stall.C:
 			return errStalled
 		case <-again:
-			return errNextRound
+			return cmp.Or(ctx.Err(), errNextRound)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -144,7 +159,7 @@ func (f *fetch) endOverflow(ctx context.Context, arrivals <-chan blocks.Block, s
 }
 
 func (f *fetch) waitRateLimit(ctx context.Context, blocks int) error {
-	had, size := f.walk.Progress()
+	had, size := f.totals()
 	return f.tokens.Wait(ctx, blocks, func() { f.progress(had, size) })
 }
 
@@ -184,11 +199,15 @@ func (f *fetch) store(ctx context.Context, batch []blocks.Block) error {
 	if err := f.writeAndVisit(ctx, batch); err != nil {
 		return err
 	}
-	f.progress(f.walk.Progress())
+	f.progress(f.totals())
+	if f.prefetching {
+		return nil
+	}
 	return f.advance(ctx)
 }
 
 func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
+	outside := slices.ContainsFunc(batch, f.fromOutside)
 	size, wanted := totalSize(batch), batch[:0]
 	for _, b := range batch {
 		c, ok := f.pending[dag.Key(b.Cid())]
@@ -218,6 +237,12 @@ func (f *fetch) writeAndVisit(ctx context.Context, batch []blocks.Block) error {
 	}
 	f.node.counters.addFetched(wanted)
 	f.denied = false
+	f.download.Stored(wanted, outside)
+	if f.prefetching {
+		f.prefetched.Blocks += uint64(len(wanted))
+		f.prefetched.Bytes += uint64(totalSize(wanted))
+		return nil
+	}
 	for _, b := range wanted {
 		if err := f.walk.Visit(b); err != nil {
 			return err
@@ -262,7 +287,7 @@ func (f *fetch) requestQuota() (int, error) {
 	if f.sizeLimit == 0 {
 		return fetchWindow, nil
 	}
-	_, size := f.walk.Progress()
+	_, size := f.totals()
 	if size >= f.sizeLimit {
 		if f.sizeLimit == f.maxSize {
 			return 0, f.errMaxSize()

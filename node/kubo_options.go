@@ -28,6 +28,7 @@ func init() {
 	core.RegisterFXOptionFunc(func(info core.FXNodeInfo) ([]fx.Option, error) {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
+			fx.Provide(fx.Annotate(traceBlocks, fx.ResultTags(`group:"bitswap-options"`))),
 			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites)), nil
 	})
 }

@@ -59,6 +59,7 @@ type Node struct {
 	pendingLinks *share.Pool   // see dag.Walk.Pending
 	fetchBuffer  fetchBuffer
 	members      *peerfetch.Members
+	downloads    *peerfetch.Downloads
 	limiter      *ratelimit.Limiter
 
 	readAhead readahead.Budget // of the gateway and the RPC commands
@@ -134,6 +135,7 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		damageFound:     make(chan struct{}, 1),
 		mfsChanged:      make(chan struct{}, 1),
 	}
+	n.downloads = peerfetch.NewDownloads(n.members, c.FetchStateOf, c.FetchRate)
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	return n, nil
 }

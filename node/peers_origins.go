@@ -26,8 +26,8 @@ const (
 )
 
 // dialOrigins repeatedly dials the holders that are not members, until end is called. The members
-// may not have the content yet, and then only the origins do.
-func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo) (end func()) {
+// may not have the content yet, and then only the origins do. Closing needed says so, and ends originDialDelay.
+func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []peer.AddrInfo, needed <-chan struct{}) (end func()) {
 	members := p.memberSet()
 	origins := slices.DeleteFunc(slices.Clone(holders), func(h peer.AddrInfo) bool { _, is := members[h.ID]; return is })
 	if len(origins) == 0 {
@@ -36,8 +36,13 @@ func (p *peerManager) dialOrigins(ctx context.Context, o *openNode, holders []pe
 	ctx, cancel := context.WithCancel(ctx)
 	var dials sync.WaitGroup
 	dials.Go(func() {
-		if len(origins) < len(holders) && !backoff.Sleep(ctx, originDialDelay) {
-			return
+		if len(origins) < len(holders) {
+			select {
+			case <-needed:
+			case <-time.After(originDialDelay):
+			case <-ctx.Done():
+				return
+			}
 		}
 		clearBackoff(o, origins...) // an origin may have restarted since a dial failed
 		for delay := dialTimeout; ; delay = min(delay+dialTimeout, maxOriginBackoff) {

@@ -98,6 +98,8 @@ var accessRules = map[string]rule{
 	"Relay.Logout":              {roles: members, doc: "ends a session of the dashboard"},
 	"Workers.List":              {roles: members, doc: "lists the peer's background workers"},
 	"Disks.Control":             {roles: members, doc: "lists the peer's disks, retires one or takes one into use"},
+	"Fetches.Receivers":         {roles: members, doc: "names the peers through which recent pins were requested, if this peer decided them as the leader"},
+	"Fetches.State":             {roles: members, doc: "reports whether the peer is downloading a pin from outside the cluster"},
 	"Debug.Files":               {roles: members, doc: "streams the peer's profiles, redacted settings and state for a debug bundle"},
 	"Tracing.Expect":            {roles: members, doc: "gives a holder the trace contexts of pins, so that its fetches join their traces"},
 	"Node.RepoStat":             {roles: members, doc: "returns the size of the peer's IPFS repository"},

@@ -120,9 +120,10 @@ func (stubReuse) Survey(context.Context, reuse.Survey) iter.Seq2[reuse.Finding, 
 
 func stubServices() Services {
 	return Services{Cluster: stubHandler{}, Joiner: stubHandler{}, Tracker: stubHandler{}, Monitor: stubHandler{}, Node: stubHandler{}, Follows: stubHandler{},
-		Reuse: stubReuse{},
-		Disks: func(context.Context, api.DiskRequest) ([]api.Disk, error) { return nil, nil },
-		Reads: &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}
+		Reuse:    stubReuse{},
+		Receiver: func(api.Cid) peer.ID { return "" },
+		Disks:    func(context.Context, api.DiskRequest) ([]api.Disk, error) { return nil, nil },
+		Reads:    &fakeReads{}, Relay: fakeRelay{}, Workers: func() api.PeerWorkers { return api.PeerWorkers{Peer: "\x00\x01a"} }}
 }
 
 // Every method, called over a real connection in every role, is allowed or refused as accessRules says.

@@ -129,6 +129,10 @@ type Services struct {
 	Workers func() api.PeerWorkers
 	// Disks applies a request to this peer's disks and lists them. It may be nil.
 	Disks func(context.Context, api.DiskRequest) ([]api.Disk, error)
+	// Receiver returns the peer through which a CID was last pinned while this peer led, or "". It may be nil.
+	Receiver func(api.Cid) peer.ID
+	// FetchState returns the state of this peer's fetch of some content. It may be nil.
+	FetchState func(context.Context, api.FetchQuery) (api.FetchState, error)
 	// Debug returns this peer's files for a debug bundle. It may be nil.
 	Debug func(ctx context.Context, profile time.Duration) iter.Seq2[api.BundleFile, error]
 }

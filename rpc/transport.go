@@ -138,6 +138,7 @@ func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 		serviceFollows:    &followsService{handler: s.Follows},
 		serviceWorkers:    &workersService{list: s.Workers},
 		serviceDisks:      &disksService{control: s.Disks},
+		serviceFetches:    &fetchesService{receiver: s.Receiver, state: s.FetchState},
 		serviceDebug:      &debugService{files: s.Debug},
 		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
 		serviceReuse:      &reuseService{handler: s.Reuse},

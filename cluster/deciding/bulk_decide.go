@@ -153,6 +153,9 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 			if isNew {
 				created++
 			}
+			if !d.lines[i].Unpin {
+				d.c.noteReceiver(d.lines[i].Cid, d.by)
+			}
 			commands = append(commands, cmd.Encode())
 			proposed = append(proposed, i)
 		}

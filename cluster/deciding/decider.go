@@ -62,6 +62,9 @@ type Deps struct {
 	// Expedite is told the holders of a pin that was committed on its own, so that learners among them
 	// need not wait for their next batch of entries. It is optional.
 	Expedite func(index uint64, holders []peer.ID)
+	// Received is told, on the leader and before the commit, which peer received a request to pin a CID.
+	// It is optional, and must not block.
+	Received func(c api.Cid, via peer.ID)
 }
 
 // Decider is the leader's side of pin writes. It never forwards a request: on a follower it returns

@@ -39,6 +39,9 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 		var cmd agreement.Command
 		if cmd, isNew, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses}); err == nil {
 			c.overReplicated.trackCommand(cmd)
+			if req.Revision == 0 && len(req.Allocations) == 0 { // neither a change of a stored pin nor an add, whose blocks are on the holders
+				c.noteReceiver(req.Cid, req.By)
+			}
 		}
 		return cmd, err
 	})
@@ -56,6 +59,13 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
 	}
 	return result, err
+}
+
+// noteReceiver must precede the commit, because holders ask as soon as they see the pin.
+func (c *Decider) noteReceiver(id api.Cid, by api.Caller) {
+	if c.deps.Received != nil && by.Via != "" {
+		c.deps.Received(id, by.Via)
+	}
 }
 
 // planPin returns the command for a pin request, and whether the CID is new to the caller's namespace.

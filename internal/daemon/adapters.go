@@ -118,6 +118,7 @@ func (d *Daemon) probeTargets() []peer.ID {
 func (d *Daemon) blockSources() blocktransfer.Peers {
 	return blocktransfer.Peers{
 		Fetch: d.remote.Blocks,
+		State: d.remote.FetchState,
 		Up:    func() ([]peer.ID, bool) { return blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View()) },
 		ByNode: func(node peer.ID) (id peer.ID) {
 			d.monitor.WithView(func(views []api.PeerView) { id = blocktransfer.PeerOfNode(views, node) })

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/schedule"
+	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/content/upload"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
@@ -95,6 +96,7 @@ type Daemon struct {
 	cluster       *cluster.Cluster
 	node          Node
 	remote        *rpc.Client
+	receivers     blocktransfer.Receivers
 	adder         *adder.Adder
 	uploads       *upload.Service
 	backups       *backup.Keeper // nil unless configured

@@ -84,6 +84,8 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		},
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
+		Receivers:          d.receivingNodes,
+		FetchStateOf:       fetchStates(sources),
 		FetchRate:          uint64(c.FetchBytes),
 		PinMost:            uint64(c.PinMost),
 		Bootstrap:          network.Bootstrap,

@@ -325,6 +325,7 @@ func (d *Daemon) openCluster() (err error) {
 		Guard:         &d.gc,
 		Expedite:      d.log.Expedite,
 		Demand:        d.log.Demand,
+		Received:      d.receivers.Note,
 		LeaderChanged: d.log.LeaderChanged,
 	}
 	if d.backups != nil {
@@ -366,6 +367,8 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 		Debug:   d.debugFiles,
 		Reuse:   d.reuseServer(),
 
+		Receiver:   d.receivers.Of,
+		FetchState: d.localFetchState,
 		Operations: d.cluster.Operations(),
 	}, d.roleOf)
 }

@@ -20,6 +20,8 @@ type Peers struct {
 	Up func() (up []peer.ID, all bool)
 	// Fetch yields those of the requested blocks that a peer has.
 	Fetch func(context.Context, peer.ID, []api.Cid) iter.Seq2[api.Block, error]
+	// State, if set, asks a peer about one of its fetches.
+	State func(context.Context, peer.ID, api.FetchQuery) (api.FetchState, error)
 	// ByNode maps the ID of an IPFS node to the cluster peer that runs it, or to "" if that peer is
 	// unknown or unavailable.
 	ByNode func(peer.ID) peer.ID
@@ -39,6 +41,14 @@ func (p Peers) FromNode(ctx context.Context, node peer.ID, wanted []cid.Cid) ite
 	return func(yield func(blocks.Block, error) bool) {
 		yield(nil, api.Errorf(api.CodeNotFound, "IPFS node %s belongs to no available peer", node))
 	}
+}
+
+// StateOfNode asks the cluster peer that runs the given IPFS node about a fetch. A peer that is down is idle.
+func (p Peers) StateOfNode(ctx context.Context, node peer.ID, of api.FetchQuery) (api.FetchState, error) {
+	if id := p.ByNode(node); id != "" && p.State != nil {
+		return p.State(ctx, id, of)
+	}
+	return api.FetchState{}, nil
 }
 
 // NewSession returns a function that fetches related blocks, such as those of one file, trying the

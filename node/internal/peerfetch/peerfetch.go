@@ -53,7 +53,7 @@ type Members struct {
 	nearby  func() []peer.ID
 
 	mu    sync.Mutex
-	last  peer.ID               // the member that most recently supplied a block, or ""
+	last  peer.ID               // the member that most recently supplied a block without being asked as a holder, or ""
 	avoid map[peer.ID]time.Time // failed members, with the end of their backoff
 	slow  map[peer.ID]time.Time // members left to bitswap, with the end of their backoff
 	links map[peer.ID]*link
@@ -85,17 +85,14 @@ func NewMembers(request RequestFunc, nearby func() []peer.ID) *Members {
 
 // Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
 // lists the members' nodes. The source tries up to maxHolders of those in holders, plus one other:
-// the last member to supply a block, or a random one. That finds content that was added on one
-// member and allocated to others.
+// the pin's receiver, which may be "", or the last such member to supply a block, or a random one. That
+// finds content that was added on one member and allocated to others.
 //
 // If only some holders are nearby, the source prefers those, and keeps to them when they are slow:
 // bitswap would fetch from the others as well.
-func (m *Members) Source(holders, all []peer.ID) *Source { return m.source(holders, all, false) }
-
-// LastResort is like Source but includes slow members. Use it when bitswap has stalled.
-func (m *Members) LastResort(holders, all []peer.ID) *Source { return m.source(holders, all, true) }
-
-func (m *Members) source(holders, all []peer.ID, allowSlow bool) *Source {
+//
+// Slow members are included with allowSlow. Use that when bitswap has stalled.
+func (m *Members) Source(receiver peer.ID, holders, all []peer.ID, allowSlow bool) *Source {
 	if m == nil {
 		return nil
 	}
@@ -105,27 +102,31 @@ func (m *Members) source(holders, all []peer.ID, allowSlow bool) *Source {
 	s := &Source{members: m, allowSlow: allowSlow, slots: make(chan struct{}, requestsPerSource)}
 	for _, id := range preferred {
 		if len(s.candidates) < maxHolders && !time.Now().Before(m.avoid[id]) {
-			s.candidates = append(s.candidates, &candidate{node: id, preferred: true})
+			s.candidates = append(s.candidates, &candidate{node: id, holder: true, preferred: true})
 		}
 	}
 	var others []peer.ID
-	last := false
 	for _, i := range rand.Perm(len(all)) {
 		switch id := all[i]; {
 		case slices.Contains(preferred, id), time.Now().Before(m.avoid[id]), !allowSlow && time.Now().Before(m.slow[id]):
 		case len(s.candidates) < maxHolders && slices.Contains(holders, id):
-			s.candidates = append(s.candidates, &candidate{node: id})
-		case id == m.last:
-			last = true
+			s.candidates = append(s.candidates, &candidate{node: id, holder: true})
 		default:
 			others = append(others, id)
 		}
 	}
-	if last {
-		others = []peer.ID{m.last}
+	for _, likely := range []peer.ID{receiver, m.last} {
+		if slices.Contains(others, likely) {
+			others = []peer.ID{likely}
+		}
 	}
 	if len(others) > 0 {
 		s.candidates = append(s.candidates, &candidate{node: others[0]})
+	}
+	if len(preferred) == 0 && slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.node == receiver }) {
+		for _, c := range s.candidates {
+			c.empty = c.node != receiver // the holders of a new pin have only just begun
+		}
 	}
 	if len(s.candidates) == 0 {
 		return nil
@@ -191,6 +192,13 @@ func (m *Members) recordBlock(id peer.ID, l *link, size int) bool {
 	return true
 }
 
+// avoids reports whether a member has failed within failureBackoff.
+func (m *Members) avoids(id peer.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Now().Before(m.avoid[id])
+}
+
 func (m *Members) recordResult(id peer.ID, supplied, failed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -215,9 +223,10 @@ type Source struct {
 // candidate is a member that a source may use. It is guarded by Source.mu.
 type candidate struct {
 	node      peer.ID
+	holder    bool // it was chosen as a holder of the pin; never changes
 	preferred bool // it is nearby and other holders are not; never changes
 	busy      int  // requests in progress
-	empty     bool // its last request returned no blocks
+	empty     bool // its last request returned no blocks, or its first is expected to
 	excluded  bool // it failed or was too slow, so this source does not use it again
 }
 
@@ -282,7 +291,7 @@ func (s *Source) fetchFrom(ctx context.Context, l *candidate, wanted []cid.Cid, 
 	case at.slots <- struct{}{}:
 		received, failed = s.request(ctx, l, at, wanted, out)
 		<-at.slots
-		s.members.recordResult(l.node, len(received) > 0, failed)
+		s.members.recordResult(l.node, len(received) > 0 && !l.holder, failed)
 	case <-time.After(slotTimeout):
 	case <-ctx.Done():
 	}

@@ -66,7 +66,7 @@ func get(t *testing.T, s *Source, wanted []cid.Cid) (n int) {
 func TestSeveralHolders(t *testing.T) {
 	all, cids := makeBlocks(10)
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"a": all[:4], "b": all[2:9], "c": nil}, broke: map[peer.ID]bool{"a": true}}
-	s := NewMembers(w.ask, nil).Source([]peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"})
+	s := NewMembers(w.ask, nil).Source("", []peer.ID{"c", "a", "b"}, []peer.ID{"a", "b", "c"}, false)
 	if got := get(t, s, cids); got != 8 { // 0 of a, and 2 to 8 of b
 		t.Errorf("%d blocks came", got)
 	}
@@ -82,12 +82,12 @@ func TestContentElsewhere(t *testing.T) {
 	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"z": all}}
 	m, others := NewMembers(w.ask, nil), []peer.ID{"x", "y", "z"}
 	for range 1000 {
-		if get(t, m.Source([]peer.ID{"x"}, others), cids) == 2 {
+		if get(t, m.Source("", []peer.ID{"x"}, others, false), cids) == 2 {
 			break
 		}
 	}
 	for range 10 {
-		if got := get(t, m.Source([]peer.ID{"x"}, others), cids); got != 2 {
+		if got := get(t, m.Source("", []peer.ID{"x"}, others, false), cids); got != 2 {
 			t.Fatalf("%d blocks came of who gave them before", got)
 		}
 	}
@@ -95,7 +95,7 @@ func TestContentElsewhere(t *testing.T) {
 
 // There is no source without usable members.
 func TestNoMembers(t *testing.T) {
-	if NewMembers(nil, nil).Source(nil, []peer.ID{"x"}) != nil || NewMembers((&fakeMembers{}).ask, nil).Source([]peer.ID{"x"}, nil) != nil {
+	if NewMembers(nil, nil).Source("", nil, []peer.ID{"x"}, false) != nil || NewMembers((&fakeMembers{}).ask, nil).Source("", []peer.ID{"x"}, nil, false) != nil {
 		t.Error("a source of nobody")
 	}
 }
@@ -104,7 +104,7 @@ func TestNoMembers(t *testing.T) {
 func TestAbandonedRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, cids := makeBlocks(3)
-		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask, nil).Source(nil, []peer.ID{"a"})
+		s := NewMembers((&fakeMembers{has: map[peer.ID][]blocks.Block{"a": all}}).ask, nil).Source("", nil, []peer.ID{"a"}, false)
 		ctx, cancel := context.WithCancel(t.Context())
 		for range 2 * requestsPerSource {
 			if _, err := s.GetBlocks(ctx, cids); err != nil {
@@ -129,15 +129,15 @@ func TestAvoided(t *testing.T) {
 		}, nil)
 		holders := []peer.ID{"hangs", "good"}
 		for len(m.avoid) == 0 { // until that member is tried first
-			if got := get(t, m.Source(holders, holders), cids); got != len(all) {
+			if got := get(t, m.Source("", holders, holders, false), cids); got != len(all) {
 				t.Fatalf("%d blocks came", got)
 			}
 		}
-		if s := m.Source(holders, holders); len(s.candidates) != 1 {
+		if s := m.Source("", holders, holders, false); len(s.candidates) != 1 {
 			t.Errorf("asked are %d", len(s.candidates))
 		}
 		time.Sleep(2 * failureBackoff)
-		if s := m.Source(holders, holders); len(s.candidates) != 2 {
+		if s := m.Source("", holders, holders, false); len(s.candidates) != 2 {
 			t.Errorf("later asked are %d", len(s.candidates))
 		}
 	})
@@ -166,10 +166,10 @@ func TestSlowLink(t *testing.T) {
 			}, nil)
 			holders := []peer.ID{"a"}
 			_, cids := makeBlocks(max(was.blocks, 300))
-			if got := get(t, m.Source(nil, holders), cids); got > was.blocks || got < was.blocks-2 {
+			if got := get(t, m.Source("", nil, holders, false), cids); got > was.blocks || got < was.blocks-2 {
 				t.Errorf("%s: %d blocks came", was.name, got)
 			}
-			if left := m.Source(nil, holders) == nil; left != (was.blocks < len(cids)) {
+			if left := m.Source("", nil, holders, false) == nil; left != (was.blocks < len(cids)) {
 				t.Errorf("%s: left to bitswap: %v", was.name, left)
 			}
 		})
@@ -192,7 +192,7 @@ func TestNearbyHolderIsPreferred(t *testing.T) {
 			return w.ask(ctx, node, wanted)
 		}, func() []peer.ID { return []peer.ID{"near"} })
 		for range 10 {
-			if got := get(t, m.Source(holders, holders), cids); got != len(cids) {
+			if got := get(t, m.Source("", holders, holders, false), cids); got != len(cids) {
 				t.Fatalf("%d blocks came", got)
 			}
 		}
@@ -200,7 +200,7 @@ func TestNearbyHolderIsPreferred(t *testing.T) {
 			t.Errorf("asked %q", asked)
 		}
 		w.has["near"] = nil
-		if got := get(t, m.LastResort(holders, holders), cids); got != len(cids) {
+		if got := get(t, m.Source("", holders, holders, true), cids); got != len(cids) {
 			t.Errorf("%d blocks came from the other holders", got)
 		}
 	})
