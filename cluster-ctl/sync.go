@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 
 	"github.com/dustin/go-humanize"
@@ -13,6 +14,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/dirsync"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+)
+
+// A large tree is most of the heap, which Go would let grow to twice that. For a small one, frequent collections only cost time.
+const (
+	largeSyncBlocks    = 100_000
+	largeSyncGCPercent = 20
 )
 
 func syncCommand(p *program) *cli.Command {
@@ -71,8 +78,14 @@ func (p *program) sync(c *cli.Context) error {
 		return err
 	}
 	progress := syncProgress{screen: &p.Screen, bar: &show.Progress{}}
-	if !c.Bool("quieter") {
-		options.Progress = progress.update
+	quiet := c.Bool("quieter")
+	options.Progress = func(now dirsync.Progress) {
+		if now.Blocks == largeSyncBlocks && os.Getenv("GOGC") == "" {
+			debug.SetGCPercent(largeSyncGCPercent)
+		}
+		if !quiet {
+			progress.update(now)
+		}
 	}
 	result, err := dirsync.Run(c.Context, p.cluster, options)
 	progress.bar.Close()
@@ -82,7 +95,7 @@ func (p *program) sync(c *cli.Context) error {
 		}
 	}
 	text := printSync
-	if c.Bool("quieter") {
+	if quiet {
 		text = func(w io.Writer, r dirsync.Result) { fmt.Fprintln(w, r.Cid) }
 	}
 	if err := printResult(&p.Screen, result, err, text); err != nil || options.DryRun || !c.Bool("wait") && !c.IsSet("wait-timeout") {

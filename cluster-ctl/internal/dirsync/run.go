@@ -48,6 +48,7 @@ type Options struct {
 type Progress struct {
 	Sending     bool
 	Done, Total uint64 // Total is 0 while reading
+	Blocks      int    // built so far, while reading
 }
 
 // Result is what a run did, or what a dry run would do.

@@ -6,7 +6,6 @@ import (
 	"hash/maphash"
 	"os"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/ipfs/go-cid"
@@ -24,6 +23,7 @@ type scanner struct {
 	path    string           // of the current file; "" between files
 	offset  uint64           // of its next leaf
 	read    uint64           // bytes of all files
+	leaf    bool             // the last block has no links
 }
 
 // scan reads the files once. The caller must close the spool of the result.
@@ -37,7 +37,7 @@ func scan(ctx context.Context, o Options, format *dagbuild.Format) (*tree, error
 		if err := s.put(c, data); err != nil {
 			return err
 		}
-		o.Progress(Progress{Done: s.read})
+		o.Progress(Progress{Done: s.read, Blocks: spool.count})
 		return context.Cause(ctx)
 	}}
 	if err = filetree.Walk(ctx, o.Path, "root", o.Hidden, s); err == nil {
@@ -67,7 +67,6 @@ func (s *scanner) Symlink(name, target string) error {
 func (s *scanner) Directory(name string, entries int, visitEntries func() error) error {
 	parent := s.entries
 	s.entries = make([]dagbuild.Entry, 0, entries)
-	s.tree.blocks = slices.Grow(s.tree.blocks, entries+entries/4) // with shards; growing in steps would raise the peak of a huge directory
 	if err := visitEntries(); err != nil {
 		return err
 	}
@@ -83,7 +82,7 @@ func (s *scanner) addEntry(name string, link dagbuild.Link, err error) error {
 	}
 	t, name := s.tree, strings.Clone(path.Base(name))
 	s.entries = append(s.entries, dagbuild.Entry{Name: name, Link: link})
-	t.names = append(t.names, maphash.Comparable(t.seed, nameKind{name, t.blocks[len(t.blocks)-1].leaf}))
+	t.names = append(t.names, maphash.Comparable(t.seed, nameKind{name, s.leaf}))
 	return nil
 }
 
@@ -99,7 +98,6 @@ func (s *scanner) put(c cid.Cid, data []byte) error {
 		r.path, r.offset, r.length = s.path, s.offset, uint64(len(content))
 		s.offset, s.read = s.offset+r.length, s.read+r.length
 	}
-	at, err := s.tree.spool.append(r)
-	s.tree.blocks = append(s.tree.blocks, block{key: keyOf(c), at: at, size: uint32(len(data)), leaf: leaf})
-	return err
+	s.leaf = leaf
+	return s.tree.spool.append(r)
 }

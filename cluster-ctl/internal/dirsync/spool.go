@@ -15,13 +15,14 @@ type recipe struct {
 	head, tail     []byte
 	path           string
 	offset, length uint64
+	next           int64 // set by read: where the following recipe is
 }
 
 // spool is a temporary file of recipes, which keeps them out of memory.
 type spool struct {
-	file *os.File
-	out  *bufio.Writer
-	size int64
+	file  *os.File
+	out   *bufio.Writer
+	count int // of recipes
 }
 
 func newSpool() (*spool, error) {
@@ -45,8 +46,8 @@ func (s *spool) close() {
 	_ = os.Remove(s.file.Name())
 }
 
-// append stores r and returns its offset. It can be read after flush.
-func (s *spool) append(r recipe) (at int64, err error) {
+// append stores r. It can be read after flush.
+func (s *spool) append(r recipe) error {
 	record := append(s.out.AvailableBuffer(), 0, 0, 0, 0)
 	record = binary.AppendUvarint(binary.AppendUvarint(record, r.offset), r.length)
 	for _, field := range [][]byte{r.head, r.tail, []byte(r.path)} {
@@ -54,9 +55,9 @@ func (s *spool) append(r recipe) (at int64, err error) {
 	}
 	record = append(record, r.cid.KeyString()...)
 	binary.BigEndian.PutUint32(record, uint32(len(record)-4))
-	at, s.size = s.size, s.size+int64(len(record))
-	_, err = s.out.Write(record)
-	return at, spoolError(err)
+	s.count++
+	_, err := s.out.Write(record)
+	return spoolError(err)
 }
 
 func (s *spool) flush() error { return spoolError(s.out.Flush()) }
@@ -70,6 +71,7 @@ func (s *spool) read(at int64) (r recipe, err error) {
 	if _, err := s.file.ReadAt(record, at+4); err != nil {
 		return r, spoolError(err)
 	}
+	r.next = at + 4 + int64(len(record))
 	number := func() uint64 {
 		value, n := binary.Uvarint(record)
 		record = record[n:]

@@ -44,8 +44,21 @@ func keyOf(c cid.Cid) [16]byte {
 	return [16]byte(sum[:])
 }
 
-// index prepares a scanned tree for lookups.
+// index prepares a scanned tree for lookups. Doing so only now keeps the index and a huge directory from being in memory together.
 func (t *tree) index() error {
+	if err := t.spool.flush(); err != nil {
+		return err
+	}
+	t.blocks = make([]block, t.spool.count)
+	var at int64
+	for i := range t.blocks {
+		r, err := t.spool.read(at)
+		if err != nil {
+			return err
+		}
+		size := len(r.head) + int(r.length) + len(r.tail)
+		t.blocks[i], at = block{key: keyOf(r.cid), at: at, size: uint32(size), leaf: r.path != "" || dag.IsDataOnly(r.head, size)}, r.next
+	}
 	slices.SortFunc(t.blocks, func(a, b block) int { return cmp.Or(bytes.Compare(a.key[:], b.key[:]), cmp.Compare(a.at, b.at)) })
 	t.blocks = slices.CompactFunc(t.blocks, func(a, b block) bool { return a.key == b.key })
 	slices.Sort(t.names)
@@ -54,7 +67,7 @@ func (t *tree) index() error {
 			t.largestLeaf = max(t.largestLeaf, uint64(b.size))
 		}
 	}
-	return t.spool.flush()
+	return nil
 }
 
 // find returns a block of the tree, or nil.
