@@ -23,12 +23,20 @@ with_token() (
 	"$@"
 )
 
+# Peers cache a name for its TTL. Later publications keep this short one.
+placeholder=$(echo "$site is coming soon" | cluster-ctl add --namespace "$site" -Q -)
+cluster-ctl name publish www "$placeholder" --namespace "$site" --ttl 1s >/dev/null
+
 # The last deployment is a rollback. It uploads nothing, because two revisions are kept.
 cp -R "$here/site" "$work/public"
 for revision in 1 2 1; do
 	sed "s/REVISION/$revision/" "$here/site/index.html" >"$work/public/index.html"
 	cid=$(with_token "$release" "$here/deploy.sh" "$work/public" site --keep 2 --publish www)
-	cluster-ctl cat "$name/index.html" | grep -q "Revision $revision<"
+	tries=0
+	until cluster-ctl cat "$name/index.html" | grep -q "Revision $revision<"; do
+		[ $((tries += 1)) -lt 60 ] || { echo "$name is not revision $revision after 30 s" >&2; exit 1; }
+		sleep 0.5
+	done
 	echo "$name is revision $revision: $cid"
 done
 
