@@ -30,6 +30,7 @@ type reusing struct {
 	older, hung   peer.ID // lacks the calls; never finishes a survey
 	moved, asks   atomic.Int64
 	statusQueries int
+	allocated     api.PinOptions // of the last placement
 }
 
 func newReusing(t *testing.T) *reusing {
@@ -48,6 +49,7 @@ func smallChunks() api.AddParams {
 }
 
 func (w *reusing) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
+	w.allocated = options
 	w.placement.Peers = slices.Concat(options.UserAllocations, []peer.ID{self, third})[:2]
 	return w.tenant.Allocate(ctx, options)
 }
@@ -85,7 +87,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	w.asks.Store(0)
 	a, all := w.adder(), []peer.ID{self, first, second, third}
 	a.config.BatchBytes, a.deps.Cluster = 8<<10, w
-	a.deps.Reuse = &reuse.Peers{Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
+	a.deps.Reuse = &reuse.Peers{SpreadBy: []string{"zone"}, Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
 		return askedPeer{reuse.Server{Node: disk{w.world, id}}, w, id}
 	}}
 	a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
@@ -231,6 +233,20 @@ func TestDeltaCAR(t *testing.T) {
 				t.Errorf("the size is %d, and the request %+v", size, pin)
 			}
 		})
+	}
+}
+
+func TestReuseYieldsToSpreadAndLocal(t *testing.T) {
+	w := newReusing(t)
+	car, params := w.delta()
+	params.PinUpdate = api.Cid{}
+	w.mustAdd(car, params)
+	if asked, stored := w.allocated.SpreadBy, w.pins[0].Options.SpreadBy; !slices.Equal(asked, []string{"zone"}) || len(stored) > 0 {
+		t.Errorf("the placement is spread by %v, and the pin by %v", asked, stored)
+	}
+	params.Local = true
+	if root := w.mustAdd(car, params); root.Allocations[0] != self || len(w.stores[self]) != 66 {
+		t.Errorf("a local add stored %d blocks here: %+v", len(w.stores[self]), root)
 	}
 }
 

@@ -152,7 +152,7 @@ func (s *sink) place(ctx context.Context) error {
 }
 
 // allocate asks for destinations. Unless the user has named peers, it prefers the eligible ones among those
-// that have much of the content, and then this peer if the parameters say so. The preference is not stored
+// that have much of the content, and this peer if the parameters say so. The preference is not stored
 // in the pin, where it would displace holders that already have the content.
 func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 	options, caller, preferred := s.placementOptions(), api.CallerOf(ctx), s.preferred
@@ -164,14 +164,25 @@ func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 			return api.Placement{}, err
 		}
 	}
-	if self := s.adder.deps.Self; (s.plan.params.Local || s.plan.params.Near) && !slices.Contains(preferred, self) {
+	reusing := len(preferred) > 0 && len(options.UserAllocations) == 0 && s.adder.deps.Reuse != nil
+	if self := s.adder.deps.Self; s.plan.params.Local {
+		preferred = append([]peer.ID{self}, slices.DeleteFunc(slices.Clone(preferred), func(id peer.ID) bool { return id == self })...)
+	} else if s.plan.params.Near && !slices.Contains(preferred, self) {
 		preferred = append(slices.Clip(preferred), self)
 	}
 	if len(options.UserAllocations) == 0 && (len(preferred) > 0 || s.base != nil) {
 		options.UserAllocations = preferred
 		caller.Token = "" // API tokens may not choose peers or tags, but this choice is the peer's own
 	}
-	return s.adder.deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
+	ctx = api.WithCaller(ctx, caller)
+	if reusing && len(options.SpreadBy) == 0 { // preferred peers override the cluster's spread, but not a request's
+		spread := options
+		spread.SpreadBy = s.adder.deps.Reuse.SpreadBy
+		if placement, err := s.adder.deps.Cluster.Allocate(ctx, spread); err == nil { // an old command version refuses it
+			return placement, nil
+		}
+	}
+	return s.adder.deps.Cluster.Allocate(ctx, options)
 }
 
 func (s *sink) flush(ctx context.Context) error {
