@@ -184,6 +184,20 @@ func OptionsOf(p *statepb.Pin) *statepb.Pin {
 	}
 }
 
+// ShownClaim returns the one of a namespace's claims on a CID whose name, metadata and time it sees: as in
+// api.MergeClaims the newest, and that of an IPNS name only if there is no other.
+func ShownClaim(claims []*statepb.Claim) *statepb.Claim {
+	return slices.MaxFunc(claims, func(a, b *statepb.Claim) int {
+		switch {
+		case IsNameKey(a.Key) == IsNameKey(b.Key):
+			return CompareClaims(a, b)
+		case IsNameKey(a.Key):
+			return -1
+		}
+		return 1
+	})
+}
+
 // View returns a stored pin as one namespace sees it: with the pin's allocations and the merged
 // options of claims, which are that namespace's claims on it. There must be at least one.
 func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID) (api.Pin, error) {
@@ -196,7 +210,9 @@ func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID)
 		return api.Pin{}, err
 	}
 	view.PinOptions, view.Inherited = api.MergeClaims(own)
-	view.MaxDepth, view.Timestamp = view.Mode.MaxDepth(), own[len(own)-1].Created
+	key := ShownClaim(claims).Key
+	shown := own[slices.IndexFunc(own, func(claim api.Claim) bool { return claim.ID.Key == string(key) })]
+	view.MaxDepth, view.Timestamp = view.Mode.MaxDepth(), shown.Created
 	if own[0].Namespace != api.DefaultNamespace {
 		view.Namespace = own[0].Namespace
 	}

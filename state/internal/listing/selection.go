@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -138,11 +137,11 @@ func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(ap
 // placedFunc receives a claim, its pin and all claims of its namespace on that pin.
 type placedFunc func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error)
 
-// eachView calls fn once for each CID whose newest claim in the namespace matches. A namespace sees
+// eachView calls fn once for each CID whose layout.ShownClaim in the namespace matches. A namespace sees
 // a pin with the name, metadata and time of that claim.
 func (s *Selection) eachView(read order, fn placedFunc) error {
 	return s.eachPlaced(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
-		if slices.ContainsFunc(own, func(other *statepb.Claim) bool { return layout.CompareClaims(other, r.claim) > 0 }) {
+		if layout.CompareClaims(layout.ShownClaim(own), r.claim) != 0 {
 			return true, nil
 		}
 		return fn(r, pin, own)
