@@ -144,6 +144,7 @@ func (s *Screen) progress(done string, of int64, options ...progressbar.Option) 
 		progressbar.OptionFullWidth(),
 		progressbar.OptionThrottle(100*time.Millisecond),
 		progressbar.OptionClearOnFinish(),
+		progressbar.OptionSetSpinnerChangeInterval(0), // its timer would go on drawing after Close
 	)...)}
 }
 
