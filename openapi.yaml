@@ -1666,6 +1666,7 @@ paths:
                       - name
                       - keep
                       - force
+                      - newest
                       - namespace
                     path: /sync/retire
                   - method: DELETE
@@ -8616,6 +8617,11 @@ paths:
           name: force
           schema:
             type: boolean
+        - description: fail with `conflict` if another version is the newest
+          in: query
+          name: newest
+          schema:
+            type: string
         - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
           in: query
           name: namespace
@@ -8867,7 +8873,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Makes an existing version of `name` the newest, with these options.
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Makes an existing version of `name` the newest, with these options, and waits for its copies as an add does.
   /token:
     post:
       description: 'Scope: `admin`.'

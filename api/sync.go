@@ -24,6 +24,8 @@ type SyncRetention struct {
 	Name  string
 	Keep  int  // how many of the newest stay; at least 1
 	Force bool // retire protected versions too
+	// Newest, if defined, makes the request fail with CodeConflict if another version is the newest.
+	Newest Cid
 }
 
 // BlockLinks lists the links of one block.

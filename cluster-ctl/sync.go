@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -34,7 +35,7 @@ func syncCommand(p *program) *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "`NAME` of the versions and of their pins (required)"},
 			&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
-			&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected"},
+			&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected, or the directory has no files"},
 			&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send and the versions to unpin"},
 		}, flagsNamed(addFlags(), "quieter", "hidden", "wait", "wait-timeout"), pinFlags("name", "mode", "max-depth", "r", "max-size"),
@@ -87,8 +88,16 @@ func (p *program) sync(c *cli.Context) error {
 			progress.update(now)
 		}
 	}
+	options.Retrying = func(cause error) {
+		if !p.JSON {
+			_ = progress.bar.Aside(func() error { p.warn(fmt.Sprintf("retrying after: %v", cause)); return nil })
+		}
+	}
 	result, err := dirsync.Run(c.Context, p.cluster, options)
 	progress.bar.Close()
+	if errors.Is(err, dirsync.ErrEmpty) {
+		return usagef("%v", err)
+	}
 	if !p.JSON {
 		for _, warning := range result.Warnings {
 			p.warn(warning)

@@ -44,7 +44,7 @@ func (r *run) finish(ctx context.Context) error {
 	if len(r.surplus(pins)) == 0 {
 		return nil
 	}
-	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force})
+	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force, Newest: r.result.Cid})
 	if err != nil {
 		return fmt.Errorf("cannot retire the older versions (--keep 0 leaves them): %w", err)
 	}

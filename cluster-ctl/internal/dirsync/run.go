@@ -37,11 +37,12 @@ type Options struct {
 	Hidden    bool          // include dot files
 	Params    api.AddParams // the format of the DAG, and the options of the pin with its Name
 	Keep      int           // versions, with the new one; 0 keeps all
-	Force     bool          // retire protected versions too
+	Force     bool          // retire protected versions too, and accept a tree without files as a successor
 	Publish   string        // an owned name, or ""
 	DryRun    bool
 	PartBytes uint64         // size of the first parts; 0 means 8 MiB
 	Progress  func(Progress) // never called concurrently; may be nil
+	Retrying  func(error)    // called when a step first fails and will be repeated; may be nil
 }
 
 // Progress counts the bytes that have been read, and then those that have been sent.
@@ -69,6 +70,9 @@ const (
 	maxScans    = 3  // of files that keep changing
 	maxFailures = 10 // of one step; the pauses outlast the detection of a lost peer
 )
+
+// ErrEmpty guards against replacing a version with the output of a failed build, or with an unused mount point.
+var ErrEmpty = errors.New("the directory has no files, so the previous version stays; check the path and --hidden, or replace it with --force")
 
 type run struct {
 	Options
@@ -148,6 +152,9 @@ func mayBeOlderPeer(err error) bool {
 
 // store pins the tree as the newest version.
 func (r *run) store(ctx context.Context) error {
+	if previous := r.result.Previous; r.tree.files == 0 && previous.Defined() && previous != r.result.Cid && !r.Force {
+		return ErrEmpty
+	}
 	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
 	if err != nil {
 		return err
@@ -173,6 +180,9 @@ func (r *run) store(ctx context.Context) error {
 			r.distrusted[pin] = true
 		}
 	}
+	if api.CodeOf(err) == api.CodeOverQuota && r.result.Previous.Defined() {
+		r.warn("the quota must hold the new version in full beside the previous one, however little has changed")
+	}
 	return err
 }
 
@@ -193,6 +203,9 @@ func (r *run) retry(ctx context.Context, step func(context.Context) error) error
 		if r.sent > before && r.sent <= r.tree.bytes { // progress, and not the same blocks again
 			r.failures = 0
 			pause.Reset()
+		}
+		if r.failures == 0 && r.Retrying != nil {
+			r.Retrying(err)
 		}
 		if r.failures++; r.failures == maxFailures || !pause.Wait(ctx) {
 			return err

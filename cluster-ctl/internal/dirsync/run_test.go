@@ -22,7 +22,7 @@ func TestSync(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *user){
 		"formats": testFormats, "changes": testChanges, "sharded": testSharded, "keep": testKeep, "options": testOptions,
 		"other-pins": testOtherPins, "isolation": testIsolation, "interrupted": testInterrupted, "changing-file": testChangingFile,
-		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks,
+		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks, "emptied": testEmptied,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -118,6 +118,18 @@ func testKeep(_ *testing.T, u *user) {
 	u.wantVersions(version("c").Cid, a.Cid)
 	u.Keep = 1
 	u.wantVersions(version("b").Cid)
+}
+
+func testEmptied(t *testing.T, u *user) {
+	u.write("f", []byte("a"))
+	first := u.sync()
+	u.Path = t.TempDir()
+	if _, err := u.try(); !errors.Is(err, ErrEmpty) {
+		t.Errorf("got %v, want %v", err, ErrEmpty)
+	}
+	u.wantVersions(first.Cid)
+	u.Force = true
+	u.wantVersions(u.sync().Cid)
 }
 
 func testOptions(t *testing.T, u *user) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 )
 
@@ -17,12 +18,19 @@ const removalWait = 2 * time.Second
 func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.SyncVersion, _ error) {
 	versions, _, err := s.claims(ctx, r.Name)
 	versions = slices.DeleteFunc(versions, func(v api.Claim) bool { return v.ReplacedBy.Defined() })
-	if err != nil || len(versions) <= r.Keep {
+	if err != nil || len(versions) == 0 {
+		return nil, err
+	}
+	if c := versions[0].ID.Cid; r.Newest.Defined() && c != r.Newest {
+		return nil, api.Errorf(api.CodeConflict, "the newest version of %q is %s, not %s, so none was retired", r.Name, c, r.Newest)
+	}
+	surplus, err := s.surplus(ctx, versions[1:], r.Keep-1)
+	if err != nil {
 		return nil, err
 	}
 	newest, retired := versions[0], map[api.Cid]api.Claim{}
 	var awaited []api.Cid
-	for _, old := range versions[r.Keep:] {
+	for _, old := range surplus {
 		outcome, err := s.replace(ctx, old, newest, r.Force)
 		if errors.Is(err, api.ErrNotFound) {
 			continue
@@ -38,6 +46,21 @@ func (s Service) retire(ctx context.Context, r api.SyncRetention) (out []api.Syn
 	}
 	replace.AwaitRemoval(ctx, func(_ context.Context, c api.Cid) (api.Pin, error) { return s.pinOf(retired[c]) }, removalWait, awaited...)
 	return out, nil
+}
+
+// surplus returns the versions after the first keep that have a complete copy. One without a copy
+// is of no use for a rollback, so it must not displace an older one.
+func (s Service) surplus(ctx context.Context, older []api.Claim, keep int) ([]api.Claim, error) {
+	for ; keep > 0 && len(older) > 0; older = older[1:] {
+		info, err := s.Cluster.Status(ctx, older[0].ID.Cid, false)
+		if err != nil {
+			return nil, err
+		}
+		if copies.In(info).HasCopy() {
+			keep--
+		}
+	}
+	return older, nil
 }
 
 func (s Service) replace(ctx context.Context, old, next api.Claim, force bool) (_ replace.Outcome, err error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -27,7 +28,7 @@ const (
 // Cluster changes the pins of the caller in each context.
 type Cluster interface {
 	replace.Cluster
-	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	writeack.Cluster
 	// Barrier waits until the Pinset has all acknowledged writes.
 	Barrier(context.Context) error
 }

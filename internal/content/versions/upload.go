@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 const (
@@ -65,8 +66,15 @@ func (s Service) promote(ctx context.Context, req ops.SyncRequest) error {
 	if !slices.ContainsFunc(versions, func(v api.Claim) bool { return v.ID.Cid == req.Cid }) {
 		return api.Errorf(api.CodeNotFound, "%s is not a version of %q; upload it", req.Cid, req.Options.Name)
 	}
-	_, err = s.Cluster.Pin(ctx, s.asNewest(api.PinRequest{Cid: req.Cid}, req.SyncPin, versions))
-	return err
+	result, err := s.Cluster.Pin(ctx, s.asNewest(api.PinRequest{Cid: req.Cid}, req.SyncPin, versions))
+	if err != nil {
+		return err
+	}
+	// Its upload may have failed for lack of copies, or the options ask for more (INV-COPIES).
+	if _, err := writeack.Await(ctx, s.Cluster, writeack.Write{Pin: result.Pin}); err != nil {
+		return api.Errorf(api.CodeUnknownOutcome, "%s has too few replicas: %w; run the sync again", req.Cid, err)
+	}
+	return nil
 }
 
 // asNewest makes pin the request for the version that follows the given ones.

@@ -92,7 +92,7 @@ var SyncUpload = operation.Op[SyncRequest, api.AddedOutput]{
 // SyncPromote pins a version again.
 var SyncPromote = operation.Op[SyncRequest, operation.None]{
 	Method: "POST", Path: "/sync/versions/{cid}", Scope: api.ScopeAdd, Reach: route.OneNamespace,
-	Summary:  syncStep + "Makes an existing version of `name` the newest, with these options.",
+	Summary:  syncStep + "Makes an existing version of `name` the newest, with these options, and waits for its copies as an add does.",
 	Params:   param.List[SyncRequest]{param.Path("cid", param.Cid, func(r *SyncRequest) *api.Cid { return &r.Cid }), syncOptions, syncLifetime},
 	Validate: checkSyncRequest, Example: "name=site",
 	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeNotEnoughPeers),
@@ -106,6 +106,7 @@ var SyncRetire = operation.Op[api.SyncRetention, []api.SyncVersion]{
 		param.Within(func(r *api.SyncRetention) *string { return &r.Name }, syncName),
 		param.Query("keep", param.Count, func(r *api.SyncRetention) *int { return &r.Keep }, "number of versions that stay, at least 1; required"),
 		param.Query("force", param.Bool, func(r *api.SyncRetention) *bool { return &r.Force }, "retire protected versions too"),
+		param.Query("newest", param.Cid, func(r *api.SyncRetention) *api.Cid { return &r.Newest }, "fail with `conflict` if another version is the newest"),
 	},
 	Validate: func(r api.SyncRetention) error {
 		if r.Keep < 1 {
