@@ -43,7 +43,8 @@ func (n *Node) FetchState(ctx context.Context, of api.FetchQuery) (api.FetchStat
 func (f *fetch) beginDownload() (end func()) {
 	members := f.node.peers.memberSet()
 	holders := slices.DeleteFunc(idsOf(f.holders), func(id peer.ID) bool { _, is := members[id]; return !is })
-	f.download = f.node.downloads.Begin(api.NewCid(f.root), f.mode, f.open.core.Identity, holders, len(holders) < len(f.holders))
+	// A new pin spares its origins by copying from one complete holder. A repair is faster from all of them.
+	f.download = f.node.downloads.Begin(api.NewCid(f.root), f.mode, f.open.core.Identity, holders, f.recent && len(holders) < len(f.holders))
 	return f.download.End
 }
 
@@ -102,7 +103,11 @@ func (f *fetch) visitPrefetched(ctx context.Context) error {
 	}
 	f.reached.Blocks, f.reached.Bytes = f.totals()
 	f.prefetched = api.Amount{}
-	return f.recheck(ctx)
+	err := f.recheck(ctx)
+	if _, size := f.walk.Progress(); err == nil && size > f.sizeLimit { // Prefetch has not counted the blocks that were local
+		_, err = f.requestQuota()
+	}
+	return err
 }
 
 // totals returns the blocks and bytes of the pin that are known to be local. They never decrease.

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// stateTimeout is how long a holder may take to report its state before it counts as failed.
+	// stateTimeout is how long a holder may send neither its state nor a block before it counts as failed.
 	stateTimeout = 2 * time.Second
 	// choiceTimeout is how long a fetch waits for other holders that are choosing at the same time.
 	choiceTimeout = 3 * time.Second
@@ -186,8 +186,14 @@ func (d *Download) askOne(parent context.Context, id peer.ID, offset, limit uint
 	if d.all.members.avoids(id) {
 		return holderState{node: id}, false
 	}
-	ctx, cancel := context.WithTimeout(parent, stateTimeout)
+	ctx, cancel := context.WithTimeout(parent, blockTimeout)
 	defer cancel()
+	silence := time.AfterFunc(stateTimeout, func() { // on a slow link, the answer waits behind blocks
+		for d.all.members.sinceLastBlock(id) < stateTimeout && backoff.Sleep(ctx, maxPollInterval) {
+		}
+		cancel()
+	})
+	defer silence.Stop()
 	state, err := d.all.ask(ctx, id, api.FetchQuery{Cid: d.target.root, Mode: d.target.mode, Offset: offset, Limit: limit})
 	if err != nil {
 		d.all.members.recordResult(id, false, ctx.Err() != nil && parent.Err() == nil)

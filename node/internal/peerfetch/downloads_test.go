@@ -190,6 +190,24 @@ func TestOneDownloader(t *testing.T) {
 	}
 }
 
+func TestStateMayWaitBehindBlocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cids := makeBlocks(1)
+		m := NewMembers(new(fakeMembers).ask, nil)
+		late := func(ctx context.Context, id peer.ID, _ api.FetchQuery) (api.FetchState, error) {
+			for range 6 {
+				time.Sleep(stateTimeout / 2)
+				m.recordBlock(id, m.linkTo(id), 1)
+			}
+			return api.FetchState{}, ctx.Err()
+		}
+		d := NewDownloads(m, late, 0).Begin(api.NewCid(cids[0]), api.ModeRecursive, "self", nil, false)
+		if _, answered := d.askOne(t.Context(), "other", 0, 0); !answered || m.avoids("other") {
+			t.Error("a holder that sends blocks counts as failed")
+		}
+	})
+}
+
 func TestListOfStoredBlocks(t *testing.T) {
 	all, cids := makeBlocks(3 * listedBlocks)
 	d := NewDownloads(nil, nil, 0).Begin(api.NewCid(cids[0]), api.ModeRecursive, "self", nil, false)

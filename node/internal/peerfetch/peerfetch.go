@@ -67,6 +67,7 @@ type link struct {
 	active int       // requests in progress
 	since  time.Time // start of the current rate measurement; see rateWindow
 	bytes  int
+	latest time.Time // arrival of the last block
 
 	searches searchQueue
 }
@@ -84,8 +85,8 @@ func NewMembers(request RequestFunc, nearby func() []peer.ID) *Members {
 }
 
 // Source returns a Source for the blocks of one pin or batch, or nil if no member is usable. all
-// lists the members' nodes. The source tries up to maxHolders of those in holders, plus one other:
-// the pin's receiver, which may be "", or the last such member to supply a block, or a random one. That
+// lists the members' nodes. The source tries up to maxHolders of those in holders, plus the pin's
+// receiver, which may be "", and the last other member to supply a block, or else a random one. That
 // finds content that was added on one member and allocated to others.
 //
 // If only some holders are nearby, the source prefers those, and keeps to them when they are slow:
@@ -115,13 +116,12 @@ func (m *Members) Source(receiver peer.ID, holders, all []peer.ID, allowSlow boo
 			others = append(others, id)
 		}
 	}
-	for _, likely := range []peer.ID{receiver, m.last} {
-		if slices.Contains(others, likely) {
-			others = []peer.ID{likely}
-		}
+	likely := slices.DeleteFunc(slices.Compact([]peer.ID{receiver, m.last}), func(id peer.ID) bool { return !slices.Contains(others, id) })
+	if len(likely) == 0 {
+		likely = others[:min(1, len(others))]
 	}
-	if len(others) > 0 {
-		s.candidates = append(s.candidates, &candidate{node: others[0]})
+	for _, id := range likely {
+		s.candidates = append(s.candidates, &candidate{node: id})
 	}
 	if len(preferred) == 0 && slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.node == receiver }) {
 		for _, c := range s.candidates {
@@ -174,11 +174,11 @@ func (m *Members) beginRequest(l *link) (end func()) {
 
 // recordBlock counts a received block and reports whether the member is fast enough.
 func (m *Members) recordBlock(id peer.ID, l *link, size int) bool {
-	if size < largeBlockSize {
-		return true
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if l.latest = time.Now(); size < largeBlockSize {
+		return true
+	}
 	l.bytes += size
 	took := time.Since(l.since)
 	if took < rateWindow {
@@ -190,6 +190,14 @@ func (m *Members) recordBlock(id peer.ID, l *link, size int) bool {
 	}
 	l.since, l.bytes = time.Now(), 0
 	return true
+}
+
+// sinceLastBlock returns how long ago a member last sent a block.
+func (m *Members) sinceLastBlock(id peer.ID) time.Duration {
+	l := m.linkTo(id)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return time.Since(l.latest)
 }
 
 // avoids reports whether a member has failed within failureBackoff.

@@ -31,3 +31,15 @@ func TestLastReceiverIsRemembered(t *testing.T) {
 		t.Errorf("asked %#v", w.asked)
 	}
 }
+
+// Behind a load balancer, the blocks and the pin can reach different peers.
+func TestWrongReceiverDoesNotHideTheLastSupplier(t *testing.T) {
+	all, cids := makeBlocks(1)
+	w := &fakeMembers{has: map[peer.ID][]blocks.Block{"supplier": all}}
+	m := NewMembers(w.ask, nil)
+	m.recordResult("supplier", true, false)
+	get(t, m.Source("receiver", nil, []peer.ID{"receiver", "supplier", "a", "b"}, false), cids)
+	if !slices.Equal(w.asked, []peer.ID{"receiver", "supplier"}) {
+		t.Errorf("asked %#v", w.asked)
+	}
+}
