@@ -190,7 +190,7 @@ func (d *Daemon) openHandlers() {
 	}
 	service := tenancy.New(tenancy.Deps{Cluster: d.cluster, Pinset: d.state, OverQuota: d.metrics.OverQuota, Wall: d.now})
 	adder := measuredAdder{d.adder, d.metrics}
-	d.setTraced(d.rest, "restapi", restapi.New(service, adder, restapi.Config{
+	rest := restapi.New(service, adder, restapi.Config{
 		Publications: d.publisher(),
 		Operations:   d.endpoints,
 		PermitProof:  d.permitProof,
@@ -221,7 +221,7 @@ func (d *Daemon) openHandlers() {
 		}),
 		AlertHistory: d.alerts.Records,
 		CheckClock:   d.cluster.CheckClock,
-	}))
+	})
 	d.setTraced(d.proxy, "ipfsproxy", ipfsproxy.New(ipfsproxy.Deps{
 		Service:      service,
 		Adder:        adder,
@@ -239,6 +239,7 @@ func (d *Daemon) openHandlers() {
 	}, ipfsproxy.Config{Self: d.ID(), QuickPins: d.opts.Config.QuickPins}))
 	d.setTraced(d.pinsvc, "pinsvc", pinsvc.New(service, pinsvc.Config{Logger: d.loggerFor("pinsvc"), Replacements: d.updates, Claims: service}))
 	d.gateway.SetHandler(d.httpTraffic.Count(d.siteGateway()))
+	d.setTraced(d.rest, "restapi", rest) // last, so that a script which waits for it finds the other APIs open
 }
 
 // protectPuts keeps the blocks that the node's RPC API stores until release is called. Only the embedded node
