@@ -3,6 +3,7 @@ package pack
 import (
 	"bytes"
 	"errors"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,8 +13,8 @@ import (
 // watchedFS counts open packs and the bytes read and prefetched.
 type watchedFS struct {
 	vfs.FS
-	open       int
-	read, told int64 // bytes
+	open       atomic.Int64 // the store also opens packs in the background
+	read, told int64        // bytes
 }
 
 type watchedFile struct {
@@ -26,12 +27,12 @@ func (w *watchedFS) Open(name string, options ...vfs.OpenOption) (vfs.File, erro
 	if _, isPack := numberOf(w.PathBase(name)); err != nil || !isPack {
 		return f, err
 	}
-	w.open++
+	w.open.Add(1)
 	return watchedFile{f, w}, nil
 }
 
 func (f watchedFile) Prefetch(_, length int64) error { f.fs.told += length; return nil }
-func (f watchedFile) Close() error                   { f.fs.open--; return f.File.Close() }
+func (f watchedFile) Close() error                   { f.fs.open.Add(-1); return f.File.Close() }
 func (f watchedFile) ReadAt(p []byte, at int64) (int, error) {
 	f.fs.read += int64(len(p))
 	return f.File.ReadAt(p, at)
@@ -51,7 +52,7 @@ func TestPrefetcherReadsAhead(t *testing.T) {
 	if err := s.Sync(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	before, farthest := fs.open, int64(0)
+	before, farthest := fs.open.Load(), int64(0)
 	series := NewPrefetcher(blocks, func(i int) ds.Key { return blockOf(t, i).Key })
 	for i := range blocks {
 		data, err := series.Get(s, blockOf(t, i).Key)
@@ -59,14 +60,14 @@ func TestPrefetcherReadsAhead(t *testing.T) {
 			t.Fatalf("block %d reads %d bytes, %v", i, len(data), err)
 		}
 		ahead := size + fs.told - fs.read
-		if ahead > int64(i+1)*prefetchStep || ahead < min(prefetchStep, int64(blocks-1-i)*size) || fs.open > before+2 {
-			t.Fatalf("at block %d the disk is %d bytes ahead, in %d files", i, ahead, fs.open-before)
+		if ahead > int64(i+1)*prefetchStep || ahead < min(prefetchStep, int64(blocks-1-i)*size) || fs.open.Load() > before+2 {
+			t.Fatalf("at block %d the disk is %d bytes ahead, in %d files", i, ahead, fs.open.Load()-before)
 		}
 		farthest = max(farthest, ahead)
 	}
 	series.Close()
-	if farthest <= prefetchBytes-prefetchStep || farthest > prefetchBytes || fs.told != fs.read-size || fs.open != before {
-		t.Errorf("it was %d bytes ahead at most, %d were told and %d read, %d files stay open", farthest, fs.told, fs.read, fs.open-before)
+	if farthest <= prefetchBytes-prefetchStep || farthest > prefetchBytes || fs.told != fs.read-size || fs.open.Load() != before {
+		t.Errorf("it was %d bytes ahead at most, %d were told and %d read, %d files stay open", farthest, fs.told, fs.read, fs.open.Load()-before)
 	}
 }
 
