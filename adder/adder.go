@@ -170,6 +170,9 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	defer memory.close()
 	s := a.newSink(plan, memory)
 	s.meter, s.base = newMeter(quota, memory), base
+	if base != nil {
+		s.affinity = base.Allocations
+	}
 	defer func() {
 		cancel()
 		s.close()
@@ -322,7 +325,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
 			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(), Written: s.written,
-				Size: s.meter.size(root.Cid.Cid), Keep: true}
+				Size: s.meter.size(root.Cid.Cid), Keep: true, Affinity: s.affinity}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
 				request.Allocations = nil
 			}

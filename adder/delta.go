@@ -33,9 +33,14 @@ func (im *carImporter) completeInPlace(ctx context.Context, root cid.Cid) (missi
 	if len(omitted) == 0 {
 		return cid.Undef, false, nil
 	}
-	// This also spares most parts of a split CAR a walk of the earlier parts.
 	if s.base == nil {
-		if s.preferred = peers.Locate(ctx, reuse.Sample(omitted, locatedBlocks)); len(s.preferred) == 0 {
+		located := peers.Locate(ctx, reuse.Sample(omitted, locatedBlocks))
+		if !confined(ctx) {
+			s.affinity = located
+		} else if !s.placed {
+			s.affinity = s.ownHolders(ctx, root, omitted)
+		}
+		if len(located) == 0 { // spares most parts of a split CAR a walk of the earlier parts
 			return cid.Undef, false, nil
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 )
 
 // reusing is a tenant's world whose peers report their blocks. first and second hold the pin old, a
@@ -30,11 +31,12 @@ type reusing struct {
 	older, hung   peer.ID // lacks the calls; never finishes a survey
 	moved, asks   atomic.Int64
 	statusQueries int
-	allocated     api.PinOptions // of the last placement
+	caller        api.Caller
+	sameName      int // how often a listing repeats old
 }
 
 func newReusing(t *testing.T) *reusing {
-	w := &reusing{tenant: newTenant(api.Quota{}, api.NamespaceUsage{}), t: t}
+	w := &reusing{tenant: newTenant(api.Quota{}, api.NamespaceUsage{}), t: t, caller: api.CallerOf(actingIn(t, "acme"))}
 	params := smallChunks()
 	params.UserAllocations = []peer.ID{first, second}
 	w.old = api.Pin{Cid: w.mustAdd(noise(1, 64<<10), params).Cid, Allocations: params.UserAllocations}
@@ -49,8 +51,11 @@ func smallChunks() api.AddParams {
 }
 
 func (w *reusing) Allocate(ctx context.Context, options api.PinOptions) (api.Placement, error) {
-	w.allocated = options
-	w.placement.Peers = slices.Concat(options.UserAllocations, []peer.ID{self, third})[:2]
+	if len(options.Require) > 0 && !api.CallerOf(ctx).May(api.ScopeAdmin) {
+		return api.Placement{}, api.Errorf(api.CodeForbidden, "omit require")
+	}
+	peers := slices.Concat(options.UserAllocations, affinity.Of(ctx), []peer.ID{self, third})
+	w.placement.Peers = slices.DeleteFunc(peers, func(id peer.ID) bool { return id == "gone" })[:2]
 	return w.tenant.Allocate(ctx, options)
 }
 
@@ -59,6 +64,16 @@ func (w *reusing) AllocationIn(_ context.Context, namespace string, c api.Cid) (
 		return api.Pin{}, api.ErrNotFound
 	}
 	return w.old, nil
+}
+
+func (w *reusing) Allocations(_ context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
+	return func(yield func(api.Pin, error) bool) {
+		for range w.sameName {
+			if filter.Namespace != "acme" || !filter.Selects(w.old) || !yield(w.old, nil) {
+				return
+			}
+		}
+	}
 }
 
 func (w *reusing) Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error) {
@@ -87,7 +102,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 	w.asks.Store(0)
 	a, all := w.adder(), []peer.ID{self, first, second, third}
 	a.config.BatchBytes, a.deps.Cluster = 8<<10, w
-	a.deps.Reuse = &reuse.Peers{SpreadBy: []string{"zone"}, Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
+	a.deps.Reuse = &reuse.Peers{Up: func() []peer.ID { return all }, At: func(id peer.ID) reuse.Peer {
 		return askedPeer{reuse.Server{Node: disk{w.world, id}}, w, id}
 	}}
 	a.deps.Open = func(ctx context.Context, id peer.ID) (Destination, error) {
@@ -103,7 +118,7 @@ func (w *reusing) run(content []byte, params api.AddParams) (root api.AddedOutpu
 		}
 		return nil, api.ErrNotFound
 	}
-	err = a.Add(actingIn(w.t, "acme"), parts(w.t, part{"f", bytes.NewReader(content)}), params, func(o api.AddedOutput) error {
+	err = a.Add(api.WithCaller(w.t.Context(), w.caller), parts(w.t, part{"f", bytes.NewReader(content)}), params, func(o api.AddedOutput) error {
 		root = o
 		return nil
 	})
@@ -236,17 +251,51 @@ func TestDeltaCAR(t *testing.T) {
 	}
 }
 
-func TestReuseYieldsToSpreadAndLocal(t *testing.T) {
+// The CAR links to blocks on first and second that are no pin of the caller.
+func TestDeltaCARHidesWhereOtherNamespacesBlocksAre(t *testing.T) {
+	token, usual, holders := api.Caller{Token: "id", Scopes: api.NewScopes(api.ScopeAdd)}, []peer.ID{self, third}, []peer.ID{first, second}
+	for name, c := range map[string]struct {
+		change func(*reusing)
+		want   []peer.ID
+		copied bool
+	}{
+		"a customer":             {func(*reusing) {}, usual, true},
+		"a token of default":     {func(w *reusing) { w.caller = token }, usual, true},
+		"an administrator":       {func(w *reusing) { w.caller = api.Caller{} }, holders, false},
+		"a destination has them": {func(w *reusing) { w.stores[third] = maps.Clone(w.stores[first]) }, usual, false},
+		"an own pin of the name": {func(w *reusing) { w.sameName = 1 }, holders, false},
+		"many pins of the name":  {func(w *reusing) { w.sameName = maxSameName + 1 }, usual, true},
+	} {
+		w := newReusing(t)
+		car, params := w.delta()
+		params.PinUpdate, params.Name, w.old.Cid, w.old.Name = api.Cid{}, "site", api.Cid{}, "site"
+		c.change(w)
+		if root := w.mustAdd(car, params); !slices.Equal(root.Allocations, c.want) || (w.moved.Load() > 100) != c.copied {
+			t.Errorf("%s: moved %d bytes to %q, want %q", name, w.moved.Load(), root.Allocations, c.want)
+		}
+	}
+}
+
+func TestTokenInheritsOptionsThatItCannotAskFor(t *testing.T) {
 	w := newReusing(t)
 	car, params := w.delta()
-	params.PinUpdate = api.Cid{}
+	w.caller.Token, w.old.Require = "id", []string{"disk=ssd"}
 	w.mustAdd(car, params)
-	if asked, stored := w.allocated.SpreadBy, w.pins[0].Options.SpreadBy; !slices.Equal(asked, []string{"zone"}) || len(stored) > 0 {
-		t.Errorf("the placement is spread by %v, and the pin by %v", asked, stored)
+	params.Require = []string{"disk=hdd"}
+	if _, err := w.run(car, params); api.CodeOf(err) != api.CodeForbidden || w.moved.Load() > 0 {
+		t.Errorf("moved %d bytes: %v", w.moved.Load(), err)
 	}
+}
+
+func TestReuseYieldsToLocal(t *testing.T) {
+	w := newReusing(t)
+	car, params := w.delta()
 	params.Local = true
 	if root := w.mustAdd(car, params); root.Allocations[0] != self || len(w.stores[self]) != 66 {
 		t.Errorf("a local add stored %d blocks here: %+v", len(w.stores[self]), root)
+	}
+	if got := w.pins[0].Affinity; !slices.Equal(got, w.old.Allocations) {
+		t.Errorf("the other replicas prefer %q", got)
 	}
 }
 

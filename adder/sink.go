@@ -13,6 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 )
 
 // recentBlocks is how many CIDs each of the sets sink.recent and sink.older holds. A block in
@@ -41,9 +42,9 @@ type sink struct {
 	recent   map[string]struct{}
 	older    map[string]struct{}
 
-	base      *api.Pin  // the pin that the add updates, or nil
-	preferred []peer.ID // the peers that have blocks which a CAR omits
-	complete  []peer.ID // the destinations that have all of those; nil if the batches hold the entire content
+	base     *api.Pin  // the pin that the add updates, or nil
+	affinity []peer.ID // the peers that probably have most of the content
+	complete []peer.ID // the destinations that have all of those; nil if the batches hold the entire content
 
 	sent      retained
 	streaming bool        // a batch was sent and discarded
@@ -151,38 +152,29 @@ func (s *sink) place(ctx context.Context) error {
 	return s.check(ctx)
 }
 
-// allocate asks for destinations. Unless the user has named peers, it prefers the eligible ones among those
-// that have much of the content, and this peer if the parameters say so. The preference is not stored
-// in the pin, where it would displace holders that already have the content.
+// allocate asks for destinations. Its preferences are not stored in the pin, where they would displace
+// holders that already have the content.
 func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
-	options, caller, preferred := s.placementOptions(), api.CallerOf(ctx), s.preferred
-	if s.base != nil {
-		preferred = s.liveHolders()
+	deps, params, options := &s.adder.deps, &s.plan.params, s.placementOptions()
+	ctx = affinity.With(ctx, s.affinity)
+	if (params.Local || params.Near && len(s.affinity) == 0) && len(options.UserAllocations) == 0 {
+		options.UserAllocations = []peer.ID{deps.Self}
+		return deps.Cluster.Allocate(withoutToken(ctx), options)
 	}
-	if caller.Token != "" && (len(preferred) > 0 || s.base != nil) { // what the token itself asks for must still be allowed
-		if _, err := s.adder.deps.Cluster.Allocate(ctx, s.plan.options()); api.CodeOf(err) == api.CodeForbidden {
-			return api.Placement{}, err
+	placement, err := deps.Cluster.Allocate(ctx, options)
+	if s.base != nil && api.CodeOf(err) == api.CodeForbidden { // a token may inherit options that it may not ask for
+		if _, err = deps.Cluster.Allocate(ctx, s.plan.options()); api.CodeOf(err) != api.CodeForbidden {
+			return deps.Cluster.Allocate(withoutToken(ctx), options)
 		}
 	}
-	reusing := len(preferred) > 0 && len(options.UserAllocations) == 0 && s.adder.deps.Reuse != nil
-	if self := s.adder.deps.Self; s.plan.params.Local {
-		preferred = append([]peer.ID{self}, slices.DeleteFunc(slices.Clone(preferred), func(id peer.ID) bool { return id == self })...)
-	} else if s.plan.params.Near && !slices.Contains(preferred, self) {
-		preferred = append(slices.Clip(preferred), self)
-	}
-	if len(options.UserAllocations) == 0 && (len(preferred) > 0 || s.base != nil) {
-		options.UserAllocations = preferred
-		caller.Token = "" // API tokens may not choose peers or tags, but this choice is the peer's own
-	}
-	ctx = api.WithCaller(ctx, caller)
-	if reusing && len(options.SpreadBy) == 0 { // preferred peers override the cluster's spread, but not a request's
-		spread := options
-		spread.SpreadBy = s.adder.deps.Reuse.SpreadBy
-		if placement, err := s.adder.deps.Cluster.Allocate(ctx, spread); err == nil { // an old command version refuses it
-			return placement, nil
-		}
-	}
-	return s.adder.deps.Cluster.Allocate(ctx, options)
+	return placement, err
+}
+
+// withoutToken allows the options that API tokens may not choose. The namespace's quota still applies.
+func withoutToken(ctx context.Context) context.Context {
+	caller := api.CallerOf(ctx)
+	caller.Token = ""
+	return api.WithCaller(ctx, caller)
 }
 
 func (s *sink) flush(ctx context.Context) error {
@@ -280,7 +272,7 @@ func (s *sink) finish(ctx context.Context) ([]peer.ID, error) {
 	if err := ctx.Err(); err != nil { // check then records no failures
 		return nil, uploadError(ctx, err)
 	}
-	return s.holders()
+	return s.holders(ctx)
 }
 
 // sendLast sends the last batch to the destinations that lack it, and waits for all.

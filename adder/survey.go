@@ -109,11 +109,15 @@ func (s *sink) conclude(all []*surveyed) (reuse.Finding, error) {
 // hasAll reports whether a destination has the entire content once it has stored every batch.
 func (s *sink) hasAll(id peer.ID) bool { return s.complete == nil || slices.Contains(s.complete, id) }
 
-// holders returns the flushed destinations, those with the entire content first. It fails if none has that.
-func (s *sink) holders() ([]peer.ID, error) {
+// holders returns the flushed destinations. It fails if none has the entire content. Those that do come
+// first, unless the order would show where other namespaces' blocks are.
+func (s *sink) holders(ctx context.Context) ([]peer.ID, error) {
 	complete := slices.DeleteFunc(s.working(), func(id peer.ID) bool { return !s.hasAll(id) })
 	if len(complete) == 0 {
 		return nil, s.explainFailures("every peer that had the blocks which the CAR omits has failed")
+	}
+	if confined(ctx) {
+		return s.working(), nil
 	}
 	return append(complete, slices.DeleteFunc(s.working(), s.hasAll)...), nil
 }

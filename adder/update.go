@@ -2,10 +2,7 @@ package adder
 
 import (
 	"context"
-	"slices"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -53,16 +50,6 @@ func (s *sink) placementOptions() api.PinOptions {
 		}
 	}
 	return options
-}
-
-// liveHolders returns the holders of the updated pin, without those that are down or were removed.
-func (s *sink) liveHolders() []peer.ID {
-	holders := slices.Clone(s.base.Allocations)
-	if peers := s.adder.deps.Reuse; peers != nil {
-		up := peers.Up()
-		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return !slices.Contains(up, id) })
-	}
-	return holders
 }
 
 // pinOptions returns the options with which a root is pinned.

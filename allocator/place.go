@@ -32,6 +32,9 @@ type Request struct {
 	Giving peer.ID
 	// Doubted lists the holders that failed storage proofs. They stay allocated but do not count as replicas.
 	Doubted []peer.ID
+	// Affinity lists the peers that probably have most of the blocks, best first. It outranks only Near and the
+	// score: it decides among the eligible peers that meet the constraints and the spread equally well.
+	Affinity []peer.ID
 
 	// Placement constraints. Holders that violate them are replaced, and violating peers are chosen
 	// only to reach Min.
@@ -112,6 +115,9 @@ func newPlacement(p *Peers, r Request) *placement {
 		for i := range p.all {
 			s.violations[i] = !p.all[i].Silent && !tagsMatch(p.all[i].Tags, r.Require, r.Avoid)
 		}
+	}
+	if len(r.Affinity) > 0 && s.prefersNear() {
+		s.Affinity = append(slices.Clip(r.Affinity), r.Near)
 	}
 	return s
 }
@@ -259,11 +265,17 @@ func (s *placement) outscores(a, b int) bool {
 	return x > y || x == y && s.all[a].ID < s.all[b].ID
 }
 
+// prefersNear reports whether the peer that the content is added through should hold it.
+func (s *placement) prefersNear() bool {
+	i, known := s.at[s.Near]
+	return known && len(s.Prefer) == 0 && !s.all[i].Resting && s.canKeepLocal(i)
+}
+
 // addPreferred chooses the eligible peers that the user requested, up to Max. If none was
-// requested, it prefers the peer that the content is added through.
+// requested and there is no affinity, it prefers the peer that the content is added through.
 func (s *placement) addPreferred() {
 	preferred := s.Prefer
-	if i, known := s.at[s.Near]; known && len(preferred) == 0 && !s.all[i].Resting && s.canKeepLocal(i) {
+	if len(s.Affinity) == 0 && s.prefersNear() {
 		preferred = []peer.ID{s.Near}
 	}
 	for _, id := range preferred {
@@ -308,8 +320,8 @@ func (s *placement) addByScore() {
 	}
 }
 
-// next returns the unchosen peer with the lowest penalty and then the highest score, or -1. It is
-// the hot loop of placement.
+// next returns the unchosen peer with the lowest penalty, then the first in Affinity, and then the
+// highest score, or -1. It is the hot loop of placement.
 func (s *placement) next() int {
 	best, minPenalty, top := -1, ^uint64(0), 0.0
 	for i, weight := range s.weights {
@@ -331,6 +343,12 @@ func (s *placement) next() int {
 		score := score(weight, u)
 		if penalty < minPenalty || score > top || score == top && s.all[i].ID < s.all[best].ID {
 			best, minPenalty, top = i, penalty, score
+		}
+	}
+	for _, id := range s.Affinity {
+		i, known := s.at[id]
+		if known && s.weights[i] > 0 && !s.all[i].Resting && !s.has(i) && !s.isLeaving(i) && s.penalty(i) == minPenalty {
+			return i
 		}
 	}
 	return best

@@ -151,6 +151,9 @@ type PinRequest struct {
 	// Allocations lists the peers to which an add wrote all blocks. They become the holders unless
 	// other peers already hold the pin. If they are too few, more peers are allocated and fetch it.
 	Allocations []peer.ID
+	// Affinity lists the peers that probably have most of the blocks. New replicas go to them as far as the
+	// options and the cluster's spread allow. It is not stored, and older leaders ignore it. Only peers set it.
+	Affinity []peer.ID `json:"-" codec:",omitempty"`
 	// Failed lists the peers to which the add could not write. They are not allocated the pin.
 	Failed []peer.ID `json:",omitempty"`
 	// Written is the number of bytes that the add wrote for all its roots. A peer that replaces a

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 )
 
 // Client calls other peers. Errors keep the code that they had on the remote peer; CodeUnavailable
@@ -58,7 +59,7 @@ func (c *Client) Bulk(ctx context.Context, to peer.ID, in []api.BulkLine) ([]api
 
 // Allocate asks the leader which peers should receive the blocks of content that is about to be added.
 func (c *Client) Allocate(ctx context.Context, to peer.ID, in api.PinOptions) (api.Placement, error) {
-	return call[api.PinOptions, api.Placement](ctx, c, to, serviceCluster, "Allocate", in)
+	return call[allocateRequest, api.Placement](ctx, c, to, serviceCluster, "Allocate", allocateRequest{in, affinity.Of(ctx)})
 }
 
 // Decline tells the leader that this peer cannot store a pin allocated to it, so that the leader

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 )
 
 // Cluster handles the calls of the "Cluster" service. Every member answers those of Directory; only
@@ -169,12 +170,19 @@ func (s *clusterService) Bulk(ctx context.Context, in []api.BulkLine, out *Reply
 	return out.set(traced(ctx, s.tracing, "Cluster.Bulk", traceParentOf(in), in, s.handler.Bulk))
 }
 
-func (s *clusterService) Allocate(ctx context.Context, in api.PinOptions, out *Reply[api.Placement]) error {
+// allocateRequest is encoded like the PinOptions of earlier releases, with one more key. It is an alias
+// because gorpc refuses unexported types.
+type allocateRequest = struct {
+	api.PinOptions
+	Affinity []peer.ID `codec:",omitempty"`
+}
+
+func (s *clusterService) Allocate(ctx context.Context, in allocateRequest, out *Reply[api.Placement]) error {
 	from, err := sender(ctx)
 	if err != nil {
 		return err
 	}
-	return out.set(s.handler.Allocate(ctx, from, in))
+	return out.set(s.handler.Allocate(affinity.With(ctx, in.Affinity), from, in.PinOptions))
 }
 
 func (s *clusterService) ConfirmUnpins(ctx context.Context, in string, out *Reply[api.UnpinsConfirmed]) error {

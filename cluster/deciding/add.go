@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -60,6 +61,7 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 		failed[id] = !slices.Contains(holders, id) // exclude a failed peer unless it is already a holder
 	}
 	request := c.newRequest(req.Cid, options, holders)
+	request.Affinity = req.Affinity
 	if len(failed) > 0 { // a destination may have failed for lack of space, so require space for the entire upload
 		request.Bytes = max(request.Bytes, req.Written)
 	}
@@ -99,7 +101,7 @@ func (c *Decider) decidePlacement(ctx context.Context, at peer.ID, options api.P
 	}
 	// The root CID is not known yet. A random one spreads adds across the peers.
 	request := c.newRequest(api.NewCid(randomCid()), options, nil)
-	request.Near = at
+	request.Near, request.Affinity = at, affinity.Of(ctx)
 	decision, err := c.place(ctx, request)
 	return api.Placement{Peers: decision.Allocations, Min: options.ReplicationFactorMin}, err
 }

@@ -225,7 +225,9 @@ func (c *Decider) chooseHolders(ctx context.Context, req api.PinRequest, current
 		}
 		return c.fillUp(ctx, req, options, c.keepHolders(ctx, current, added, options)), nil
 	}
-	decision, err := by.place(ctx, c.newRepinRequest(ctx, by, current, req.Cid, options, have))
+	request := c.newRepinRequest(ctx, by, current, req.Cid, options, have)
+	request.Affinity = req.Affinity
+	decision, err := by.place(ctx, request)
 	if err == nil && req.Keep && current.Revision == 0 && len(have)+len(options.UserAllocations) == 0 {
 		return c.withinReach(req, options, decision.Allocations), nil
 	}

@@ -20,7 +20,6 @@ func (d *Daemon) reuseServer() reuse.Server {
 // reusePeers lets this peer's adds ask any member which blocks it has.
 func (d *Daemon) reusePeers() *reuse.Peers {
 	return &reuse.Peers{
-		SpreadBy: d.opts.Config.SpreadBy,
 		At: func(id peer.ID) reuse.Peer {
 			if id == d.ID() {
 				return d.reuseServer()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
 
 // written returns the bytes that the running peers have written to sockets and files. Unlike their own
@@ -26,7 +27,7 @@ func (c *testCluster) written() (total int64) {
 			_, err = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", &read, &written)
 		}
 		if err != nil {
-			c.t.Skipf("cannot count the bytes that a process writes: %v", err)
+			fixture.Missing(c.t, "cannot count the bytes that a process writes: %v", err)
 		}
 		total += written
 	}
@@ -121,4 +122,33 @@ func TestReleaseHoldsUpdatedAdds(t *testing.T) {
 	if root, err := addAs(t, via.rest, linkingCAR(1, old.Cid), "car", old.Cid); err != nil || root.Copies != 2 {
 		t.Errorf("%+v, %v", root, err)
 	}
+}
+
+// The peer that takes an add holds it, unless the caller may know of better ones.
+func TestDeltaCARIsPlacedByOwnPins(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	via, holder := c.followers()
+	owner := newSharer(t, via, "alice")
+	alice, bob := owner.clientOf(via), newSharer(t, via, "bob").clientOf(via)
+	add := func(as *client.Client, car []byte, on *testPeer) (root api.AddedOutput) {
+		t.Helper()
+		params := api.NewAddParams()
+		params.Format, params.Name, params.ReplicationFactorMin, params.ReplicationFactorMax = "car", "site", 1, 1
+		err := as.AddPaths(t.Context(), client.Files{Paths: []string{"-"}, Stdin: bytes.NewReader(car)}, params, func(out api.AddedOutput) error {
+			root = out
+			return nil
+		})
+		if err != nil || len(root.Allocations) != 1 || root.Allocations[0] != on.id {
+			t.Fatalf("want it on %s: %+v, %v", on.id, root, err)
+		}
+		return root
+	}
+	_, car := singleBlockCAR(cid.Raw, "shared by all versions")
+	leaf := add(holder.rest, []byte(car), holder).Cid
+	first := add(owner.clientOf(holder), linkingCAR(0, leaf), holder).Cid
+	add(alice, linkingCAR(1, first), holder) // by the link
+	add(alice, linkingCAR(2, leaf), holder)  // by the name
+	add(via.rest, linkingCAR(3, leaf), holder)
+	add(bob, linkingCAR(4, leaf), via)
 }

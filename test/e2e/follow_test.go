@@ -119,6 +119,26 @@ func TestFollowKubo(t *testing.T) {
 	restoreWithOlderRecord(t, k, export, oldRecord, third, second)
 }
 
+func TestFollowKeepsItsHolders(t *testing.T) {
+	t.Parallel()
+	k := startNamePublisher(t)
+	via := newCluster(t, 3, map[string]string{"CLUSTER_IPFS_PUBLIC": "true", "CLUSTER_IPFS_BOOTSTRAP": k.swarm}).leader()
+	var first api.Pin
+	for edition := range 5 {
+		root := k.publish(fmt.Sprint("edition ", edition))
+		if edition == 0 {
+			via.mustCtl(time.Minute, "follow", "add", k.name, "--keep", "1", "--interval", "1s", "--replication", "2", "--origin", k.swarm)
+		}
+		pin, err := via.rest.Allocation(t.Context(), via.awaitFollow(t, k.name, api.FollowCurrent, root).Target)
+		if slices.Sort(pin.Allocations); edition == 0 {
+			first = pin
+		}
+		if err != nil || len(pin.Allocations) != 2 || !slices.Equal(pin.Allocations, first.Allocations) || len(pin.UserAllocations) > 0 {
+			t.Fatalf("edition %d should be on %v: %+v, %v", edition, first.Allocations, pin, err)
+		}
+	}
+}
+
 func rawKuboOutput(t *testing.T, u kuboUser, args ...string) []byte {
 	cmd := exec.CommandContext(t.Context(), u.bin, args...)
 	cmd.Env = []string{"HOME=" + u.home, "IPFS_PATH=" + filepath.Join(u.home, "repo"), "IPFS_TELEMETRY=off"}

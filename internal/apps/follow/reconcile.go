@@ -93,7 +93,7 @@ func (w *worker) pinTarget(ctx context.Context, r *record) ([]version, error) {
 		return nil, err
 	}
 	target := version{FollowVersion: api.FollowVersion{Cid: r.Target}}
-	if target.near, err = w.deps.earlierHolders(r.Target, all); err != nil {
+	if target.near, err = w.deps.earlierHolders(all); err != nil {
 		return nil, err
 	}
 	var older []version

@@ -60,11 +60,11 @@ func (d *Deps) versions(ctx context.Context, r *record) (out []version, err erro
 	return out, nil
 }
 
-// earlierHolders returns the peers that probably have most blocks of target: the holders of the newest
-// complete version, or else of the newest. A target that is already pinned keeps its own.
-func (d *Deps) earlierHolders(target api.Cid, versions []version) ([]peer.ID, error) {
-	if _, pinned, err := d.Pinset.Get(target.Cid); err != nil || pinned || len(versions) == 0 {
-		return nil, err
+// earlierHolders returns the peers that probably have most blocks of the next version: the holders of the
+// newest complete version, or else of the newest.
+func (d *Deps) earlierHolders(versions []version) ([]peer.ID, error) {
+	if len(versions) == 0 {
+		return nil, nil
 	}
 	pin, _, err := d.Pinset.Get(versions[max(slices.IndexFunc(versions, version.complete), 0)].Cid.Cid)
 	return pin.Allocations, err
@@ -87,7 +87,7 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 		}
 	} else {
 		// With pin-update, it would inherit the options of the namespace's other requests for the earlier version.
-		req.Options.UserAllocations = v.near
+		req.Affinity = v.near
 	}
 	v.Options = digest(r.Options)
 	encoded, err := json.Marshal(v)
@@ -97,10 +97,6 @@ func (d *Deps) pinVersion(ctx context.Context, r *record, v version) (version, e
 	req.Options.Metadata = map[string]string{metaFollow: r.name, metaVersion: string(encoded)}
 	maps.Copy(req.Options.Metadata, r.options.Metadata)
 	result, err := d.Cluster.Pin(ctx, req)
-	if api.CodeOf(err) == api.CodeInvalid && len(req.Options.UserAllocations) > 0 { // one of them has left the cluster
-		req.Options.UserAllocations = nil
-		result, err = d.Cluster.Pin(ctx, req)
-	}
 	if err != nil {
 		return v, fmt.Errorf("cannot pin %s: %w", v.Cid, err)
 	}

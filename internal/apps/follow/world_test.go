@@ -49,8 +49,7 @@ type world struct {
 	checking       bool             // the second holder reports nothing as complete
 	frozen         bool             // the second holder does not answer the watcher
 	offered        []byte           // the record that lookups of name find
-	preferred      []peer.ID        // the user allocations of all pin requests
-	removed        peer.ID          // a holder that is not a member
+	preferred      []peer.ID        // the affinities of all pin requests
 	put            [][]byte
 	txt            map[string][]string
 
@@ -144,15 +143,7 @@ func (w *world) write(c api.Cid, revision uint64, change func()) (err error) {
 }
 
 func (w *world) Pin(_ context.Context, req api.PinRequest) (api.PinResult, error) {
-	var refused bool
-	w.locked(func() {
-		if refused = slices.Contains(req.Options.UserAllocations, w.removed); !refused {
-			w.preferred = append(w.preferred, req.Options.UserAllocations...)
-		}
-	})
-	if req.Options.UserAllocations = nil; refused {
-		return api.PinResult{}, api.Errorf(api.CodeInvalid, "not a peer of this cluster")
-	}
+	w.locked(func() { w.preferred = append(w.preferred, req.Affinity...) })
 	claim := api.Claim{Namespace: api.DefaultNamespace, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: req.Options}
 	claim.Options.ReplicationFactorMin, claim.Options.ReplicationFactorMax = 1, 2
 	return api.PinResult{Claim: &claim}, w.write(req.Cid, req.Revision, func() { w.claims[claim.ID] = claim })

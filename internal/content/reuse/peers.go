@@ -29,8 +29,6 @@ type Peer interface {
 type Peers struct {
 	At func(peer.ID) Peer
 	Up func() []peer.ID // the members that are not known to be down
-	// SpreadBy are the tags of the cluster's failure domains, which outrank the reuse of blocks.
-	SpreadBy []string
 }
 
 // Locate returns the peers that have some of the blocks, those with most first. It returns none if
