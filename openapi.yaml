@@ -1610,6 +1610,31 @@ paths:
                       - name
                       - namespace
                     path: /sync/versions
+                  - method: GET
+                    parameters:
+                      - cid
+                      - size
+                      - name
+                      - mode
+                      - max-depth
+                      - replication-min
+                      - replication-max
+                      - replication
+                      - shard-size
+                      - user-allocations
+                      - expire-in
+                      - expire-at
+                      - meta-KEY
+                      - pin-update
+                      - origins
+                      - priority
+                      - protect
+                      - require
+                      - avoid
+                      - spread-by
+                      - max-size
+                      - namespace
+                    path: /sync/check
                   - method: POST
                     parameters:
                       - namespace
@@ -8495,6 +8520,86 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Lists one page of the pinset by time or by size. An order by time uses an index. An order by size, or `status`, reads all matching pins for each page.
+  /sync/check:
+    get:
+      description: 'Scope: `add`.'
+      operationId: getSyncCheck
+      parameters:
+        - description: fail if quota or placement would refuse this version now
+          in: query
+          name: cid
+          schema:
+            type: string
+        - description: bytes of the distinct blocks of `cid`
+          in: query
+          name: size
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+        - $ref: '#/components/parameters/pin-name'
+        - $ref: '#/components/parameters/pin-mode'
+        - $ref: '#/components/parameters/pin-max-depth'
+        - $ref: '#/components/parameters/pin-replication-min'
+        - $ref: '#/components/parameters/pin-replication-max'
+        - $ref: '#/components/parameters/pin-replication'
+        - $ref: '#/components/parameters/pin-shard-size'
+        - $ref: '#/components/parameters/pin-user-allocations'
+        - $ref: '#/components/parameters/pin-expire-in'
+        - $ref: '#/components/parameters/pin-expire-at'
+        - $ref: '#/components/parameters/pin-meta-KEY'
+        - $ref: '#/components/parameters/pin-pin-update'
+        - $ref: '#/components/parameters/pin-origins'
+        - $ref: '#/components/parameters/pin-priority'
+        - $ref: '#/components/parameters/pin-protect'
+        - $ref: '#/components/parameters/pin-require'
+        - $ref: '#/components/parameters/pin-avoid'
+        - $ref: '#/components/parameters/pin-spread-by'
+        - $ref: '#/components/parameters/pin-max-size'
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                same_options: false
+                scopes: read,add
+              schema:
+                $ref: '#/components/schemas/SyncCheck'
+          description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "507":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_space
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl sync`](../guides/sync.md). Returns the caller's scopes, and whether the newest version of `name` has these options.
   /sync/links/{cid}:
     post:
       description: 'Scope: `read`.'
@@ -13660,9 +13765,25 @@ components:
         - since
         - reason
       type: object
+    SyncCheck:
+      properties:
+        same_options:
+          description: the newest version already has the pin options of the request
+          type: boolean
+        scopes:
+          description: those that the caller may use
+          type: string
+      required:
+        - scopes
+        - same_options
+      type: object
     SyncVersion:
       properties:
         cid:
+          type: string
+        created:
+          description: when it was uploaded
+          format: date-time
           type: string
         number:
           description: higher for a later version; concurrent ones can have the same; 0 for a part

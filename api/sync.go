@@ -9,6 +9,14 @@ type SyncVersion struct {
 	Part      bool   `json:"part,omitempty"`      // it keeps blocks of an unfinished upload
 	Retired   bool   `json:"retired,omitempty"`   // it goes once a later version has enough copies
 	Protected bool   `json:"protected,omitempty"` // retiring it needs force
+
+	Created time.Time `json:"created,omitzero"` // when it was uploaded
+}
+
+// SyncCheck tells a sync what it must know before it reads the files.
+type SyncCheck struct {
+	Scopes      Scopes `json:"scopes"`       // those that the caller may use
+	SameOptions bool   `json:"same_options"` // the newest version already has the pin options of the request
 }
 
 // SyncPin describes the pin of a new version or part.

@@ -18,6 +18,11 @@ func (c *Client) SyncVersions(ctx context.Context, name string) ([]api.SyncVersi
 	return invoke(ctx, c.sender, ops.SyncVersions, name)
 }
 
+// SyncCheck changes nothing. If version is defined, it fails if quota or placement would refuse that version of size bytes.
+func (c *Client) SyncCheck(ctx context.Context, pin api.SyncPin, version api.Cid, size uint64) (api.SyncCheck, error) {
+	return invoke(ctx, c.sender, ops.SyncCheck, ops.SyncRequest{SyncPin: pin, Cid: version, Size: size})
+}
+
 // SyncLinks yields the links of the blocks at up to 64 KiB of positions below a pin; see api.BlockLinks.
 func (c *Client) SyncLinks(ctx context.Context, root api.Cid, positions []string) iter.Seq2[api.BlockLinks, error] {
 	return list(ctx, c.sender, ops.SyncLinks, ops.SyncLinksRequest{Root: root, Positions: []byte(strings.Join(positions, "\n"))})

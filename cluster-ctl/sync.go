@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/internal/dirsync"
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
 // A large tree is most of the heap, which Go would let grow to twice that. For a small one, frequent collections only cost time.
@@ -24,24 +26,32 @@ const (
 )
 
 func syncCommand(p *program) *cli.Command {
-	return &cli.Command{
+	return p.withCSV(&cli.Command{
 		Name:      "sync",
 		Usage:     "Upload what changed in a directory, and replace its previous version",
 		ArgsUsage: "PATH",
 		Description: "Pins a directory or file as the newest version of --name, with the CID that 'add -r' gives. It sends only the blocks that " +
 			"the earlier versions lack. Those are unpinned once the new one has enough copies; pins that sync did not make are never changed. " +
 			"Each version has the pin options of its own run. To resume an interrupted run, repeat the command.\n\n" +
-			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www",
+			"Examples:\n  cluster-ctl sync ./site --name website\n  cluster-ctl sync ./site --name website --keep 3 --publish www\n" +
+			"  cluster-ctl sync --list --name website",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "name", Aliases: []string{"n"}, Usage: "`NAME` of the versions and of their pins (required)"},
-			&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
-			&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected, or the directory has no files"},
-			&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send and the versions to unpin"},
-		}, flagsNamed(addFlags(), "quieter", "hidden", "wait", "wait-timeout"), pinFlags("name", "mode", "max-depth", "r", "max-size"),
-			flagsNamed(dagFlags(), "layout", "chunker", "raw-leaves", "cid-version", "hash")),
+			&cli.BoolFlag{Name: "list", Usage: "list the versions of --name, newest first; takes no PATH"},
+		}, syncFlags()),
 		Action: p.sync,
-	}
+	})
+}
+
+// syncFlags returns the flags that do not apply to --list.
+func syncFlags() []cli.Flag {
+	return slices.Concat([]cli.Flag{
+		&cli.IntFlag{Name: "keep", Value: 1, Usage: "keep the newest `NUMBER` versions, counting this one (0: all)"},
+		&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected, or the directory has no files"},
+		&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send, the versions to unpin, and why the run would fail"},
+	}, flagsNamed(addFlags(), "quieter", "hidden", "wait", "wait-timeout"), pinFlags("name", "mode", "max-depth", "r", "max-size"),
+		flagsNamed(dagFlags(), "layout", "chunker", "raw-leaves", "cid-version", "hash"))
 }
 
 func flagsNamed(flags []cli.Flag, names ...string) []cli.Flag {
@@ -56,12 +66,14 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 		return o, err
 	case c.String("name") == "":
 		return o, usagef("%s needs --name, by which it finds the previous version", c.Command.HelpName)
+	case p.CSV:
+		return o, usagef("%s has CSV output only with --list; use --enc text or --enc json", c.Command.HelpName)
 	case o.Keep < 0:
 		return o, usagef("invalid --keep %d; give the number of versions, or 0 for all", o.Keep)
 	case c.IsSet("publish") && o.Publish == "":
 		return o, usagef("--publish is empty; give a label from 'cluster-ctl name ls'")
 	case isStream(given):
-		return o, usagef("%s reads files twice, so it cannot read a pipe; use 'cluster-ctl add'", c.Command.HelpName)
+		return o, usagef("%s reads files twice, so it cannot read the pipe %q; use 'cluster-ctl add'", c.Command.HelpName, given)
 	}
 	if _, err = os.Stat(given); err == nil { // EvalSymlinks takes an empty path for the working directory
 		o.Path, err = filepath.EvalSymlinks(given)
@@ -69,11 +81,19 @@ func (p *program) syncOptions(c *cli.Context) (o dirsync.Options, err error) {
 	if err != nil {
 		return o, usagef("cannot sync: %v", err)
 	}
-	o.Params, err = p.dagParamsFor(c, "unixfs")
-	return o, err
+	if o.Params, err = p.dagParamsFor(c, "unixfs"); err != nil {
+		return o, err
+	}
+	if err := ops.CheckSyncMetadata(o.Params.Metadata); err != nil {
+		return o, usagef("%v", err)
+	}
+	return o, nil
 }
 
 func (p *program) sync(c *cli.Context) error {
+	if c.Bool("list") {
+		return p.listSyncVersions(c)
+	}
 	options, err := p.syncOptions(c)
 	if err != nil {
 		return err
@@ -84,13 +104,14 @@ func (p *program) sync(c *cli.Context) error {
 		if now.Blocks == largeSyncBlocks && os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(largeSyncGCPercent)
 		}
-		if !quiet {
+		if !quiet && p.Draws() {
 			progress.update(now)
 		}
 	}
 	options.Retrying = func(cause error) {
+		progress.total = 0 // the count goes back, which needs a new bar
 		if !p.JSON {
-			_ = progress.bar.Aside(func() error { p.warn(fmt.Sprintf("retrying after: %v", cause)); return nil })
+			_ = progress.bar.Aside(func() error { p.warn(retryNotice(cause)); return nil })
 		}
 	}
 	result, err := dirsync.Run(c.Context, p.cluster, options)
@@ -107,11 +128,23 @@ func (p *program) sync(c *cli.Context) error {
 	if quiet {
 		text = func(w io.Writer, r dirsync.Result) { fmt.Fprintln(w, r.Cid) }
 	}
+	if errors.Is(err, dirsync.ErrWouldFail) {
+		return both(err, show.One(&p.Screen, result, text))
+	}
 	if err := printResult(&p.Screen, result, err, text); err != nil || options.DryRun || !c.Bool("wait") && !c.IsSet("wait-timeout") {
 		return err
 	}
 	added := addRun{program: p, last: api.AddedOutput{Cid: result.Cid}}
 	return added.waitForRoot(c.Context, waitOptions{target: api.StatusPinned, wait: true, timeout: c.Duration("wait-timeout")})
+}
+
+// retryNotice omits that the outcome of a broken request is unknown, because the run finds that out itself.
+func retryNotice(cause error) string {
+	var network *net.OpError
+	if errors.As(cause, &network) {
+		return fmt.Sprintf("the connection failed (%v); retrying", network.Err)
+	}
+	return fmt.Sprintf("retrying after: %v", cause)
 }
 
 // syncProgress draws one bar for reading and one for sending.
@@ -122,26 +155,30 @@ type syncProgress struct {
 }
 
 func (s *syncProgress) update(now dirsync.Progress) {
-	label, total := "read", int64(-1)
-	if now.Sending {
-		label, total = "sent", max(1, int64(now.Total))
+	label, total := "read "+humanize.IBytes(now.Done), int64(-1)
+	if now.Sending { // a full bar would disappear, although the peers have yet to confirm and a part may be sent again
+		label, total = "sent "+humanize.IBytes(now.Done)+" of "+humanize.IBytes(now.Total), int64(now.Total)+1
 	}
 	if total != s.total {
 		s.bar.Close()
 		s.bar, s.total = s.screen.Bytes(label, total), total
 	}
+	s.bar.Describe(label)
 	s.bar.Set(int64(now.Done))
 }
 
 func printSync(w io.Writer, r dirsync.Result) {
-	synced, published, retired := "synced", "published", "retired"
+	synced, updated, published, retired := "synced", "updated", "published", "retired"
 	if r.DryRun {
-		synced, published, retired = "would sync", "would publish", "would retire"
+		synced, updated, published, retired = "would sync", "would update", "would publish", "would retire"
 	}
-	if r.Cid == r.Previous {
+	note := ""
+	if r.OptionsChanged {
+		synced, note = updated, "; only the pin options differ"
+	} else if r.Cid == r.Previous {
 		synced = "unchanged"
 	}
-	fmt.Fprintf(w, "%s %s %s\n%s new, %s reused\n", synced, r.Cid, show.Name(r.Name), humanize.IBytes(r.NewBytes), humanize.IBytes(r.ReusedBytes))
+	fmt.Fprintf(w, "%s %s %s\n%s new, %s reused%s\n", synced, r.Cid, show.Name(r.Name), humanize.IBytes(r.NewBytes), humanize.IBytes(r.ReusedBytes), note)
 	if r.Published != "" {
 		fmt.Fprintln(w, published, show.Name(r.Published))
 	}

@@ -36,7 +36,7 @@ func (r *run) finish(ctx context.Context) error {
 	}
 	if target := api.Path("/ipfs/" + r.result.Cid.String()); r.Publish != "" && name.Path != target {
 		request := api.NamePublish{Label: r.Publish, Previous: cmp.Or(name.Path, api.NoPath),
-			NameTarget: api.NameTarget{Path: target, NoPin: name.Path != "" && !name.Pinned && !strings.HasPrefix(string(name.Path), "/ipns/")}}
+			NameTarget: api.NameTarget{Path: target, NoPin: !pinsTarget(name)}}
 		if _, err := r.cluster.PublishOwnedName(ctx, request); err != nil {
 			return fmt.Errorf("cannot publish it: %w", err)
 		}
@@ -50,6 +50,11 @@ func (r *run) finish(ctx context.Context) error {
 	}
 	r.noteRetired(old)
 	return nil
+}
+
+// pinsTarget is false for a name that was last published with --no-pin.
+func pinsTarget(name api.OwnedName) bool {
+	return name.Path == "" || name.Pinned || strings.HasPrefix(string(name.Path), "/ipns/")
 }
 
 func isPart(pin api.SyncVersion) bool { return pin.Part }

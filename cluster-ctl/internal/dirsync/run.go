@@ -24,6 +24,7 @@ type Cluster interface {
 	OwnedName(context.Context, string) (api.OwnedName, error)
 	PublishOwnedName(context.Context, api.NamePublish) (api.OwnedName, error)
 	SyncVersions(context.Context, string) ([]api.SyncVersion, error)
+	SyncCheck(ctx context.Context, pin api.SyncPin, version api.Cid, size uint64) (api.SyncCheck, error)
 	SyncLinks(context.Context, api.Cid, []string) iter.Seq2[api.BlockLinks, error]
 	SyncUpload(context.Context, api.SyncPin, io.Reader) (api.AddedOutput, error)
 	SyncPromote(context.Context, api.SyncPin, api.Cid) error
@@ -56,7 +57,7 @@ type Progress struct {
 type Result struct {
 	Name        string    `json:"name"`
 	Cid         api.Cid   `json:"cid"`
-	Previous    api.Cid   `json:"previous"` // the newest version before the run; equal to Cid if nothing changed
+	Previous    api.Cid   `json:"previous"` // the newest version before the run; equal to Cid if no file changed
 	Files       uint64    `json:"files"`
 	NewBytes    uint64    `json:"new_bytes"` // of distinct blocks
 	ReusedBytes uint64    `json:"reused_bytes"`
@@ -64,6 +65,8 @@ type Result struct {
 	Published   string    `json:"published,omitempty"` // /ipns/KEY
 	DryRun      bool      `json:"dry_run,omitempty"`
 	Warnings    []string  `json:"warnings,omitempty"`
+
+	OptionsChanged bool `json:"options_changed,omitempty"` // Cid equals Previous, but its pin gets other options
 }
 
 const (
@@ -80,6 +83,9 @@ type run struct {
 	tree    *tree
 	result  Result
 
+	newOptions bool  // they differ from those of the previous version
+	refusal    error // of the token, which a dry run reports after its result
+
 	failures     int    // of the current step
 	sent, toSend uint64 // bytes of blocks
 	hasParts     bool
@@ -92,7 +98,7 @@ type run struct {
 func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	format, err := dagbuild.NewFormat(o.Params)
 	if err != nil {
-		return Result{}, err
+		return Result{}, api.Errorf(api.CodeInvalid, "cannot sync: %w", err)
 	}
 	if o.PartBytes = cmp.Or(o.PartBytes, defaultPartBytes); o.Progress == nil {
 		o.Progress = func(Progress) {}
@@ -116,33 +122,14 @@ func Run(ctx context.Context, cluster Cluster, o Options) (Result, error) {
 	}
 	r.result.NewBytes = min(r.sent, r.tree.bytes)
 	r.result.ReusedBytes = r.tree.bytes - r.result.NewBytes
+	r.result.OptionsChanged = r.newOptions && r.result.Cid == r.result.Previous
 	if o.DryRun {
-		return r.result, nil
+		return r.result, r.predict(ctx)
 	}
 	if err := r.retry(ctx, r.finish); err != nil {
 		return r.result, fmt.Errorf("%s was stored, but: %w", r.result.Cid, err)
 	}
 	return r.result, nil
-}
-
-// begin finds the mistakes that should not wait for the scan.
-func (r *run) begin(ctx context.Context) error {
-	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
-	for i := 1; i < maxFailures && mayBeOlderPeer(err); i++ {
-		pins, err = r.cluster.SyncVersions(ctx, r.Params.Name)
-	}
-	if api.CodeOf(err) == api.CodeUnsupported {
-		return fmt.Errorf("%w; until then, 'cluster-ctl add -r' gives the same CID", err)
-	}
-	if err != nil {
-		return err
-	}
-	if len(pins) > 0 && !pins[0].Part {
-		r.result.Previous = pins[0].Cid
-	}
-	name, err := r.ownedName(ctx)
-	r.result.Published = name.Name
-	return err
 }
 
 // mayBeOlderPeer reports whether err may come from a peer that a load balancer chose during an upgrade.

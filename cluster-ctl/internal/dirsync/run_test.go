@@ -23,6 +23,7 @@ func TestSync(t *testing.T) {
 		"formats": testFormats, "changes": testChanges, "sharded": testSharded, "keep": testKeep, "options": testOptions,
 		"other-pins": testOtherPins, "isolation": testIsolation, "interrupted": testInterrupted, "changing-file": testChangingFile,
 		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks, "emptied": testEmptied,
+		"scopes": testScopes, "prediction": testPrediction, "changed-options": testChangedOptions, "reserved": testReservedMetadata,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

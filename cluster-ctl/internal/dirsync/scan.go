@@ -2,7 +2,9 @@ package dirsync
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"hash/maphash"
 	"os"
 	"path"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dagbuild"
 	"github.com/holdfast-ipfs/holdfast/internal/content/filetree"
@@ -45,9 +48,18 @@ func scan(ctx context.Context, o Options, format *dagbuild.Format) (*tree, error
 	}
 	if err != nil {
 		spool.close()
-		return nil, err
+		return nil, localError(err)
 	}
 	return s.tree, nil
+}
+
+// localError rewords an error of filetree, which speaks of an add. The result has a cause, unlike the error of a peer.
+func localError(err error) error {
+	var e *api.Error
+	if !errors.As(err, &e) {
+		return err
+	}
+	return api.Errorf(e.Code, "cannot sync: %w", cmp.Or(e.Err, err))
 }
 
 func (s *scanner) File(name string, file *os.File) error {

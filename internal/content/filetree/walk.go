@@ -65,7 +65,7 @@ func (w walker) visit(ctx context.Context, at, name string, mode fs.FileMode) er
 		defer file.Close()
 		return w.File(name, file)
 	}
-	return api.Errorf(api.CodeInvalid, "%s is not a file, directory or symbolic link (%s)", at, mode.Type())
+	return api.Errorf(api.CodeInvalid, "%s is a pipe, socket or device, not a file, directory or symbolic link; remove it, or move it out of the directory", at)
 }
 
 func (w walker) directory(ctx context.Context, at, name string) error {

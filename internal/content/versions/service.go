@@ -31,11 +31,13 @@ type Cluster interface {
 	writeack.Cluster
 	// Barrier waits until the Pinset has all acknowledged writes.
 	Barrier(context.Context) error
+	Allocate(context.Context, api.PinOptions) (api.Placement, error)
 }
 
 // Pinset reads this peer's replica.
 type Pinset interface {
 	replace.Pinset
+	Namespace(name string) (api.Namespace, bool)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
 }
 
@@ -59,6 +61,7 @@ type Service struct {
 func (s Service) Bindings() []operation.Binding {
 	return []operation.Binding{
 		ops.SyncVersions.Bind(s.list),
+		ops.SyncCheck.Bind(s.check),
 		ops.SyncUpload.Bind(s.upload),
 		ops.SyncPromote.Bind(operation.NoResponse(s.promote)),
 		ops.SyncRetire.Bind(s.retire),
@@ -82,7 +85,7 @@ func numberOf(claim api.Claim) uint64 {
 
 func describe(claim api.Claim) api.SyncVersion {
 	return api.SyncVersion{Cid: claim.ID.Cid, Number: numberOf(claim), Part: !claim.ID.IsRequest(),
-		Retired: claim.ReplacedBy.Defined(), Protected: claim.Options.Protect}
+		Retired: claim.ReplacedBy.Defined(), Protected: claim.Options.Protect, Created: claim.Created}
 }
 
 // claims returns the current claims of a name, newest first. Every peer gives concurrent versions the same order.

@@ -48,7 +48,7 @@ var (
 		"purge":     "DELETE /trash",
 		"pin|unpin": "POST /pins",
 		"add": "POST /add, POST /upload-urls, OPTIONS /uploads, POST /uploads, HEAD /uploads/{id}, PATCH /uploads/{id}, " +
-			"DELETE /uploads/{id}, POST /sync/versions, POST /sync/versions/{cid}, DELETE /sync/parts",
+			"DELETE /uploads/{id}, GET /sync/check, POST /sync/versions, POST /sync/versions/{cid}, DELETE /sync/parts",
 		"metrics": "GET /metrics, GET /health/alerts, GET /health/bandwidth, GET /monitor/metrics, GET /monitor/metrics/{name}, " +
 			"GET /health/check, GET /overview",
 		"node": "GET /names/{key}, POST /names/{key}",

@@ -19,7 +19,7 @@ var All = []operation.Declaration{
 	Audit, RecordAudit,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
-	SyncVersions, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
+	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,

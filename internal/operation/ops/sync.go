@@ -2,6 +2,7 @@ package ops
 
 import (
 	"io"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -51,8 +52,9 @@ var SyncLinks = operation.List[SyncLinksRequest, api.BlockLinks]{
 // SyncRequest is a request to pin a version.
 type SyncRequest struct {
 	api.SyncPin
-	CAR io.Reader // for SyncUpload
-	Cid api.Cid   // for SyncPromote
+	CAR  io.Reader // for SyncUpload
+	Cid  api.Cid   // for SyncPromote and SyncCheck
+	Size uint64    // for SyncCheck
 }
 
 var syncOptions = param.Within(func(r *SyncRequest) *api.PinOptions { return &r.Options }, PinOptions)
@@ -73,7 +75,31 @@ func checkSyncRequest(r SyncRequest) error {
 	if r.Options.Mode.MaxDepth() >= 0 || r.Options.MaxSize > 0 {
 		return api.Errorf(api.CodeInvalid, "a version is pinned in full; omit the parameters mode and max-size")
 	}
+	if err := CheckSyncMetadata(r.Options.Metadata); err != nil {
+		return err
+	}
 	return checkSyncName(r.Options.Name)
+}
+
+// CheckSyncMetadata refuses the keys with which peers mark versions.
+func CheckSyncMetadata(metadata map[string]string) error {
+	for key := range metadata {
+		if strings.HasPrefix(key, "holdfast-sync") {
+			return api.Errorf(api.CodeInvalid, "the metadata key %q is reserved; use one that does not begin with holdfast-sync", key)
+		}
+	}
+	return nil
+}
+
+// SyncCheck needs the scope of an upload, because it gives the same refusals.
+var SyncCheck = operation.Op[SyncRequest, api.SyncCheck]{
+	Method: "GET", Path: "/sync/check", Scope: api.ScopeAdd, Reach: route.OneNamespace,
+	Summary: syncStep + "Returns the caller's scopes, and whether the newest version of `name` has these options.",
+	Params: param.List[SyncRequest]{syncOptions, syncLifetime,
+		param.Query("cid", param.Cid, func(r *SyncRequest) *api.Cid { return &r.Cid }, "fail if quota or placement would refuse this version now"),
+		param.Query("size", param.Size, func(r *SyncRequest) *uint64 { return &r.Size }, "bytes of the distinct blocks of `cid`")},
+	Validate: checkSyncRequest, Example: "name=site", Sample: api.SyncCheck{Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd)},
+	Errors: []api.Code{api.CodeNoLeader, api.CodeNotEnoughPeers, api.CodeNoSpace, api.CodeOverQuota},
 }
 
 // SyncUpload adds a version or a part.

@@ -1,0 +1,81 @@
+package dirsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// ErrWouldFail marks the error of a dry run whose Result is complete.
+var ErrWouldFail = errors.New("the sync would fail")
+
+// begin finds the mistakes that should not wait for the scan.
+func (r *run) begin(ctx context.Context) error {
+	pins, err := fromCurrentPeer(func() ([]api.SyncVersion, error) { return r.cluster.SyncVersions(ctx, r.Params.Name) })
+	if err != nil {
+		return err
+	}
+	if len(pins) > 0 && !pins[0].Part {
+		r.result.Previous = pins[0].Cid
+	}
+	name, err := r.ownedName(ctx)
+	if err != nil {
+		return err
+	}
+	r.result.Published = name.Name
+	check, err := fromCurrentPeer(func() (api.SyncCheck, error) { return r.cluster.SyncCheck(ctx, r.pin(), api.Cid{}, 0) })
+	if err == nil {
+		r.newOptions, err = !check.SameOptions, r.checkScopes(check.Scopes, pins, name)
+	}
+	if r.DryRun && api.CodeOf(err) == api.CodeForbidden {
+		r.refusal, err = err, nil
+	}
+	return err
+}
+
+// fromCurrentPeer repeats a request until it reaches a peer whose release has sync.
+func fromCurrentPeer[T []api.SyncVersion | api.SyncCheck](request func() (T, error)) (T, error) {
+	out, err := request()
+	for i := 1; i < maxFailures && mayBeOlderPeer(err); i++ {
+		out, err = request()
+	}
+	if api.CodeOf(err) == api.CodeUnsupported {
+		err = fmt.Errorf("%w; until then, 'cluster-ctl add -r' gives the same CID", err)
+	}
+	return out, err
+}
+
+// checkScopes names all scopes that finish would lack after the upload of a new version.
+func (r *run) checkScopes(have api.Scopes, pins []api.SyncVersion, name api.OwnedName) error {
+	var missing []string
+	need := func(needed bool, scope api.Scope, purpose string) {
+		if needed && !have.Allows(scope) {
+			missing, have = append(missing, fmt.Sprintf("the scope %s %s", scope, purpose)), have|api.NewScopes(scope)
+		}
+	}
+	need(len(r.surplus(pins)) > 0, api.ScopeUnpin, "to retire older versions (--keep 0 leaves them)")
+	need(r.Publish != "", api.ScopeName, "for --publish")
+	need(r.Publish != "" && pinsTarget(name), api.ScopePin, "for the pin of the published name")
+	if len(missing) == 0 {
+		return nil
+	}
+	return api.Errorf(api.CodeForbidden, "the token lacks %s; use a token that was created with --scope %s", strings.Join(missing, ", and "), have)
+}
+
+// predict ends a dry run. A real run does not ask, so a wrong prediction cannot stop it.
+func (r *run) predict(ctx context.Context) error {
+	err := r.refusal
+	if err == nil {
+		err = r.retry(ctx, func(ctx context.Context) error {
+			_, err := r.cluster.SyncCheck(ctx, r.pin(), r.result.Cid, r.tree.bytes)
+			return err
+		})
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrWouldFail, err)
+}

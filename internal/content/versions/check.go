@@ -1,0 +1,74 @@
+package versions
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+)
+
+func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCheck, _ error) {
+	versions, parts, err := s.claims(ctx, req.Options.Name)
+	if err != nil {
+		return out, err
+	}
+	for _, scope := range api.AllScopes() {
+		if caller.Of(ctx).May(scope) {
+			out.Scopes |= api.NewScopes(scope)
+		}
+	}
+	out.SameOptions = len(versions) > 0 && s.optionsAfter(versions[0], req.SyncPin).Same(versions[0].Options)
+	if !req.Cid.Defined() {
+		return out, nil
+	}
+	_, err = s.Cluster.Allocate(ctx, req.Options)
+	at := slices.IndexFunc(versions, func(v api.Claim) bool { return v.ID.Cid == req.Cid })
+	if at < 0 {
+		return out, cmp.Or(err, s.checkQuota(ctx, req.Size, parts))
+	}
+	// An existing version is already charged, and its holders need not be able to take new content.
+	have, want := versions[at].Options, s.optionsAfter(versions[at], req.SyncPin)
+	sameHolders := want.ReplicationFactorMin <= have.ReplicationFactorMin && slices.Equal(want.Require, have.Require) && slices.Equal(want.Avoid, have.Avoid)
+	if code := api.CodeOf(err); (sameHolders || have.ReplicationFactorMin == api.Everywhere) && (code == api.CodeNotEnoughPeers || code == api.CodeNoSpace) {
+		return out, nil
+	}
+	return out, err
+}
+
+// optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.
+func (s Service) optionsAfter(version api.Claim, pin api.SyncPin) api.PinOptions {
+	o, have := s.asNewest(api.PinRequest{Cid: version.ID.Cid}, pin, []api.Claim{version}).Options, version.Options
+	o.Mode, o.Protect, o.UserAllocations = have.Mode, o.Protect || have.Protect, nil
+	if version.Inherited.Replication || o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 {
+		o.ReplicationFactorMin = cmp.Or(o.ReplicationFactorMin, have.ReplicationFactorMin)
+		o.ReplicationFactorMax = cmp.Or(o.ReplicationFactorMax, have.ReplicationFactorMax)
+	}
+	if version.Inherited.Require && len(o.Require) == 0 {
+		o.Require = have.Require
+	}
+	if version.Inherited.Avoid && len(o.Avoid) == 0 {
+		o.Avoid = have.Avoid
+	}
+	return o
+}
+
+// checkQuota does not count the parts, because a sync unpins them if the version does not fit beside them.
+func (s Service) checkQuota(ctx context.Context, size uint64, parts []api.Claim) error {
+	n, _ := s.Pinset.Namespace(caller.Of(ctx).In())
+	for _, part := range parts {
+		n.Usage.Pins -= min(n.Usage.Pins, 1)
+		n.Usage.Bytes -= min(n.Usage.Bytes, part.Bytes)
+	}
+	if n.Quota.MaxPins > 0 && n.Usage.Pins >= n.Quota.MaxPins {
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the version needs one more; unpin something, or have max-pins raised",
+			n.Name, n.Usage.Pins, n.Quota.MaxPins)
+	}
+	if left, limited := n.BytesLeft(); limited && size > left {
+		return api.Errorf(api.CodeOverQuota, "the version counts in full, with %d bytes, but namespace %s has %d left; "+
+			"unpin something, purge the trash, or have max-bytes raised", size, n.Name, left)
+	}
+	return nil
+}
