@@ -75,7 +75,20 @@ func (l *Leader) add(ctx context.Context, action string, key crypto.PrivKey, r r
 	if err := l.checkOwner(e, &e.Value); err != nil {
 		return entry{}, err
 	}
-	return e, l.store.Audited(action).PutSecret(ctx, e, secret)
+	if err = l.store.Audited(action).PutSecret(ctx, e, secret); l.wasStale(e, err) {
+		return l.add(ctx, action, key, r)
+	}
+	return e, err
+}
+
+// wasStale reports whether a write of e failed because the record has changed since it was read. The renewer
+// changes and deletes that of a removed name without a lock.
+func (l *Leader) wasStale(e entry, failure error) bool {
+	if !errors.Is(failure, api.ErrConflict) {
+		return false
+	}
+	current, err := l.store.Get(e.Namespace, e.Name)
+	return (err == nil || errors.Is(err, api.ErrNotFound)) && current.Revision != e.Revision
 }
 
 // checkFree fails if a name other than the given one has a label.

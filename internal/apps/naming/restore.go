@@ -39,7 +39,10 @@ func (l *Leader) Restore(ctx context.Context, saved state.Record, secret state.S
 			return false, err
 		}
 	}
-	return true, l.store.Audited("name_import").PutSecret(ctx, e, secret)
+	if err = l.store.Audited("name_import").PutSecret(ctx, e, secret); l.wasStale(e, err) {
+		return l.Restore(ctx, saved, secret)
+	}
+	return true, err
 }
 
 func isKeyOf(secret state.Secret, name string) bool {
