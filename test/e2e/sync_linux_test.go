@@ -20,7 +20,7 @@ func TestSyncThroughBalancer(t *testing.T) {
 	t.Parallel()
 	d := deploy(t)
 	dir := filepath.Join(d.Alice.Home, "site")
-	writeTree(t, dir, 12, 4, 1<<20)
+	writeTree(t, dir, 20, 4, 1<<20)
 	sync := "cluster-ctl --enc json sync --name site " + dir
 	parse := func(out string) (result struct {
 		Cid     string
@@ -33,12 +33,18 @@ func TestSyncThroughBalancer(t *testing.T) {
 		}
 		return result
 	}
-	// The connection stalls after the first part, which has 8 MiB.
-	d.Alice.Shell(customerFunctions + `nft 'add table ip stall; add chain ip stall out { type filter hook output priority 0; };
-			add rule ip stall out meta length > 5000 quota over 11 mbytes drop'
-		` + sync + ` >/dev/null 2>&1 &
-		soon says 'unfinished sync' cluster-ctl pin ls
-		kill -9 $! && nft delete table ip stall`)
+	// The connection stalls after the first part, which has 8 MiB. The kernel later sends up to 4 MiB that it has buffered.
+	d.Alice.Shell(`nft 'add table ip stall; add chain ip stall out { type filter hook output priority 0; };
+		add rule ip stall out quota over 11 mbytes drop'`)
+	interrupted := d.Alice.Command(t.Context(), "cluster-ctl", "sync", "--name", "site", dir)
+	if err := interrupted.Start(); err != nil {
+		t.Fatal(err)
+	}
+	d.Admin.Shell(customerFunctions + `soon says 'unfinished sync' cluster-ctl status --namespace alice --filter pinned`)
+	if err := interrupted.Process.Kill(); err != nil || interrupted.Wait() == nil {
+		t.Fatalf("the first run was not interrupted: %v", err)
+	}
+	d.Alice.Shell("nft delete table ip stall")
 	first := parse(d.Alice.Shell(sync))
 	if first.Reused < 8<<20 || first.New == 0 {
 		t.Errorf("the resumed run: %+v", first)
