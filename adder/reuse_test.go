@@ -282,8 +282,10 @@ func TestTokenInheritsOptionsThatItCannotAskFor(t *testing.T) {
 	w.caller.Token, w.old.Require = "id", []string{"disk=ssd"}
 	w.mustAdd(car, params)
 	params.Require = []string{"disk=hdd"}
-	if _, err := w.run(car, params); api.CodeOf(err) != api.CodeForbidden || w.moved.Load() > 0 {
-		t.Errorf("moved %d bytes: %v", w.moved.Load(), err)
+	for _, params.Local = range []bool{false, true} {
+		if _, err := w.run(car, params); api.CodeOf(err) != api.CodeForbidden || w.moved.Load() > 0 {
+			t.Errorf("local=%t: moved %d bytes: %v", params.Local, w.moved.Load(), err)
+		}
 	}
 }
 

@@ -44,7 +44,7 @@ type sink struct {
 
 	base     *api.Pin  // the pin that the add updates, or nil
 	affinity []peer.ID // the peers that probably have most of the content
-	complete []peer.ID // the destinations that have all of those; nil if the batches hold the entire content
+	complete []peer.ID // the destinations that have all blocks which a CAR omits; nil if the batches hold the entire content
 
 	sent      retained
 	streaming bool        // a batch was sent and discarded
@@ -159,22 +159,22 @@ func (s *sink) allocate(ctx context.Context) (api.Placement, error) {
 	ctx = affinity.With(ctx, s.affinity)
 	if (params.Local || params.Near && len(s.affinity) == 0) && len(options.UserAllocations) == 0 {
 		options.UserAllocations = []peer.ID{deps.Self}
-		return deps.Cluster.Allocate(withoutToken(ctx), options)
+	} else if s.base == nil {
+		return deps.Cluster.Allocate(ctx, options)
 	}
-	placement, err := deps.Cluster.Allocate(ctx, options)
-	if s.base != nil && api.CodeOf(err) == api.CodeForbidden { // a token may inherit options that it may not ask for
-		if _, err = deps.Cluster.Allocate(ctx, s.plan.options()); api.CodeOf(err) != api.CodeForbidden {
-			return deps.Cluster.Allocate(withoutToken(ctx), options)
+	// A token may not ask for this peer, nor for all that it may inherit. The leader still checks what it does ask for.
+	caller := api.CallerOf(ctx)
+	if asked := s.plan.options(); caller.Token != "" && choosesPlacement(asked) {
+		if _, err := deps.Cluster.Allocate(ctx, asked); api.CodeOf(err) == api.CodeForbidden {
+			return api.Placement{}, err
 		}
 	}
-	return placement, err
+	caller.Token = ""
+	return deps.Cluster.Allocate(api.WithCaller(ctx, caller), options)
 }
 
-// withoutToken allows the options that API tokens may not choose. The namespace's quota still applies.
-func withoutToken(ctx context.Context) context.Context {
-	caller := api.CallerOf(ctx)
-	caller.Token = ""
-	return api.WithCaller(ctx, caller)
+func choosesPlacement(o api.PinOptions) bool {
+	return o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Require)+len(o.Avoid)+len(o.SpreadBy) > 0
 }
 
 func (s *sink) flush(ctx context.Context) error {
