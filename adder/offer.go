@@ -42,7 +42,7 @@ type asker struct {
 	leased chan struct{} // closed once the peer holds the lease that protects the blocks it reports
 
 	batches, asked int64        // the numbers of the last batch, and of the last one asked about
-	found          atomic.Int64 // the number of a recent batch of which the peer had a block
+	found          atomic.Int64 // the number of the last batch of which the peer had a block
 	failed         atomic.Bool  // as with a peer of an earlier release; all blocks are sent from then on
 }
 
@@ -82,8 +82,8 @@ func (a *asker) ask(ctx context.Context, batch []api.Block, number int64) (lacki
 			lacking = append(lacking, block)
 		}
 	}
-	if len(lacking) < len(batch) {
-		a.found.Store(number)
+	for last := a.found.Load(); len(lacking) < len(batch) && last < number; last = a.found.Load() { // answers come in any order
+		a.found.CompareAndSwap(last, number)
 	}
 	return lacking
 }
