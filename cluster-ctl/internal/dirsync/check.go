@@ -25,11 +25,19 @@ func (r *run) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.result.Published = name.Name
+	r.result.Published, r.namePins = name.Name, r.Publish != "" && pinsTarget(name)
 	check, err := fromCurrentPeer(func() (api.SyncCheck, error) { return r.cluster.SyncCheck(ctx, r.pin(), api.Cid{}, 0) })
 	if err == nil {
-		r.newOptions, err = !check.SameOptions, r.checkScopes(check.Scopes, pins, name)
+		r.newOptions, r.scopes = !check.SameOptions, check.Scopes
+		if r.checkScopes(pins, r.result.Previous) != nil { // even if no file has changed
+			err = r.checkScopes(pins, api.Cid{})
+		}
 	}
+	return r.refuse(err)
+}
+
+// refuse returns err, unless a dry run reports it after its result.
+func (r *run) refuse(err error) error {
 	if r.DryRun && api.CodeOf(err) == api.CodeForbidden {
 		r.refusal, err = err, nil
 	}
@@ -48,17 +56,18 @@ func fromCurrentPeer[T []api.SyncVersion | api.SyncCheck](request func() (T, err
 	return out, err
 }
 
-// checkScopes names all scopes that finish would lack after the upload of a new version.
-func (r *run) checkScopes(have api.Scopes, pins []api.SyncVersion, name api.OwnedName) error {
+// checkScopes names all scopes that finish would lack after the upload of a version. An undefined CID stands for a new one.
+func (r *run) checkScopes(pins []api.SyncVersion, version api.Cid) error {
+	have := r.scopes
 	var missing []string
 	need := func(needed bool, scope api.Scope, purpose string) {
 		if needed && !have.Allows(scope) {
 			missing, have = append(missing, fmt.Sprintf("the scope %s %s", scope, purpose)), have|api.NewScopes(scope)
 		}
 	}
-	need(len(r.surplus(pins)) > 0, api.ScopeUnpin, "to retire older versions (--keep 0 leaves them)")
+	need(len(r.surplus(pins, version)) > 0, api.ScopeUnpin, "to retire older versions (--keep 0 leaves them)")
 	need(r.Publish != "", api.ScopeName, "for --publish")
-	need(r.Publish != "" && pinsTarget(name), api.ScopePin, "for the pin of the published name")
+	need(r.namePins, api.ScopePin, "for the pin of the published name")
 	if len(missing) == 0 {
 		return nil
 	}

@@ -48,10 +48,12 @@ func testScopes(t *testing.T, u *user) {
 		u.Client, u.Keep, u.Publish = must(client.New(client.Config{Addrs: []string{u.addr}, Token: token.Secret}))(t), c.keep, c.publish
 		if u.writeRandom("f", 100); c.missing == "" {
 			u.wantOutcome(fmt.Sprint(c), "")
+			u.wantOutcome(fmt.Sprint(c, " unchanged"), "")
 			continue
 		}
+		u.uploaded = 0
 		u.wantOutcome(fmt.Sprint(c), api.CodeForbidden)
-		if got, err := u.try(); got.Cid.Defined() || !strings.Contains(fmt.Sprint(err), "scope "+c.missing) {
+		if got, err := u.try(); u.uploaded > 0 || got.Cid.Defined() != (c.missing == "unpin") || !strings.Contains(fmt.Sprint(err), "scope "+c.missing) {
 			t.Errorf("%v: scanned %s, and got %v", c, got.Cid, err)
 		}
 	}
@@ -81,6 +83,16 @@ func testPrediction(t *testing.T, u *user) {
 		u.Params.ReplicationFactorMin = 2
 		u.wantOutcome(what, "")
 	}
+}
+
+func testTrashInQuota(t *testing.T, u *user) {
+	must(u.admin.UpdateNamespace(t.Context(), u.namespace, api.NamespaceChange{MaxPins: new(uint64(2)), TrashSeconds: new(uint64(86400))}))(t)
+	for range 2 {
+		u.writeRandom("f", 100)
+		u.wantVersions(u.sync().Cid)
+	}
+	u.writeRandom("f", 100)
+	u.wantOutcome("one version and one in the trash", api.CodeOverQuota)
 }
 
 func testChangedOptions(_ *testing.T, u *user) {

@@ -8,15 +8,21 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
-// comparedVersions is how many of the newest versions are searched for blocks.
-const comparedVersions = 3
+const (
+	// comparedVersions is how many of the newest versions are searched for blocks.
+	comparedVersions = 3
+	// reportWait is how long one comparison waits for holders, which report a pin only after its upload has returned.
+	reportWait = 5 * time.Second
+)
 
 // compare marks the blocks that the caller's complete pins have, and returns the pin whose holders the new version should get.
 func (r *run) compare(ctx context.Context, pins []api.SyncVersion) (base api.Cid, err error) {
@@ -28,15 +34,16 @@ func (r *run) compare(ctx context.Context, pins []api.SyncVersion) (base api.Cid
 		return base, err
 	}
 	var visited dag.Set
+	deadline := time.Now().Add(reportWait)
 	for _, pin := range candidates {
 		if r.tree.find(r.tree.root).present {
 			break
 		}
-		info, err := r.cluster.Status(ctx, pin.Cid, false)
+		complete, err := r.hasCopy(ctx, pin.Cid, deadline)
 		if err != nil {
 			return base, err
 		}
-		if !copies.In(info).HasCopy() {
+		if !complete {
 			r.warn(fmt.Sprintf("%s has no complete copy on a reachable peer, so its blocks are not reused", pin.Cid))
 			continue
 		}
@@ -52,6 +59,19 @@ func (r *run) compare(ctx context.Context, pins []api.SyncVersion) (base api.Cid
 		}
 	}
 	return base, nil
+}
+
+// hasCopy reports whether a pin has a complete copy. While a holder has it queued or is fetching it, it waits until the deadline.
+func (r *run) hasCopy(ctx context.Context, pin api.Cid, deadline time.Time) (bool, error) {
+	for pause := backoff.New(20*time.Millisecond, 500*time.Millisecond); ; {
+		info, err := r.cluster.Status(ctx, pin, false)
+		if reports := copies.In(info); err != nil || reports.HasCopy() || reports.Waiting+reports.Fetching == 0 || time.Now().After(deadline) {
+			return reports.HasCopy(), err
+		}
+		if !pause.Wait(ctx) {
+			return false, ctx.Err()
+		}
+	}
 }
 
 // candidates returns the pins to compare with, the most useful first.

@@ -41,7 +41,7 @@ func (r *run) finish(ctx context.Context) error {
 			return fmt.Errorf("cannot publish it: %w", err)
 		}
 	}
-	if len(r.surplus(pins)) == 0 {
+	if len(r.surplus(pins, r.result.Cid)) == 0 {
 		return nil
 	}
 	old, err := r.cluster.SyncRetire(ctx, api.SyncRetention{Name: r.Params.Name, Keep: r.Keep, Force: r.Force, Newest: r.result.Cid})
@@ -71,9 +71,9 @@ func (r *run) ownedName(ctx context.Context) (api.OwnedName, error) {
 	return name, err
 }
 
-// surplus predicts the answer of SyncRetire once the new version is the newest.
-func (r *run) surplus(pins []api.SyncVersion) []api.SyncVersion {
-	older := slices.DeleteFunc(slices.Clone(pins), func(v api.SyncVersion) bool { return v.Part || v.Retired || v.Cid == r.result.Cid })
+// surplus predicts the answer of SyncRetire once the given version is the newest.
+func (r *run) surplus(pins []api.SyncVersion, newest api.Cid) []api.SyncVersion {
+	older := slices.DeleteFunc(slices.Clone(pins), func(v api.SyncVersion) bool { return v.Part || v.Retired || v.Cid == newest })
 	if r.Keep == 0 || len(older) < r.Keep {
 		return nil
 	}

@@ -83,8 +83,10 @@ type run struct {
 	tree    *tree
 	result  Result
 
-	newOptions bool  // they differ from those of the previous version
-	refusal    error // of the token, which a dry run reports after its result
+	newOptions bool       // they differ from those of the previous version
+	scopes     api.Scopes // of the token
+	namePins   bool       // the published name pins its target
+	refusal    error      // of the token, which a dry run reports after its result
 
 	failures     int    // of the current step
 	sent, toSend uint64 // bytes of blocks
@@ -143,6 +145,9 @@ func (r *run) store(ctx context.Context) error {
 		return ErrEmpty
 	}
 	pins, err := r.cluster.SyncVersions(ctx, r.Params.Name)
+	if err == nil && r.refusal == nil {
+		err = r.refuse(r.checkScopes(pins, r.result.Cid))
+	}
 	if err != nil {
 		return err
 	}
@@ -156,7 +161,7 @@ func (r *run) store(ctx context.Context) error {
 	switch r.hasParts = slices.ContainsFunc(pins, isPart); {
 	case r.DryRun:
 		r.sent = sizeOf(r.tree.missing())
-		r.noteRetired(r.surplus(pins))
+		r.noteRetired(r.surplus(pins, r.result.Cid))
 		return nil
 	case base == r.result.Cid && listed(base, false) && !r.distrusted[base]:
 		return r.cluster.SyncPromote(ctx, r.pin(), base)

@@ -24,6 +24,7 @@ func TestSync(t *testing.T) {
 		"other-pins": testOtherPins, "isolation": testIsolation, "interrupted": testInterrupted, "changing-file": testChangingFile,
 		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks, "emptied": testEmptied,
 		"scopes": testScopes, "prediction": testPrediction, "changed-options": testChangedOptions, "reserved": testReservedMetadata,
+		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -98,6 +99,32 @@ func testChanges(t *testing.T, u *user) {
 		u.wantVersions(got.Cid)
 		u.expect(slices.Equal(holders(), before), step.name+", holders", got)
 	}
+}
+
+// lateHolders report a pin as queued the first times that they are asked.
+type lateHolders struct {
+	*user
+	times int
+}
+
+func (l *lateHolders) Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error) {
+	info, err := l.user.Status(ctx, c, local)
+	l.times--
+	for id, report := range info.PeerMap {
+		if l.times >= 0 && report.Status == api.StatusPinned {
+			report.Status = api.StatusPinQueued
+			info.PeerMap[id] = report
+		}
+	}
+	return info, err
+}
+
+func testJustStored(t *testing.T, u *user) {
+	u.writeRandom("large", 20<<10)
+	u.sync()
+	u.write("small", nil)
+	got := must(Run(t.Context(), &lateHolders{u, 2}, u.Options))(t)
+	u.expect(got.NewBytes < 1000 && len(got.Warnings) == 0, "before the holders report the previous version", got)
 }
 
 func testSharded(_ *testing.T, u *user) {

@@ -58,13 +58,14 @@ func (s Service) optionsAfter(version api.Claim, pin api.SyncPin) api.PinOptions
 // checkQuota does not count the parts, because a sync unpins them if the version does not fit beside them.
 func (s Service) checkQuota(ctx context.Context, size uint64, parts []api.Claim) error {
 	n, _ := s.Pinset.Namespace(caller.Of(ctx).In())
+	n.Usage.Pins += n.Trash.Pins // the bytes already include the trash
 	for _, part := range parts {
 		n.Usage.Pins -= min(n.Usage.Pins, 1)
 		n.Usage.Bytes -= min(n.Usage.Bytes, part.Bytes)
 	}
 	if n.Quota.MaxPins > 0 && n.Usage.Pins >= n.Quota.MaxPins {
-		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the version needs one more; unpin something, or have max-pins raised",
-			n.Name, n.Usage.Pins, n.Quota.MaxPins)
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d of its %d pins, and the version needs one more; "+
+			"unpin something, purge the trash, or have max-pins raised", n.Name, n.Usage.Pins, n.Quota.MaxPins)
 	}
 	if left, limited := n.BytesLeft(); limited && size > left {
 		return api.Errorf(api.CodeOverQuota, "the version counts in full, with %d bytes, but namespace %s has %d left; "+
