@@ -32,7 +32,7 @@ func newHistory(complete ...int) (*history, Service) {
 	return h, Service{Cluster: h, Pinset: h}
 }
 
-func (h *history) Barrier(context.Context) error { return nil }
+func (h *history) ReadAt(context.Context, api.ReadPoint) (uint64, error) { return 0, nil }
 
 func (h *history) NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error] {
 	return func(yield func(api.Claim, error) bool) {

@@ -29,8 +29,7 @@ const (
 type Cluster interface {
 	replace.Cluster
 	writeack.Cluster
-	// Barrier waits until the Pinset has all acknowledged writes.
-	Barrier(context.Context) error
+	ReadAt(context.Context, api.ReadPoint) (uint64, error)
 	Allocate(context.Context, api.PinOptions) (api.Placement, error)
 }
 
@@ -92,7 +91,7 @@ func describe(claim api.Claim) api.SyncVersion {
 func (s Service) claims(ctx context.Context, name string) (versions, parts []api.Claim, err error) {
 	by, err := caller.Require(ctx)
 	if err == nil {
-		err = s.Cluster.Barrier(ctx)
+		_, err = s.Cluster.ReadAt(ctx, api.ReadPoint{Consistent: true})
 	}
 	if err != nil {
 		return nil, nil, err
