@@ -24,6 +24,9 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	if !req.Cid.Defined() {
 		return out, nil
 	}
+	if err := s.checkChange(ctx, versions, req.Cid, req.SyncPin); err != nil {
+		return out, err
+	}
 	_, err = s.Cluster.Allocate(ctx, req.Options)
 	at := slices.IndexFunc(versions, func(v api.Claim) bool { return v.ID.Cid == req.Cid })
 	if at < 0 {
@@ -37,6 +40,28 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	}
 	return out, err
 }
+
+// checkChange fails if c is one of versions, and pin would take copies or time from it that the caller may not take.
+func (s Service) checkChange(ctx context.Context, versions []api.Claim, c api.Cid, pin api.SyncPin) error {
+	at := slices.IndexFunc(versions, func(v api.Claim) bool { return v.ID.Cid == c })
+	if at < 0 {
+		return nil
+	}
+	have, want := versions[at].Options, s.optionsAfter(versions[at], pin)
+	earlier := !want.ExpireAt.IsZero() && (have.ExpireAt.IsZero() || want.ExpireAt.Before(have.ExpireAt))
+	fewer := lowers(want.ReplicationFactorMin, have.ReplicationFactorMin) || lowers(want.ReplicationFactorMax, have.ReplicationFactorMax)
+	switch {
+	case earlier && have.Protect:
+		return api.Errorf(api.CodeProtected, "the version %s is protected, so it cannot get an earlier expiry; omit the expiry", c)
+	case (earlier || fewer) && !caller.Of(ctx).May(api.ScopeUnpin):
+		return api.Errorf(api.CodeForbidden, "%s is already a version of %q, and fewer copies or an earlier expiry need the scope unpin; "+
+			"repeat its options, or use another name", c, have.Name)
+	}
+	return nil
+}
+
+// lowers reports whether a replication factor is set, and less than another.
+func lowers(want, have int) bool { return want > 0 && (want < have || have == api.Everywhere) }
 
 // optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.
 func (s Service) optionsAfter(version api.Claim, pin api.SyncPin) api.PinOptions {

@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"io"
@@ -35,7 +36,7 @@ func (s Service) upload(ctx context.Context, req ops.SyncRequest) (root api.Adde
 			pin = s.asPart(pin, req.Options)
 		default:
 			versions, _, err := s.claims(ctx, req.Options.Name)
-			if err != nil {
+			if err = cmp.Or(err, s.checkChange(ctx, versions, pin.Cid, req.SyncPin)); err != nil {
 				return api.PinResult{}, err
 			}
 			pin = s.asNewest(pin, req.SyncPin, versions)
@@ -60,7 +61,7 @@ func asForm(file io.Reader) *multipart.Reader {
 
 func (s Service) promote(ctx context.Context, req ops.SyncRequest) error {
 	versions, _, err := s.claims(ctx, req.Options.Name)
-	if err != nil {
+	if err = cmp.Or(err, s.checkChange(ctx, versions, req.Cid, req.SyncPin)); err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(versions, func(v api.Claim) bool { return v.ID.Cid == req.Cid }) {
