@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -119,6 +120,9 @@ func (p *program) sync(c *cli.Context) error {
 	if errors.Is(err, dirsync.ErrEmpty) {
 		return usagef("%v", err)
 	}
+	if err != nil && c.Err() != nil && !options.DryRun {
+		return fmt.Errorf("%w; repeat the command to resume the sync", context.Cause(c.Context))
+	}
 	if !p.JSON {
 		for _, warning := range result.Warnings {
 			p.warn(warning)
@@ -173,9 +177,11 @@ func printSync(w io.Writer, r dirsync.Result) {
 		synced, updated, published, retired = "would sync", "would update", "would publish", "would retire"
 	}
 	note := ""
-	if r.OptionsChanged {
+	switch {
+	case r.NewBytes > 0: // also if the cluster had lost the same version
+	case r.OptionsChanged:
 		synced, note = updated, "; only the pin options differ"
-	} else if r.Cid == r.Previous {
+	case r.Cid == r.Previous:
 		synced = "unchanged"
 	}
 	fmt.Fprintf(w, "%s %s %s\n%s new, %s reused%s\n", synced, r.Cid, show.Name(r.Name), humanize.IBytes(r.NewBytes), humanize.IBytes(r.ReusedBytes), note)

@@ -24,7 +24,11 @@ func (p *program) listSyncVersions(c *cli.Context) error {
 		return err
 	}
 	type version = api.SyncVersion
+	pins := len(versions)
 	versions = slices.DeleteFunc(versions, func(v version) bool { return v.Part })
+	if len(versions) < pins && !p.JSON {
+		p.warn("an upload of this name is unfinished; its parts count toward the quota until a sync succeeds or they expire")
+	}
 	number := func(v version) string { return show.Number(v.Number) }
 	cid := func(v version) string { return v.Cid.String() }
 	created := func(v version) string { return show.Timestamp(v.Created) }

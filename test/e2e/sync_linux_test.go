@@ -44,7 +44,7 @@ func TestSyncThroughBalancer(t *testing.T) {
 	if err := interrupted.Process.Kill(); err != nil || interrupted.Wait() == nil {
 		t.Fatalf("the first run was not interrupted: %v", err)
 	}
-	d.Alice.Shell("nft delete table ip stall")
+	d.Alice.Shell(customerFunctions + `nft delete table ip stall; says unfinished cluster-ctl sync --list --name site`)
 	first := parse(d.Alice.Shell(sync))
 	if first.Reused < 8<<20 || first.New == 0 {
 		t.Errorf("the resumed run: %+v", first)
@@ -59,7 +59,7 @@ func TestSyncThroughBalancer(t *testing.T) {
 	}
 	d.Alice.Shell(customerFunctions + `one() { test "$(cluster-ctl pin ls --count)" = 1; }; soon one
 		cluster-ctl get --name site -o copy && diff -r copy ` + dir)
-	d.Bob.Shell("cluster-ctl pin ls " + first.Cid)
+	d.Bob.Shell(customerFunctions + `says '^` + first.Cid + ` | 1 | .* | newest$' cluster-ctl sync --list --name site`)
 }
 
 // writeTree writes files of random content, perDirectory in each directory below dir.

@@ -1,6 +1,7 @@
 package dirsync
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -93,6 +94,33 @@ func testTrashInQuota(t *testing.T, u *user) {
 	}
 	u.writeRandom("f", 100)
 	u.wantOutcome("one version and one in the trash", api.CodeOverQuota)
+}
+
+func testWeakerOptions(t *testing.T, u *user) {
+	u.writeRandom("f", 100)
+	u.sync()
+	owner, params := u.Client, u.Params
+	token := must(u.admin.CreateToken(t.Context(), api.Token{Namespace: u.namespace, Scopes: api.NewScopes(api.ScopeRead, api.ScopeAdd)}))(t)
+	u.Client = must(client.New(client.Config{Addrs: []string{u.addr}, Token: token.Secret}))(t)
+	u.Params.ExpireIn = time.Hour
+	u.wantOutcome("an expiry without unpin", api.CodeForbidden)
+	u.Params = params
+	u.Params.ReplicationFactorMin, u.Params.ReplicationFactorMax = 1, 1
+	u.wantOutcome("fewer copies without unpin", api.CodeForbidden)
+	u.Client, u.Params.Protect = owner, true
+	u.wantOutcome("fewer copies", "")
+	u.Params.ExpireIn = time.Hour
+	u.wantOutcome("an expiry for a protected version", api.CodeProtected)
+}
+
+func testCancelled(t *testing.T, u *user) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	u.Retrying = func(err error) { t.Errorf("announced a retry after %v", err) }
+	u.atWrite(1, func() error { cancel(); return api.Errorf(api.CodeUnknownOutcome, "no answer") })
+	if _, err := Run(ctx, u, u.Options); err == nil {
+		t.Error("the run succeeded")
+	}
 }
 
 func testChangedOptions(_ *testing.T, u *user) {

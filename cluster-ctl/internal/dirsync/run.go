@@ -174,6 +174,10 @@ func (r *run) store(ctx context.Context) error {
 	}
 	if api.CodeOf(err) == api.CodeOverQuota && r.result.Previous.Defined() {
 		r.warn("the quota must hold the new version in full beside the previous one, however little has changed")
+		if r.namePins {
+			r.warn(fmt.Sprintf("the earlier targets of %s also count until their records expire; remove them with 'cluster-ctl pin rm --force', "+
+				"or shorten that time with 'cluster-ctl name publish --lifetime'", r.Publish))
+		}
 	}
 	return err
 }
@@ -189,14 +193,14 @@ func (r *run) retry(ctx context.Context, step func(context.Context) error) error
 	for r.failures = 0; ; {
 		before := r.sent
 		err := step(ctx)
-		if !mayBeOlderPeer(err) && !slices.Contains(passing, api.CodeOf(err)) {
+		if ctx.Err() != nil || !mayBeOlderPeer(err) && !slices.Contains(passing, api.CodeOf(err)) {
 			return err
 		}
 		if r.sent > before && r.sent <= r.tree.bytes { // progress, and not the same blocks again
 			r.failures = 0
 			pause.Reset()
 		}
-		if r.failures == 0 && r.Retrying != nil {
+		if r.failures == 0 && r.Retrying != nil && !errors.Is(err, api.ErrConflict) { // a conflict is resolved at once
 			r.Retrying(err)
 		}
 		if r.failures++; r.failures == maxFailures || !pause.Wait(ctx) {

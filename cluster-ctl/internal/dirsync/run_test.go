@@ -24,7 +24,7 @@ func TestSync(t *testing.T) {
 		"other-pins": testOtherPins, "isolation": testIsolation, "interrupted": testInterrupted, "changing-file": testChangingFile,
 		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks, "emptied": testEmptied,
 		"scopes": testScopes, "prediction": testPrediction, "changed-options": testChangedOptions, "reserved": testReservedMetadata,
-		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored,
+		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored, "weaker-options": testWeakerOptions, "cancelled": testCancelled,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
