@@ -66,6 +66,9 @@ type Import struct {
 	Claim *Claim `codec:",omitempty"`
 	// KeepExisting leaves a pin or claim that exists as it is, unless the line needs more of its DAG.
 	KeepExisting bool `codec:",omitempty"`
+	// Sharding and ShardOf are those of the exported Pin. Only administrators may set them.
+	Sharding *Sharding `codec:",omitempty"`
+	ShardOf  string    `codec:",omitempty"`
 }
 
 // bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the
@@ -79,6 +82,7 @@ type bulkJSON struct {
 	PinOptions
 	Type     PinType            `json:"type"`
 	MaxDepth syntax.JSONInteger `json:"max_depth"`
+	Sharding *Sharding          `json:"sharding"`
 
 	Allocations any `json:"allocations"`
 	Reference   any `json:"reference"`
@@ -155,6 +159,7 @@ func (l *BulkLine) UnmarshalJSON(data []byte) error {
 			return Errorf(CodeInvalid, `"max_depth": %w`, err)
 		}
 	}
+	l.Options = in.Sharding.Request(l.Options)
 	if l.Options.Origins, err = ParseOrigins(in.Origins); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ type PinOptions struct {
 	Avoid                []string              `json:"avoid,omitempty"`     // TAG=VALUE pairs that holders must not have
 	SpreadBy             []string              `json:"spread_by,omitempty"` // tags across whose values the replicas are spread
 	MaxSize              Bytes                 `json:"max_size,omitempty"`  // size limit in bytes, above which the pin fails; 0 means no limit
+	Shard                bool                  `json:"shard,omitempty"`     // divide the blocks among the peers; applies to one request, and the pin then has sharding
 }
 
 // Priority determines the order in which peers fetch queued pins.
@@ -128,10 +129,14 @@ var Options = []*Option{
 	}, func(o *PinOptions) *int { return &o.ReplicationFactorMax }, equalValues),
 
 	newOption(Option{Key: "shard_size", Update: Kept,
-		Params: []Param{{Name: "shard-size", Kind: Count, Means: "accepted for compatibility with IPFS Cluster; has no effect",
+		Params: []Param{{Name: "shard-size", Kind: Count, Means: "with `shard`, the bytes in each shard, also with a unit; default: `128MiB`",
 			Example: "1048576",
+			Flag:    "shard-size", Default: "128MiB", Help: "with --shard, the `BYTES` in each shard",
 			Read: func(o *PinOptions, in Given) (err error) {
 				if o.ShardSize, err = strconv.ParseUint(in.Text, 10, 64); err != nil {
+					o.ShardSize, err = syntax.Size(in.Text)
+				}
+				if err != nil {
 					return Errorf(CodeInvalid, "%q is not a number of bytes", in.Text)
 				}
 				return nil
@@ -299,6 +304,21 @@ var Options = []*Option{
 			Read: readMaxSize}},
 		Write: func(o *PinOptions, q url.Values) { q.Set("max-size", strconv.FormatUint(uint64(o.MaxSize), 10)) },
 	}, func(o *PinOptions) *Bytes { return &o.MaxSize }, equalValues),
+
+	newOption(Option{Key: "shard", Update: OfRequest, Since: ShardingSince,
+		Params: []Param{{Name: "shard", Kind: Switch,
+			Means:   "divide the blocks into shards, each with its own replicas, so that the content need not fit on one peer; `false` changes nothing",
+			Example: "true",
+			Flag:    "shard", Help: "divide the content among the peers, so that it need not fit on one",
+			Read: func(o *PinOptions, in Given) (err error) {
+				if o.Shard, err = strconv.ParseBool(in.Text); err != nil {
+					return Errorf(CodeInvalid, "%q is not true or false", in.Text)
+				}
+				return nil
+			}}},
+		Check: checkShard,
+		Write: func(_ *PinOptions, q url.Values) { q.Set("shard", "true") },
+	}, func(o *PinOptions) *bool { return &o.Shard }, equalValues),
 }
 
 // ParseOrigins parses multiaddrs, each of which must end in /p2p/<id>.

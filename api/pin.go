@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
 )
 
-// PinType is an IPFS Cluster pin type. Holdfast creates only TypeData pins; the other types are
-// recognized in filters and imports.
+// PinType is an IPFS Cluster pin type. Holdfast creates TypeData pins and their shards; the other types
+// are recognized in filters and imports.
 type PinType string
 
 // Pin types. TypeAll is valid only in filters.
@@ -54,6 +54,11 @@ type Pin struct {
 	Namespace string `json:"namespace,omitempty"`
 	// Claimed reports that the pin is built from claims (see Claim) rather than stored as a plain pin.
 	Claimed bool `json:"-" codec:",omitempty"`
+
+	// Sharding is absent unless the content is in shards, or is being moved into or out of them.
+	Sharding *Sharding `json:"sharding,omitempty"`
+	// ShardOf is the layout to which a pin of type shard-pin belongs; absent for other pins.
+	ShardOf string `json:"shard_of,omitempty"`
 }
 
 // UnmarshalJSON overrides the method promoted from PinOptions, which would ignore the other fields.
@@ -71,6 +76,8 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		Timestamp   syntax.JSONTime    `json:"timestamp"`
 		Revision    uint64             `json:"revision"`
 		Namespace   string             `json:"namespace"`
+		Sharding    *Sharding          `json:"sharding"`
+		ShardOf     string             `json:"shard_of"`
 		// These shadow the fields of PinOptions to accept more formats.
 		ReplicationFactorMin syntax.JSONInteger `json:"replication_factor_min"`
 		ReplicationFactorMax syntax.JSONInteger `json:"replication_factor_max"`
@@ -99,7 +106,8 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		}
 	}
 	*p = Pin{PinOptions: options, Cid: read.Cid, Type: read.Type, Allocations: holders,
-		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision, Namespace: read.Namespace}
+		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision, Namespace: read.Namespace,
+		Sharding: read.Sharding, ShardOf: read.ShardOf}
 	if read.MaxDepth != noDepth {
 		p.MaxDepth = int(read.MaxDepth)
 	}
@@ -161,7 +169,9 @@ type PinRequest struct {
 	Written uint64 `json:",omitempty"`
 	// Size is the number of bytes in the distinct blocks below Cid, if an add has just written all of
 	// them. It is charged to the namespace's quota. If it is 0, the size is measured later.
-	Size      uint64 `json:",omitempty" codec:",omitempty"`
+	Size uint64 `json:",omitempty" codec:",omitempty"`
+	// Shards describes the shards into which an add has written all blocks. Only peers set it.
+	Shards    *Sharding `json:"-" codec:",omitempty"`
 	RequestID string
 	// Revision, if not 0, makes the request fail with a conflict unless the existing pin has this
 	// revision. Such a request may change a recursive pin to a direct one.

@@ -198,6 +198,8 @@ type PinInfo struct {
 	// Mode is the pin mode that the status refers to. A lagging peer may not know yet that the mode has
 	// changed. It is empty from older versions.
 	Mode PinMode `json:",omitempty"`
+	// Form is the Pin.Form that the status refers to, which a lagging peer may not know either.
+	Form string `json:",omitempty"`
 	PinInfoShort
 }
 
@@ -217,6 +219,8 @@ type GlobalPinInfo struct {
 	OtherNamespaces []string `json:"other_namespaces,omitempty"`
 	// Claimed reports that the pin is built from claims (see Claim) rather than stored as a plain pin.
 	Claimed bool `json:"-" codec:",omitempty"`
+	// Sharding is the state of the pin's shards; absent if it has none.
+	Sharding *ShardStatus `json:"sharding,omitempty"`
 }
 
 // UnmarshalJSON decodes the status, parsing origins as multiaddrs.

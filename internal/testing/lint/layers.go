@@ -63,6 +63,8 @@ var layers = []layer{
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
+	{pkg: "internal/shard/manifest", why: "the format is pure"},
+
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
