@@ -150,6 +150,7 @@ type tx struct {
 	indexes          pebbledb.Runs
 	departures       []departure
 	feeds            map[string][][]byte // changed CIDs by namespace, except the default one
+	layouts          map[string]*txPin   // the last pin that this entry gave each layout
 }
 
 func newTx(g *generation, index uint64, limits limits, known uint32) *tx {

@@ -72,13 +72,16 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if old != nil && !old.Claimed {
+	if old != nil && !old.Claimed && !layout.IsShard(old) {
 		before = []*statepb.Claim{layout.PlainClaim(old)}
 	}
 	exists := func(ref *statepb.ClaimRef) bool { return findClaim(before, ref.Namespace, ref.Key) >= 0 }
 	if len(op.Put) == 0 && !slices.ContainsFunc(op.Delete, exists) {
 		t.requests.record(op.Request, s, nil, nil, true)
 		return notPinned(s.c), nil
+	}
+	if layout.IsShard(old) {
+		return reject(api.CodeInvalid, "%s is a shard of other content and cannot be pinned by itself; pin the CID of that content", s.c), nil
 	}
 	if old.GetRevision() != op.Expect {
 		return conflict(s.c, op.Expect, old.GetRevision()), nil
@@ -94,6 +97,12 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 	}
 	if refused != nil {
 		return Result{Err: refused}, nil
+	}
+	if op.Pin != nil {
+		op.Pin.ShardOf = nil
+		if result, err := t.setSharding(s, old, op.Pin, op.Sharding); result.Err != nil || err != nil {
+			return result, err
+		}
 	}
 	return t.writeClaims(op, s, old, claimPlan{before: before, after: after, changes: changes, unpin: unpin})
 }

@@ -24,6 +24,7 @@ type txPin struct {
 	loaded  bool   // value has been read or set
 	changed bool   // written or removed by this entry
 
+	changedForAll     bool              // it did not change only as a shard
 	changedForDefault bool              // list the change in the default namespace's change feed
 	changedFor        []string          // other namespaces whose change feeds list it
 	owners            []layout.ClaimRef // the claims on the pin, if a command has read or changed them

@@ -36,14 +36,20 @@ func (t *tx) pin(op *statepb.PinOp, s *txPin) (Result, error) {
 	if refused := t.checkPin(c, op.Pin, old, claims); refused != nil {
 		return Result{Err: refused}, nil
 	}
+	if result, err := t.setSharding(s, old, op.Pin, op.Sharding); result.Err != nil || err != nil {
+		return result, err
+	}
 	if err := t.storePin(s, old, op.Pin, claims, &op.At); err != nil {
 		return Result{}, err
+	}
+	t.requests.record(op.Request, s, s.value, nil, false)
+	if layout.IsShard(op.Pin) {
+		return t.success(c, op.Pin), nil
 	}
 	s.changedForDefault = s.changedForDefault || len(claims) == 0
 	for _, claim := range claims {
 		t.markChangedFor(s, string(claim.Namespace))
 	}
-	t.requests.record(op.Request, s, s.value, nil, false)
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
 	if len(claims) == 0 && (op.By != nil || isNewOrRecreated(old, op.Pin)) {
 		t.pinAccepted(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, op.Pin, old != nil, op.At)
@@ -100,7 +106,7 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if old == nil {
+	if old == nil || layout.IsShard(old) != op.Shard {
 		t.requests.record(op.Request, s, nil, nil, true)
 		return notPinned(c), nil
 	}
@@ -113,8 +119,11 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 	if err := t.updateDerived(s, old, nil); err != nil {
 		return Result{}, err
 	}
-	s.changedForDefault = true
 	t.requests.record(op.Request, s, s.value, nil, true)
+	if op.Shard {
+		return t.success(c, old), t.pins.remove(s)
+	}
+	s.changedForDefault = true
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
 	t.pinRemoved(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, old, op.By, op.At)
 	return t.success(c, old), t.pins.remove(s)
@@ -222,6 +231,7 @@ func (t *tx) toStoredForm(pin *statepb.Pin, at *int64) error {
 // Either may be nil.
 func (t *tx) updateDerived(s *txPin, old, next *statepb.Pin) error {
 	t.pins.markChanged(s)
+	s.changedForAll = s.changedForAll || !layout.IsShard(old) && !layout.IsShard(next)
 	removed, err := t.hasher.Sum(s.cidBytes(), old, t.peers.ids)
 	if err != nil {
 		return err

@@ -43,6 +43,9 @@ func (t *tx) writeChanges() error {
 	changes := &statepb.Changes{Cids: make([][]byte, len(changed))}
 	for i, s := range changed {
 		changes.Cids[i] = s.cidBytes()
+		if !s.changedForAll {
+			changes.Shards = append(changes.Shards, uint32(i))
+		}
 		if !s.changedForDefault {
 			changes.Foreign = append(changes.Foreign, uint32(i))
 		}
@@ -113,11 +116,11 @@ func (r *reader) Changes(since uint64) ([]api.Change, bool) {
 // enough changes. Continue from the index of the last change. It fails with code gone if the feed
 // no longer covers since, and with unavailable if the pinset has not reached it.
 func (r *reader) SomeChanges(since uint64, enough int) ([]api.Change, error) {
-	return r.NamespaceChanges(api.AllNamespaces, since, enough)
+	return r.NamespaceChanges("", since, enough)
 }
 
 // NamespaceChanges is like SomeChanges for the changes that one namespace sees: those of its own
-// claims, and moves of its pins. An empty name or api.AllNamespaces selects all changes.
+// claims, and moves of its pins. An empty name selects all changes, and api.AllNamespaces all but those of shards.
 //
 // The default namespace skips over the changes of the others. Any other namespace reads only its own,
 // and fails with gone only if one of those was dropped. Both continue in trimmedChanges.
@@ -158,7 +161,7 @@ func (r *reader) NamespaceChanges(namespace string, since uint64, enough int) ([
 	for ok := it.First(); ok && err == nil && len(out) < enough; ok = it.Next() {
 		var value []byte
 		if value, err = it.ValueAndErr(); err == nil {
-			out, err = appendChanges(out, binary.BigEndian.Uint64(it.Key()[len(it.Key())-8:]), value, namespace == api.DefaultNamespace)
+			out, err = appendChanges(out, binary.BigEndian.Uint64(it.Key()[len(it.Key())-8:]), value, namespace)
 		}
 	}
 	if err := errors.Join(err, it.Error(), it.Close()); err != nil {
@@ -180,14 +183,21 @@ func feedOf(r pebble.Reader, namespace string) (prefix []byte, floor uint64, err
 	return layout.Scope(layout.PrefixNamespaceChange, namespace), stored.GetChangeFloor(), err
 }
 
-func appendChanges(out []api.Change, index uint64, value []byte, skipForeign bool) ([]api.Change, error) {
+func appendChanges(out []api.Change, index uint64, value []byte, namespace string) ([]api.Change, error) {
 	changes := &statepb.Changes{}
 	if err := changes.UnmarshalVTUnsafe(value); err != nil {
 		return nil, fmt.Errorf("decode changes: %w", err)
 	}
+	var hidden []uint32
+	switch namespace {
+	case api.DefaultNamespace:
+		hidden = changes.Foreign
+	case api.AllNamespaces:
+		hidden = changes.Shards
+	}
 	for i, data := range changes.Cids {
-		if skipForeign && len(changes.Foreign) > 0 && int(changes.Foreign[0]) == i {
-			changes.Foreign = changes.Foreign[1:]
+		if len(hidden) > 0 && int(hidden[0]) == i {
+			hidden = hidden[1:]
 			continue
 		}
 		c, err := cid.Cast(data)

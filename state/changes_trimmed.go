@@ -97,7 +97,7 @@ func (t *tx) keepTrimmed(namespace string, floor, index uint64) error {
 	if err != nil {
 		return err
 	}
-	changes, err := appendChanges(nil, index, value, namespace == api.DefaultNamespace)
+	changes, err := appendChanges(nil, index, value, namespace)
 	if err == nil {
 		t.g.trimmed.add(namespace, floor, changes)
 	}

@@ -16,7 +16,7 @@ import (
 // CommandVersion is the highest command version that this release supports. Old log entries must
 // keep their effect forever, so any change to what Apply does with an existing command needs a new
 // version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
-const CommandVersion uint32 = 15
+const CommandVersion uint32 = 16
 
 // firstVersion is always enabled. A command that it can express is always encoded in it, with the
 // same bytes, so that all releases can share one log.
@@ -32,6 +32,7 @@ const (
 
 // PinCommand stores a pin as given. Its allocations are final: Apply makes no placement decisions.
 // If the pin has claim records, they stay, and the command fails with invalid unless it satisfies them.
+// An existing pin keeps its Sharding and ShardOf, whatever Pin says. A new pin with ShardOf is a shard.
 type PinCommand struct {
 	Pin    api.Pin
 	Expect uint64 // revision that the pin must currently have; 0 if it must not exist
@@ -41,11 +42,15 @@ type PinCommand struct {
 	// Action, if set, records the command in the audit log as done by By. It needs api.NamespacesSince.
 	Action string
 	By     api.Caller
+	// Sharding, if set, changes Pin.Sharding. It needs api.ShardingSince.
+	Sharding *ShardingChange
 }
 
 // Version returns the lowest command version that can express the pin and its audit record.
 func (c PinCommand) Version() uint32 {
 	switch {
+	case c.Sharding != nil || c.createsShard():
+		return api.ShardingSince
 	case c.Action != "":
 		return api.NamespacesSince
 	case c.Pin.MaxSize > 0:
@@ -58,8 +63,11 @@ func (c PinCommand) Version() uint32 {
 	if c.Pin.Inherited != (api.Inherited{}) {
 		return policySince
 	}
+	c.Pin.Shard = false // only requests have it
 	return c.Pin.Since()
 }
+
+func (c *PinCommand) createsShard() bool { return c.Expect == 0 && c.Pin.ShardOf != "" }
 
 // UnpinCommand removes a pin. It fails with conflict if the pin has claim records.
 type UnpinCommand struct {
@@ -70,10 +78,15 @@ type UnpinCommand struct {
 	// Action, if set, records the command in the audit log as done by By. It needs api.NamespacesSince.
 	Action string
 	By     api.Caller
+	// Shard must be set if and only if the pin is a shard, or the command fails with not_found. It needs api.ShardingSince.
+	Shard bool
 }
 
 // Version returns the lowest command version that can express the command.
 func (c UnpinCommand) Version() uint32 {
+	if c.Shard {
+		return api.ShardingSince
+	}
 	if c.Action != "" {
 		return api.NamespacesSince
 	}
@@ -222,15 +235,19 @@ func (r *Result) Namespace() api.Namespace {
 
 // Encode returns the command as stored in the log.
 func (c PinCommand) Encode() []byte {
+	pin := layout.PinToProto(c.Pin)
+	if c.createsShard() {
+		pin.ShardOf = []byte(c.Pin.ShardOf)
+	}
 	return encode(&statepb.Command{Op: &statepb.Command_Pin{Pin: &statepb.PinOp{
-		Pin: layout.PinToProto(c.Pin), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
-		By: auditedBy(c.Action, c.By)}}})
+		Pin: pin, Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
+		By: auditedBy(c.Action, c.By), Sharding: c.Sharding.toProto()}}})
 }
 
 // Encode returns the command as stored in the log.
 func (c UnpinCommand) Encode() []byte {
 	return encode(&statepb.Command{Op: &statepb.Command_Unpin{Unpin: &statepb.UnpinOp{
-		Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(), By: auditedBy(c.Action, c.By)}}})
+		Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(), By: auditedBy(c.Action, c.By), Shard: c.Shard}}})
 }
 
 // Encode returns the command as stored in the log.
@@ -316,6 +333,9 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_SuspendNamespace, *statepb.Command_UseApiTokens:
 		return api.AdministrationSince
 	case *statepb.Command_Record:
+		if claimUsesSharding(op.Record.GetUnclaim()) {
+			return api.ShardingSince
+		}
 		return RecordsSince
 	case *statepb.Command_TrimAudit:
 		return TrimAuditCommand{Through: op.TrimAudit.GetThrough()}.Version()
@@ -323,6 +343,9 @@ func requiredVersion(c *statepb.Command) uint32 {
 		*statepb.Command_PutWebhook, *statepb.Command_RetryWebhook, *statepb.Command_RemoveWebhook, *statepb.Command_WebhookProgress:
 		return api.EventsSince
 	case *statepb.Command_Unpin:
+		if op.Unpin.GetShard() {
+			return api.ShardingSince
+		}
 		if op.Unpin.GetBy() != nil {
 			return api.NamespacesSince
 		}
@@ -333,28 +356,35 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_SetDraining:
 		return 2
 	case *statepb.Command_Pin:
-		switch pin := op.Pin.GetPin(); {
-		case op.Pin.GetBy() != nil || pin.GetClaimed() || len(pin.GetNamespace()) > 0:
-			return api.NamespacesSince
-		case pin.GetMaxSize() != 0:
-			return maxSizeSince
-		case pin.GetMode() > statepb.Mode_DIRECT:
-			return depthSince
-		case pin.GetMicros() != 0:
-			return microsSince
-		case pin.GetInherited() != 0:
-			return policySince
-		case len(pin.GetRequire())+len(pin.GetAvoid())+len(pin.GetSpreadBy()) > 0:
-			return 3
-		case pin.GetPriority() != 0 || pin.GetProtect():
-			return 2
-		}
+		return pinRequiredVersion(op.Pin)
 	case *statepb.Command_PutMember:
 		return memberRequiredVersion(op.PutMember)
 	case *statepb.Command_Join:
 		return memberRequiredVersion(op.Join.GetMember())
 	case *statepb.Command_InitCluster:
 		return memberRequiredVersion(op.InitCluster.GetMember())
+	}
+	return firstVersion
+}
+
+func pinRequiredVersion(op *statepb.PinOp) uint32 {
+	switch pin := op.GetPin(); {
+	case op.GetSharding() != nil || hasSharding(pin):
+		return api.ShardingSince
+	case op.GetBy() != nil || pin.GetClaimed() || len(pin.GetNamespace()) > 0:
+		return api.NamespacesSince
+	case pin.GetMaxSize() != 0:
+		return maxSizeSince
+	case pin.GetMode() > statepb.Mode_DIRECT:
+		return depthSince
+	case pin.GetMicros() != 0:
+		return microsSince
+	case pin.GetInherited() != 0:
+		return policySince
+	case len(pin.GetRequire())+len(pin.GetAvoid())+len(pin.GetSpreadBy()) > 0:
+		return 3
+	case pin.GetPriority() != 0 || pin.GetProtect():
+		return 2
 	}
 	return firstVersion
 }

@@ -43,6 +43,7 @@ func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 	switch op := c.Op.(type) {
 	case *statepb.Command_Pin:
 		parts = appendActor(appendPin(append(parts, op.Pin), op.Pin.Pin), op.Pin.By)
+		parts = appendSharding(parts, op.Pin.Sharding)
 	case *statepb.Command_Unpin:
 		parts = appendActor(append(parts, op.Unpin), op.Unpin.By)
 	case *statepb.Command_PutMember:
@@ -93,6 +94,7 @@ func appendNamespaceParts(parts []proto.Message, c *statepb.Command) []proto.Mes
 	switch op := c.Op.(type) {
 	case *statepb.Command_Claim:
 		parts = appendActor(appendEach(append(parts, op.Claim), op.Claim.Delete), op.Claim.By)
+		parts = appendSharding(parts, op.Claim.Sharding)
 		if op.Claim.Pin != nil {
 			parts = appendPin(parts, op.Claim.Pin)
 		}

@@ -41,6 +41,8 @@ type ClaimCommand struct {
 	// It needs api.FallbackSince.
 	Successor         cid.Cid
 	SuccessorRevision uint64
+	// Sharding, if set, changes Pin.Sharding, which otherwise stays as stored. It needs api.ShardingSince.
+	Sharding *ShardingChange
 }
 
 // ClaimRef identifies one of the claims on a CID.
@@ -138,6 +140,9 @@ type TrimAuditCommand struct {
 
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
+	if c.Sharding != nil {
+		return api.ShardingSince
+	}
 	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Trashed != nil && claim.Pending }) {
 		return api.PendingTrashSince
 	}
@@ -153,6 +158,9 @@ func (c ClaimCommand) Version() uint32 {
 // claimRequiredVersion returns the lowest command version that can express op. Version 14 can express a
 // pending entry of a trash, and refuses it: requiring 15 would make such a log entry undecodable.
 func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
+	if claimUsesSharding(op) {
+		return api.ShardingSince
+	}
 	if slices.ContainsFunc(op.GetPut(), layout.InTrash) {
 		return api.TrashSince
 	}
@@ -206,7 +214,7 @@ func (c ClaimCommand) Encode() []byte {
 
 func (c ClaimCommand) op() *statepb.ClaimOp {
 	op := &statepb.ClaimOp{Cid: c.Cid.Bytes(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
-		By: auditedBy(c.Action, c.By), NoQuota: c.NoQuota}
+		By: auditedBy(c.Action, c.By), NoQuota: c.NoQuota, Sharding: c.Sharding.toProto()}
 	if c.Successor.Defined() {
 		op.Successor, op.SuccessorRevision = c.Successor.Bytes(), c.SuccessorRevision
 	}

@@ -53,7 +53,7 @@ func (r *reader) ClaimsOf(namespace string, c cid.Cid) (claims []api.Claim, err 
 	namespace = cmp.Or(namespace, api.DefaultNamespace)
 	pin, found, err := r.Get(c)
 	switch {
-	case found && !pin.Claimed && namespace == api.DefaultNamespace:
+	case found && !pin.Claimed && !pin.IsShard() && namespace == api.DefaultNamespace:
 		return []api.Claim{PlainClaim(pin)}, nil
 	case !pin.Claimed:
 		return nil, err
@@ -67,10 +67,13 @@ func (r *reader) ClaimsOf(namespace string, c cid.Cid) (claims []api.Claim, err 
 
 // View returns a pin with the options of one namespace's claims on it, and whether there are any.
 // An empty name means the default namespace; api.AllNamespaces returns the stored pin that all share.
+// No namespace sees a shard.
 func (r *reader) View(namespace string, c cid.Cid) (view api.Pin, found bool, err error) {
 	namespace = cmp.Or(namespace, api.DefaultNamespace)
 	pin, pinned, err := r.Get(c)
 	switch {
+	case pin.IsShard():
+		return api.Pin{}, false, err
 	case namespace == api.AllNamespaces, !pin.Claimed && namespace == api.DefaultNamespace:
 		return pin, pinned, err
 	case !pin.Claimed:

@@ -315,6 +315,61 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_state_statepb_state_proto_rawDescGZIP(), []int{4}
 }
 
+type Sharding_State int32
+
+const (
+	Sharding_INVALID   Sharding_State = 0
+	Sharding_BUILDING  Sharding_State = 1
+	Sharding_SPLITTING Sharding_State = 2
+	Sharding_SHARDED   Sharding_State = 3
+	Sharding_JOINING   Sharding_State = 4
+)
+
+// Enum value maps for Sharding_State.
+var (
+	Sharding_State_name = map[int32]string{
+		0: "INVALID",
+		1: "BUILDING",
+		2: "SPLITTING",
+		3: "SHARDED",
+		4: "JOINING",
+	}
+	Sharding_State_value = map[string]int32{
+		"INVALID":   0,
+		"BUILDING":  1,
+		"SPLITTING": 2,
+		"SHARDED":   3,
+		"JOINING":   4,
+	}
+)
+
+func (x Sharding_State) Enum() *Sharding_State {
+	p := new(Sharding_State)
+	*p = x
+	return p
+}
+
+func (x Sharding_State) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Sharding_State) Descriptor() protoreflect.EnumDescriptor {
+	return file_state_statepb_state_proto_enumTypes[5].Descriptor()
+}
+
+func (Sharding_State) Type() protoreflect.EnumType {
+	return &file_state_statepb_state_proto_enumTypes[5]
+}
+
+func (x Sharding_State) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Sharding_State.Descriptor instead.
+func (Sharding_State) EnumDescriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{29, 0}
+}
+
 type WebhookStatus_State int32
 
 const (
@@ -348,11 +403,11 @@ func (x WebhookStatus_State) String() string {
 }
 
 func (WebhookStatus_State) Descriptor() protoreflect.EnumDescriptor {
-	return file_state_statepb_state_proto_enumTypes[5].Descriptor()
+	return file_state_statepb_state_proto_enumTypes[6].Descriptor()
 }
 
 func (WebhookStatus_State) Type() protoreflect.EnumType {
-	return &file_state_statepb_state_proto_enumTypes[5]
+	return &file_state_statepb_state_proto_enumTypes[6]
 }
 
 func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
@@ -361,7 +416,7 @@ func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookStatus_State.Descriptor instead.
 func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{63, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{65, 0}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -923,10 +978,11 @@ func (*Command_UseApiTokens) isCommand_Op() {}
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pin           *Pin                   `protobuf:"bytes,1,opt,name=pin,proto3" json:"pin,omitempty"`
-	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"`  // revision that the pin must have; 0 if it must not exist
-	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"` // hashed request ID, 16 bytes; may be empty
-	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`        // unix seconds
-	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`           // since version 8; absent if the command is not audited
+	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"`    // revision that the pin must have; 0 if it must not exist
+	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`   // hashed request ID, 16 bytes; may be empty
+	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`          // unix seconds
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`             // since version 8; absent if the command is not audited
+	Sharding      *ShardingChange        `protobuf:"bytes,6,opt,name=sharding,proto3" json:"sharding,omitempty"` // since version 16; absent to keep the stored one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -996,13 +1052,21 @@ func (x *PinOp) GetBy() *Actor {
 	return nil
 }
 
+func (x *PinOp) GetSharding() *ShardingChange {
+	if x != nil {
+		return x.Sharding
+	}
+	return nil
+}
+
 type UnpinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
 	Expect        uint64                 `protobuf:"varint,2,opt,name=expect,proto3" json:"expect,omitempty"`
 	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
 	At            int64                  `protobuf:"zigzag64,4,opt,name=at,proto3" json:"at,omitempty"`
-	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"` // since version 8
+	By            *Actor                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`        // since version 8
+	Shard         bool                   `protobuf:"varint,6,opt,name=shard,proto3" json:"shard,omitempty"` // since version 16; removes a shard, and no other pin
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1070,6 +1134,13 @@ func (x *UnpinOp) GetBy() *Actor {
 		return x.By
 	}
 	return nil
+}
+
+func (x *UnpinOp) GetShard() bool {
+	if x != nil {
+		return x.Shard
+	}
+	return false
 }
 
 type RemoveMemberOp struct {
@@ -1611,6 +1682,7 @@ type ClaimOp struct {
 	NoQuota           bool                   `protobuf:"varint,9,opt,name=no_quota,json=noQuota,proto3" json:"no_quota,omitempty"`
 	Successor         []byte                 `protobuf:"bytes,10,opt,name=successor,proto3" json:"successor,omitempty"`                                           // since version 11; CID of another pin, which must have successor_revision
 	SuccessorRevision uint64                 `protobuf:"varint,11,opt,name=successor_revision,json=successorRevision,proto3" json:"successor_revision,omitempty"` // since version 11
+	Sharding          *ShardingChange        `protobuf:"bytes,12,opt,name=sharding,proto3" json:"sharding,omitempty"`                                             // since version 16; absent to keep the stored one
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1720,6 +1792,13 @@ func (x *ClaimOp) GetSuccessorRevision() uint64 {
 		return x.SuccessorRevision
 	}
 	return 0
+}
+
+func (x *ClaimOp) GetSharding() *ShardingChange {
+	if x != nil {
+		return x.Sharding
+	}
+	return nil
 }
 
 // ClaimRef identifies one of the claims on a CID.
@@ -2759,6 +2838,8 @@ type Pin struct {
 	MaxSize        uint64                 `protobuf:"varint,23,opt,name=max_size,json=maxSize,proto3" json:"max_size,omitempty"`                 // since version 7; in bytes; 0 means no limit
 	Claimed        bool                   `protobuf:"varint,24,opt,name=claimed,proto3" json:"claimed,omitempty"`                                // since version 8; values only; the pin has claim records
 	Namespace      []byte                 `protobuf:"bytes,25,opt,name=namespace,proto3" json:"namespace,omitempty"`                             // since version 8; values only; of the oldest claim, or empty if the default namespace has one
+	Sharding       *Sharding              `protobuf:"bytes,26,opt,name=sharding,proto3" json:"sharding,omitempty"`                               // since version 16; values only
+	ShardOf        []byte                 `protobuf:"bytes,27,opt,name=shard_of,json=shardOf,proto3" json:"shard_of,omitempty"`                  // since version 16; layout ID; in a command, only if it creates the shard
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2968,6 +3049,165 @@ func (x *Pin) GetNamespace() []byte {
 	return nil
 }
 
+func (x *Pin) GetSharding() *Sharding {
+	if x != nil {
+		return x.Sharding
+	}
+	return nil
+}
+
+func (x *Pin) GetShardOf() []byte {
+	if x != nil {
+		return x.ShardOf
+	}
+	return nil
+}
+
+// Sharding describes a pin whose blocks are divided among shards.
+type Sharding struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	State         Sharding_State         `protobuf:"varint,1,opt,name=state,proto3,enum=holdfast.state.Sharding_State" json:"state,omitempty"`
+	Layout        []byte                 `protobuf:"bytes,2,opt,name=layout,proto3" json:"layout,omitempty"`
+	ShardSize     uint64                 `protobuf:"varint,3,opt,name=shard_size,json=shardSize,proto3" json:"shard_size,omitempty"`
+	Shards        uint64                 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
+	Blocks        uint64                 `protobuf:"varint,5,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Problem       []byte                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sharding) Reset() {
+	*x = Sharding{}
+	mi := &file_state_statepb_state_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sharding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sharding) ProtoMessage() {}
+
+func (x *Sharding) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sharding.ProtoReflect.Descriptor instead.
+func (*Sharding) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Sharding) GetState() Sharding_State {
+	if x != nil {
+		return x.State
+	}
+	return Sharding_INVALID
+}
+
+func (x *Sharding) GetLayout() []byte {
+	if x != nil {
+		return x.Layout
+	}
+	return nil
+}
+
+func (x *Sharding) GetShardSize() uint64 {
+	if x != nil {
+		return x.ShardSize
+	}
+	return 0
+}
+
+func (x *Sharding) GetShards() uint64 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *Sharding) GetBlocks() uint64 {
+	if x != nil {
+		return x.Blocks
+	}
+	return 0
+}
+
+func (x *Sharding) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Sharding) GetProblem() []byte {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
+type ShardingChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	To            *Sharding              `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`          // absent to clear it
+	Leased        bool                   `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // the layout must have a lease record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShardingChange) Reset() {
+	*x = ShardingChange{}
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShardingChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShardingChange) ProtoMessage() {}
+
+func (x *ShardingChange) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShardingChange.ProtoReflect.Descriptor instead.
+func (*ShardingChange) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ShardingChange) GetTo() *Sharding {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *ShardingChange) GetLeased() bool {
+	if x != nil {
+		return x.Leased
+	}
+	return false
+}
+
 // Claim is one namespace's request to keep a CID.
 type Claim struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2988,7 +3228,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3000,7 +3240,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3013,7 +3253,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Claim) GetNamespace() []byte {
@@ -3105,7 +3345,7 @@ type Trashed struct {
 
 func (x *Trashed) Reset() {
 	*x = Trashed{}
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3357,7 @@ func (x *Trashed) String() string {
 func (*Trashed) ProtoMessage() {}
 
 func (x *Trashed) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3370,7 @@ func (x *Trashed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trashed.ProtoReflect.Descriptor instead.
 func (*Trashed) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Trashed) GetCreatedMicros() int64 {
@@ -3182,7 +3422,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3194,7 +3434,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3207,7 +3447,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Namespace) GetCreated() int64 {
@@ -3353,7 +3593,7 @@ type UsageDays struct {
 
 func (x *UsageDays) Reset() {
 	*x = UsageDays{}
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3605,7 @@ func (x *UsageDays) String() string {
 func (*UsageDays) ProtoMessage() {}
 
 func (x *UsageDays) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3618,7 @@ func (x *UsageDays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDays.ProtoReflect.Descriptor instead.
 func (*UsageDays) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UsageDays) GetDays() []*UsageDay {
@@ -3399,7 +3639,7 @@ type UsageDay struct {
 
 func (x *UsageDay) Reset() {
 	*x = UsageDay{}
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3411,7 +3651,7 @@ func (x *UsageDay) String() string {
 func (*UsageDay) ProtoMessage() {}
 
 func (x *UsageDay) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3424,7 +3664,7 @@ func (x *UsageDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDay.ProtoReflect.Descriptor instead.
 func (*UsageDay) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UsageDay) GetDay() int64 {
@@ -3467,7 +3707,7 @@ type APIToken struct {
 
 func (x *APIToken) Reset() {
 	*x = APIToken{}
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +3719,7 @@ func (x *APIToken) String() string {
 func (*APIToken) ProtoMessage() {}
 
 func (x *APIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3492,7 +3732,7 @@ func (x *APIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
 func (*APIToken) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *APIToken) GetNamespace() []byte {
@@ -3576,7 +3816,7 @@ type UploadGrant struct {
 
 func (x *UploadGrant) Reset() {
 	*x = UploadGrant{}
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3828,7 @@ func (x *UploadGrant) String() string {
 func (*UploadGrant) ProtoMessage() {}
 
 func (x *UploadGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3841,7 @@ func (x *UploadGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadGrant.ProtoReflect.Descriptor instead.
 func (*UploadGrant) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UploadGrant) GetMaxBytes() uint64 {
@@ -3637,7 +3877,7 @@ type AuditEntry struct {
 
 func (x *AuditEntry) Reset() {
 	*x = AuditEntry{}
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3649,7 +3889,7 @@ func (x *AuditEntry) String() string {
 func (*AuditEntry) ProtoMessage() {}
 
 func (x *AuditEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3662,7 +3902,7 @@ func (x *AuditEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
 func (*AuditEntry) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AuditEntry) GetLatest() int64 {
@@ -3698,7 +3938,7 @@ type AuditGroup struct {
 
 func (x *AuditGroup) Reset() {
 	*x = AuditGroup{}
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3710,7 +3950,7 @@ func (x *AuditGroup) String() string {
 func (*AuditGroup) ProtoMessage() {}
 
 func (x *AuditGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3723,7 +3963,7 @@ func (x *AuditGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGroup.ProtoReflect.Descriptor instead.
 func (*AuditGroup) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AuditGroup) GetBy() *Actor {
@@ -3758,7 +3998,7 @@ type AuditItem struct {
 
 func (x *AuditItem) Reset() {
 	*x = AuditItem{}
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +4010,7 @@ func (x *AuditItem) String() string {
 func (*AuditItem) ProtoMessage() {}
 
 func (x *AuditItem) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +4023,7 @@ func (x *AuditItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditItem.ProtoReflect.Descriptor instead.
 func (*AuditItem) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AuditItem) GetGroup() uint32 {
@@ -3817,7 +4057,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3829,7 +4069,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3842,7 +4082,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Events) GetEvents() []*Event {
@@ -3871,7 +4111,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +4123,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +4136,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Event) GetType() EventType {
@@ -3981,7 +4221,7 @@ type RetainedEvents struct {
 
 func (x *RetainedEvents) Reset() {
 	*x = RetainedEvents{}
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4233,7 @@ func (x *RetainedEvents) String() string {
 func (*RetainedEvents) ProtoMessage() {}
 
 func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4246,7 @@ func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetainedEvents.ProtoReflect.Descriptor instead.
 func (*RetainedEvents) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetainedEvents) GetBytes() uint64 {
@@ -4050,7 +4290,7 @@ type EventDetails struct {
 
 func (x *EventDetails) Reset() {
 	*x = EventDetails{}
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4302,7 @@ func (x *EventDetails) String() string {
 func (*EventDetails) ProtoMessage() {}
 
 func (x *EventDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4315,7 @@ func (x *EventDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventDetails.ProtoReflect.Descriptor instead.
 func (*EventDetails) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *EventDetails) GetReason() []byte {
@@ -4172,7 +4412,7 @@ type AwaitedPins struct {
 
 func (x *AwaitedPins) Reset() {
 	*x = AwaitedPins{}
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4184,7 +4424,7 @@ func (x *AwaitedPins) String() string {
 func (*AwaitedPins) ProtoMessage() {}
 
 func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4197,7 +4437,7 @@ func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPins.ProtoReflect.Descriptor instead.
 func (*AwaitedPins) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AwaitedPins) GetPins() []*AwaitedPin {
@@ -4223,7 +4463,7 @@ type AwaitedPin struct {
 
 func (x *AwaitedPin) Reset() {
 	*x = AwaitedPin{}
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4235,7 +4475,7 @@ func (x *AwaitedPin) String() string {
 func (*AwaitedPin) ProtoMessage() {}
 
 func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4248,7 +4488,7 @@ func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPin.ProtoReflect.Descriptor instead.
 func (*AwaitedPin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AwaitedPin) GetPosition() uint32 {
@@ -4324,7 +4564,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4336,7 +4576,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4349,7 +4589,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Member) GetId() []byte {
@@ -4419,7 +4659,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4431,7 +4671,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4444,7 +4684,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Span) GetSince() int64 {
@@ -4473,7 +4713,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4485,7 +4725,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4498,7 +4738,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -4533,7 +4773,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4545,7 +4785,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4558,7 +4798,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Share) GetId() []byte {
@@ -4593,7 +4833,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4605,7 +4845,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4618,7 +4858,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -4696,7 +4936,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4708,7 +4948,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4721,7 +4961,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -4757,7 +4997,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4769,7 +5009,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4782,7 +5022,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -4812,13 +5052,14 @@ type Changes struct {
 	Cids          [][]byte               `protobuf:"bytes,1,rep,name=cids,proto3" json:"cids,omitempty"`
 	Foreign       []uint32               `protobuf:"varint,2,rep,packed,name=foreign,proto3" json:"foreign,omitempty"` // since version 8; ascending positions of the CIDs that did not change for the default namespace
 	Namespaces    [][]byte               `protobuf:"bytes,3,rep,name=namespaces,proto3" json:"namespaces,omitempty"`   // since version 8; the other namespaces whose feeds have this entry
+	Shards        []uint32               `protobuf:"varint,4,rep,packed,name=shards,proto3" json:"shards,omitempty"`   // since version 16; ascending positions of the CIDs that changed only as shards
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4830,7 +5071,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4843,7 +5084,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Changes) GetCids() [][]byte {
@@ -4867,6 +5108,13 @@ func (x *Changes) GetNamespaces() [][]byte {
 	return nil
 }
 
+func (x *Changes) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
 // Outcomes holds the results of one log entry's requests, in the order of their stored IDs.
 type Outcomes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4877,7 +5125,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4889,7 +5137,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4902,7 +5150,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -4927,7 +5175,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4939,7 +5187,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4952,7 +5200,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -5034,13 +5282,14 @@ type Meta struct {
 	// Since version 11. record_sum also covers the table of records and its counters.
 	RecordRevision uint64 `protobuf:"varint,40,opt,name=record_revision,json=recordRevision,proto3" json:"record_revision,omitempty"` // last revision that a change to that table took
 	TrashedPins    uint64 `protobuf:"varint,50,opt,name=trashed_pins,json=trashedPins,proto3" json:"trashed_pins,omitempty"`          // since version 14; pins whose claims are all in a trash
+	ShardPins      uint64 `protobuf:"varint,51,opt,name=shard_pins,json=shardPins,proto3" json:"shard_pins,omitempty"`                // since version 16; shards, which also count as foreign pins
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5052,7 +5301,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5065,7 +5314,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -5285,6 +5534,13 @@ func (x *Meta) GetTrashedPins() uint64 {
 	return 0
 }
 
+func (x *Meta) GetShardPins() uint64 {
+	if x != nil {
+		return x.ShardPins
+	}
+	return 0
+}
+
 type RenewEventIDsOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Salt          uint32                 `protobuf:"fixed32,1,opt,name=salt,proto3" json:"salt,omitempty"`
@@ -5294,7 +5550,7 @@ type RenewEventIDsOp struct {
 
 func (x *RenewEventIDsOp) Reset() {
 	*x = RenewEventIDsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5306,7 +5562,7 @@ func (x *RenewEventIDsOp) String() string {
 func (*RenewEventIDsOp) ProtoMessage() {}
 
 func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5319,7 +5575,7 @@ func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewEventIDsOp.ProtoReflect.Descriptor instead.
 func (*RenewEventIDsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RenewEventIDsOp) GetSalt() uint32 {
@@ -5345,7 +5601,7 @@ type PutWebhookOp struct {
 
 func (x *PutWebhookOp) Reset() {
 	*x = PutWebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5357,7 +5613,7 @@ func (x *PutWebhookOp) String() string {
 func (*PutWebhookOp) ProtoMessage() {}
 
 func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5370,7 +5626,7 @@ func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
 func (*PutWebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PutWebhookOp) GetNamespace() []byte {
@@ -5443,7 +5699,7 @@ type WebhookOp struct {
 
 func (x *WebhookOp) Reset() {
 	*x = WebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5455,7 +5711,7 @@ func (x *WebhookOp) String() string {
 func (*WebhookOp) ProtoMessage() {}
 
 func (x *WebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5468,7 +5724,7 @@ func (x *WebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
 func (*WebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WebhookOp) GetNamespace() []byte {
@@ -5515,7 +5771,7 @@ type WebhookProgressOp struct {
 
 func (x *WebhookProgressOp) Reset() {
 	*x = WebhookProgressOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5527,7 +5783,7 @@ func (x *WebhookProgressOp) String() string {
 func (*WebhookProgressOp) ProtoMessage() {}
 
 func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5540,7 +5796,7 @@ func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
 func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
@@ -5564,7 +5820,7 @@ type WebhookProgress struct {
 
 func (x *WebhookProgress) Reset() {
 	*x = WebhookProgress{}
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5576,7 +5832,7 @@ func (x *WebhookProgress) String() string {
 func (*WebhookProgress) ProtoMessage() {}
 
 func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5589,7 +5845,7 @@ func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
 func (*WebhookProgress) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WebhookProgress) GetNamespace() []byte {
@@ -5646,7 +5902,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +5914,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +5927,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Webhook) GetTarget() *WebhookTarget {
@@ -5711,7 +5967,7 @@ type WebhookTarget struct {
 
 func (x *WebhookTarget) Reset() {
 	*x = WebhookTarget{}
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5723,7 +5979,7 @@ func (x *WebhookTarget) String() string {
 func (*WebhookTarget) ProtoMessage() {}
 
 func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5736,7 +5992,7 @@ func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
 func (*WebhookTarget) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WebhookTarget) GetUrl() []byte {
@@ -5807,7 +6063,7 @@ type WebhookStatus struct {
 
 func (x *WebhookStatus) Reset() {
 	*x = WebhookStatus{}
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5819,7 +6075,7 @@ func (x *WebhookStatus) String() string {
 func (*WebhookStatus) ProtoMessage() {}
 
 func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5832,7 +6088,7 @@ func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
 func (*WebhookStatus) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WebhookStatus) GetState() WebhookStatus_State {
@@ -5932,7 +6188,7 @@ type WebhookFailure struct {
 
 func (x *WebhookFailure) Reset() {
 	*x = WebhookFailure{}
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5944,7 +6200,7 @@ func (x *WebhookFailure) String() string {
 func (*WebhookFailure) ProtoMessage() {}
 
 func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5957,7 +6213,7 @@ func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
 func (*WebhookFailure) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *WebhookFailure) GetId() []byte {
@@ -6058,7 +6314,7 @@ type RecordOp struct {
 
 func (x *RecordOp) Reset() {
 	*x = RecordOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6070,7 +6326,7 @@ func (x *RecordOp) String() string {
 func (*RecordOp) ProtoMessage() {}
 
 func (x *RecordOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6083,7 +6339,7 @@ func (x *RecordOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordOp.ProtoReflect.Descriptor instead.
 func (*RecordOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RecordOp) GetKind() []byte {
@@ -6182,7 +6438,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6194,7 +6450,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6207,7 +6463,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Record) GetValue() []byte {
@@ -6246,7 +6502,7 @@ type SuspendNamespaceOp struct {
 
 func (x *SuspendNamespaceOp) Reset() {
 	*x = SuspendNamespaceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6258,7 +6514,7 @@ func (x *SuspendNamespaceOp) String() string {
 func (*SuspendNamespaceOp) ProtoMessage() {}
 
 func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6271,7 +6527,7 @@ func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendNamespaceOp.ProtoReflect.Descriptor instead.
 func (*SuspendNamespaceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SuspendNamespaceOp) GetName() []byte {
@@ -6327,7 +6583,7 @@ type UseAPITokensOp struct {
 
 func (x *UseAPITokensOp) Reset() {
 	*x = UseAPITokensOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[68]
+	mi := &file_state_statepb_state_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6339,7 +6595,7 @@ func (x *UseAPITokensOp) String() string {
 func (*UseAPITokensOp) ProtoMessage() {}
 
 func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[68]
+	mi := &file_state_statepb_state_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6352,7 +6608,7 @@ func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseAPITokensOp.ProtoReflect.Descriptor instead.
 func (*UseAPITokensOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{68}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *UseAPITokensOp) GetIds() [][]byte {
@@ -6413,19 +6669,21 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06record\x18( \x01(\v2\x18.holdfast.state.RecordOpH\x00R\x06record\x12Q\n" +
 	"\x11suspend_namespace\x18) \x01(\v2\".holdfast.state.SuspendNamespaceOpH\x00R\x10suspendNamespace\x12F\n" +
 	"\x0euse_api_tokens\x18* \x01(\v2\x1e.holdfast.state.UseAPITokensOpH\x00R\fuseApiTokensB\x04\n" +
-	"\x02op\"\x97\x01\n" +
+	"\x02op\"\xd3\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
-	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\"\x84\x01\n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12:\n" +
+	"\bsharding\x18\x06 \x01(\v2\x1e.holdfast.state.ShardingChangeR\bsharding\"\x9a\x01\n" +
 	"\aUnpinOp\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12\x18\n" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
-	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\" \n" +
+	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x14\n" +
+	"\x05shard\x18\x06 \x01(\bR\x05shard\" \n" +
 	"\x0eRemoveMemberOp\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\"^\n" +
 	"\rCreateTokenOp\x12\x12\n" +
@@ -6457,7 +6715,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06policy\x18\x01 \x01(\v2\x16.holdfast.state.PolicyR\x06policy\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x12R\x06expect\"*\n" +
 	"\x0eRaiseVersionOp\x12\x18\n" +
-	"\aversion\x18\x01 \x01(\rR\aversion\"\xee\x02\n" +
+	"\aversion\x18\x01 \x01(\rR\aversion\"\xaa\x03\n" +
 	"\aClaimOp\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12%\n" +
 	"\x03pin\x18\x02 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -6470,7 +6728,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\bno_quota\x18\t \x01(\bR\anoQuota\x12\x1c\n" +
 	"\tsuccessor\x18\n" +
 	" \x01(\fR\tsuccessor\x12-\n" +
-	"\x12successor_revision\x18\v \x01(\x04R\x11successorRevision\":\n" +
+	"\x12successor_revision\x18\v \x01(\x04R\x11successorRevision\x12:\n" +
+	"\bsharding\x18\f \x01(\v2\x1e.holdfast.state.ShardingChangeR\bsharding\":\n" +
 	"\bClaimRef\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\"M\n" +
@@ -6563,7 +6822,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\fR\x04from\"2\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\xbe\x06\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\x8f\a\n" +
 	"\x03Pin\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12 \n" +
 	"\vallocations\x18\x02 \x03(\fR\vallocations\x12\x18\n" +
@@ -6592,11 +6851,31 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06micros\x18\x16 \x01(\rR\x06micros\x12\x19\n" +
 	"\bmax_size\x18\x17 \x01(\x04R\amaxSize\x12\x18\n" +
 	"\aclaimed\x18\x18 \x01(\bR\aclaimed\x12\x1c\n" +
-	"\tnamespace\x18\x19 \x01(\fR\tnamespaceB\f\n" +
+	"\tnamespace\x18\x19 \x01(\fR\tnamespace\x124\n" +
+	"\bsharding\x18\x1a \x01(\v2\x18.holdfast.state.ShardingR\bsharding\x12\x19\n" +
+	"\bshard_of\x18\x1b \x01(\fR\ashardOfB\f\n" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\xd2\x02\n" +
+	"_timestamp\"\xa4\x02\n" +
+	"\bSharding\x124\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1e.holdfast.state.Sharding.StateR\x05state\x12\x16\n" +
+	"\x06layout\x18\x02 \x01(\fR\x06layout\x12\x1d\n" +
+	"\n" +
+	"shard_size\x18\x03 \x01(\x04R\tshardSize\x12\x16\n" +
+	"\x06shards\x18\x04 \x01(\x04R\x06shards\x12\x16\n" +
+	"\x06blocks\x18\x05 \x01(\x04R\x06blocks\x12\x14\n" +
+	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\x12\x18\n" +
+	"\aproblem\x18\a \x01(\fR\aproblem\"K\n" +
+	"\x05State\x12\v\n" +
+	"\aINVALID\x10\x00\x12\f\n" +
+	"\bBUILDING\x10\x01\x12\r\n" +
+	"\tSPLITTING\x10\x02\x12\v\n" +
+	"\aSHARDED\x10\x03\x12\v\n" +
+	"\aJOINING\x10\x04\"R\n" +
+	"\x0eShardingChange\x12(\n" +
+	"\x02to\x18\x01 \x01(\v2\x18.holdfast.state.ShardingR\x02to\x12\x16\n" +
+	"\x06leased\x18\x02 \x01(\bR\x06leased\"\xd2\x02\n" +
 	"\x05Claim\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12-\n" +
@@ -6768,13 +7047,14 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x01 \x01(\x12R\texpiresAt\x12\x17\n" +
 	"\aused_by\x18\x02 \x01(\fR\x06usedBy\x12\x1a\n" +
-	"\breusable\x18\x03 \x01(\bR\breusable\"W\n" +
+	"\breusable\x18\x03 \x01(\bR\breusable\"o\n" +
 	"\aChanges\x12\x12\n" +
 	"\x04cids\x18\x01 \x03(\fR\x04cids\x12\x18\n" +
 	"\aforeign\x18\x02 \x03(\rR\aforeign\x12\x1e\n" +
 	"\n" +
 	"namespaces\x18\x03 \x03(\fR\n" +
-	"namespaces\"?\n" +
+	"namespaces\x12\x16\n" +
+	"\x06shards\x18\x04 \x03(\rR\x06shards\"?\n" +
 	"\bOutcomes\x123\n" +
 	"\boutcomes\x18\x01 \x03(\v2\x17.holdfast.state.OutcomeR\boutcomes\"\x94\x01\n" +
 	"\aOutcome\x12\x10\n" +
@@ -6783,7 +7063,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\tnot_found\x18\x03 \x01(\bR\bnotFound\x12\x10\n" +
 	"\x03pin\x18\x04 \x01(\fR\x03pin\x12\x14\n" +
 	"\x05claim\x18\x05 \x01(\fR\x05claim\x12\x1c\n" +
-	"\toperation\x18\x06 \x01(\fR\toperation\"\xaa\b\n" +
+	"\toperation\x18\x06 \x01(\fR\toperation\"\xc9\b\n" +
 	"\x04Meta\x12\x18\n" +
 	"\aapplied\x18\x01 \x01(\x04R\aapplied\x12\x12\n" +
 	"\x04pins\x18\x02 \x01(\x04R\x04pins\x12\x1e\n" +
@@ -6823,7 +7103,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\revent_id_salt\x18\x1c \x01(\aR\veventIdSalt\x12)\n" +
 	"\x10webhook_revision\x18\x1e \x01(\x04R\x0fwebhookRevision\x12'\n" +
 	"\x0frecord_revision\x18( \x01(\x04R\x0erecordRevision\x12!\n" +
-	"\ftrashed_pins\x182 \x01(\x04R\vtrashedPins\"%\n" +
+	"\ftrashed_pins\x182 \x01(\x04R\vtrashedPins\x12\x1d\n" +
+	"\n" +
+	"shard_pins\x183 \x01(\x04R\tshardPins\"%\n" +
 	"\x0fRenewEventIDsOp\x12\x12\n" +
 	"\x04salt\x18\x01 \x01(\aR\x04salt\"\xf2\x01\n" +
 	"\fPutWebhookOp\x12\x1c\n" +
@@ -6981,181 +7263,189 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 	return file_state_statepb_state_proto_rawDescData
 }
 
-var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                  // 0: holdfast.state.Type
 	(Mode)(0),                  // 1: holdfast.state.Mode
 	(Priority)(0),              // 2: holdfast.state.Priority
 	(EventType)(0),             // 3: holdfast.state.EventType
 	(Role)(0),                  // 4: holdfast.state.Role
-	(WebhookStatus_State)(0),   // 5: holdfast.state.WebhookStatus.State
-	(*Command)(nil),            // 6: holdfast.state.Command
-	(*PinOp)(nil),              // 7: holdfast.state.PinOp
-	(*UnpinOp)(nil),            // 8: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),     // 9: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),      // 10: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),             // 11: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),      // 12: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),          // 13: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),      // 14: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil),   // 15: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),     // 16: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),        // 17: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),     // 18: holdfast.state.RaiseVersionOp
-	(*ClaimOp)(nil),            // 19: holdfast.state.ClaimOp
-	(*ClaimRef)(nil),           // 20: holdfast.state.ClaimRef
-	(*SetSizesOp)(nil),         // 21: holdfast.state.SetSizesOp
-	(*ClaimSize)(nil),          // 22: holdfast.state.ClaimSize
-	(*PutNamespaceOp)(nil),     // 23: holdfast.state.PutNamespaceOp
-	(*RemoveNamespaceOp)(nil),  // 24: holdfast.state.RemoveNamespaceOp
-	(*PutAPITokenOp)(nil),      // 25: holdfast.state.PutAPITokenOp
-	(*RemoveAPITokenOp)(nil),   // 26: holdfast.state.RemoveAPITokenOp
-	(*AuditOp)(nil),            // 27: holdfast.state.AuditOp
-	(*TrimAuditOp)(nil),        // 28: holdfast.state.TrimAuditOp
-	(*SettlePinsOp)(nil),       // 29: holdfast.state.SettlePinsOp
-	(*PinOutcome)(nil),         // 30: holdfast.state.PinOutcome
-	(*RecordEventsOp)(nil),     // 31: holdfast.state.RecordEventsOp
-	(*Actor)(nil),              // 32: holdfast.state.Actor
-	(*KeyValue)(nil),           // 33: holdfast.state.KeyValue
-	(*Pin)(nil),                // 34: holdfast.state.Pin
-	(*Claim)(nil),              // 35: holdfast.state.Claim
-	(*Trashed)(nil),            // 36: holdfast.state.Trashed
-	(*Namespace)(nil),          // 37: holdfast.state.Namespace
-	(*UsageDays)(nil),          // 38: holdfast.state.UsageDays
-	(*UsageDay)(nil),           // 39: holdfast.state.UsageDay
-	(*APIToken)(nil),           // 40: holdfast.state.APIToken
-	(*UploadGrant)(nil),        // 41: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),         // 42: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),         // 43: holdfast.state.AuditGroup
-	(*AuditItem)(nil),          // 44: holdfast.state.AuditItem
-	(*Events)(nil),             // 45: holdfast.state.Events
-	(*Event)(nil),              // 46: holdfast.state.Event
-	(*RetainedEvents)(nil),     // 47: holdfast.state.RetainedEvents
-	(*EventDetails)(nil),       // 48: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),        // 49: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),         // 50: holdfast.state.AwaitedPin
-	(*Member)(nil),             // 51: holdfast.state.Member
-	(*Span)(nil),               // 52: holdfast.state.Span
-	(*Rebalance)(nil),          // 53: holdfast.state.Rebalance
-	(*Share)(nil),              // 54: holdfast.state.Share
-	(*Policy)(nil),             // 55: holdfast.state.Policy
-	(*Orders)(nil),             // 56: holdfast.state.Orders
-	(*Token)(nil),              // 57: holdfast.state.Token
-	(*Changes)(nil),            // 58: holdfast.state.Changes
-	(*Outcomes)(nil),           // 59: holdfast.state.Outcomes
-	(*Outcome)(nil),            // 60: holdfast.state.Outcome
-	(*Meta)(nil),               // 61: holdfast.state.Meta
-	(*RenewEventIDsOp)(nil),    // 62: holdfast.state.RenewEventIDsOp
-	(*PutWebhookOp)(nil),       // 63: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),          // 64: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil),  // 65: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),    // 66: holdfast.state.WebhookProgress
-	(*Webhook)(nil),            // 67: holdfast.state.Webhook
-	(*WebhookTarget)(nil),      // 68: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),      // 69: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),     // 70: holdfast.state.WebhookFailure
-	(*RecordOp)(nil),           // 71: holdfast.state.RecordOp
-	(*Record)(nil),             // 72: holdfast.state.Record
-	(*SuspendNamespaceOp)(nil), // 73: holdfast.state.SuspendNamespaceOp
-	(*UseAPITokensOp)(nil),     // 74: holdfast.state.UseAPITokensOp
+	(Sharding_State)(0),        // 5: holdfast.state.Sharding.State
+	(WebhookStatus_State)(0),   // 6: holdfast.state.WebhookStatus.State
+	(*Command)(nil),            // 7: holdfast.state.Command
+	(*PinOp)(nil),              // 8: holdfast.state.PinOp
+	(*UnpinOp)(nil),            // 9: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),     // 10: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),      // 11: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),             // 12: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),      // 13: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),          // 14: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),      // 15: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),   // 16: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),     // 17: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),        // 18: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),     // 19: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),            // 20: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),           // 21: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),         // 22: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),          // 23: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),     // 24: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil),  // 25: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),      // 26: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),   // 27: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),            // 28: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),        // 29: holdfast.state.TrimAuditOp
+	(*SettlePinsOp)(nil),       // 30: holdfast.state.SettlePinsOp
+	(*PinOutcome)(nil),         // 31: holdfast.state.PinOutcome
+	(*RecordEventsOp)(nil),     // 32: holdfast.state.RecordEventsOp
+	(*Actor)(nil),              // 33: holdfast.state.Actor
+	(*KeyValue)(nil),           // 34: holdfast.state.KeyValue
+	(*Pin)(nil),                // 35: holdfast.state.Pin
+	(*Sharding)(nil),           // 36: holdfast.state.Sharding
+	(*ShardingChange)(nil),     // 37: holdfast.state.ShardingChange
+	(*Claim)(nil),              // 38: holdfast.state.Claim
+	(*Trashed)(nil),            // 39: holdfast.state.Trashed
+	(*Namespace)(nil),          // 40: holdfast.state.Namespace
+	(*UsageDays)(nil),          // 41: holdfast.state.UsageDays
+	(*UsageDay)(nil),           // 42: holdfast.state.UsageDay
+	(*APIToken)(nil),           // 43: holdfast.state.APIToken
+	(*UploadGrant)(nil),        // 44: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),         // 45: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),         // 46: holdfast.state.AuditGroup
+	(*AuditItem)(nil),          // 47: holdfast.state.AuditItem
+	(*Events)(nil),             // 48: holdfast.state.Events
+	(*Event)(nil),              // 49: holdfast.state.Event
+	(*RetainedEvents)(nil),     // 50: holdfast.state.RetainedEvents
+	(*EventDetails)(nil),       // 51: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),        // 52: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),         // 53: holdfast.state.AwaitedPin
+	(*Member)(nil),             // 54: holdfast.state.Member
+	(*Span)(nil),               // 55: holdfast.state.Span
+	(*Rebalance)(nil),          // 56: holdfast.state.Rebalance
+	(*Share)(nil),              // 57: holdfast.state.Share
+	(*Policy)(nil),             // 58: holdfast.state.Policy
+	(*Orders)(nil),             // 59: holdfast.state.Orders
+	(*Token)(nil),              // 60: holdfast.state.Token
+	(*Changes)(nil),            // 61: holdfast.state.Changes
+	(*Outcomes)(nil),           // 62: holdfast.state.Outcomes
+	(*Outcome)(nil),            // 63: holdfast.state.Outcome
+	(*Meta)(nil),               // 64: holdfast.state.Meta
+	(*RenewEventIDsOp)(nil),    // 65: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),       // 66: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),          // 67: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil),  // 68: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),    // 69: holdfast.state.WebhookProgress
+	(*Webhook)(nil),            // 70: holdfast.state.Webhook
+	(*WebhookTarget)(nil),      // 71: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),      // 72: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),     // 73: holdfast.state.WebhookFailure
+	(*RecordOp)(nil),           // 74: holdfast.state.RecordOp
+	(*Record)(nil),             // 75: holdfast.state.Record
+	(*SuspendNamespaceOp)(nil), // 76: holdfast.state.SuspendNamespaceOp
+	(*UseAPITokensOp)(nil),     // 77: holdfast.state.UseAPITokensOp
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
-	7,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
-	8,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	51, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
-	9,  // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
-	10, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
-	11, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
-	12, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
-	13, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
-	18, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
-	14, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
-	15, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
-	16, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
-	17, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
-	19, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
-	21, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
-	23, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
-	24, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
-	25, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
-	26, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
-	27, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
-	28, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
-	29, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
-	31, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	62, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
-	63, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
-	64, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
-	64, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
-	65, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
-	71, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
-	73, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
-	74, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
-	34, // 31: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	32, // 32: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	32, // 33: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	51, // 34: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	51, // 35: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 36: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	52, // 37: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	53, // 38: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	55, // 39: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	34, // 40: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	35, // 41: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	20, // 42: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	32, // 43: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	22, // 44: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 45: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	39, // 46: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	32, // 47: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	32, // 48: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	40, // 49: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	32, // 50: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 51: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	32, // 52: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	30, // 53: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 54: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	46, // 55: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 56: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 57: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	33, // 58: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 59: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	34, // 60: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	36, // 61: holdfast.state.Claim.trashed:type_name -> holdfast.state.Trashed
-	39, // 62: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	41, // 63: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	43, // 64: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	44, // 65: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	32, // 66: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	46, // 67: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 68: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	48, // 69: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	50, // 70: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 71: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	52, // 72: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	54, // 73: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	52, // 74: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	53, // 75: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	55, // 76: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	60, // 77: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	68, // 78: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	32, // 79: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	32, // 80: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	66, // 81: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	69, // 82: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	70, // 83: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	68, // 84: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	69, // 85: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	5,  // 86: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	19, // 87: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
-	32, // 88: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
-	32, // 89: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
-	90, // [90:90] is the sub-list for method output_type
-	90, // [90:90] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	8,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
+	9,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
+	54, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	10, // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
+	11, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
+	12, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
+	13, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
+	14, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
+	19, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
+	15, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
+	16, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
+	17, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
+	18, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
+	20, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
+	22, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
+	24, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
+	25, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
+	26, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
+	27, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
+	28, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
+	29, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
+	30, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
+	32, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
+	65, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
+	66, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	67, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	67, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	68, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	74, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
+	76, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
+	77, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
+	35, // 31: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	33, // 32: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	37, // 33: holdfast.state.PinOp.sharding:type_name -> holdfast.state.ShardingChange
+	33, // 34: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	54, // 35: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	54, // 36: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 37: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	55, // 38: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	56, // 39: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	58, // 40: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	35, // 41: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	38, // 42: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	21, // 43: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	33, // 44: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	37, // 45: holdfast.state.ClaimOp.sharding:type_name -> holdfast.state.ShardingChange
+	23, // 46: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 47: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	42, // 48: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	33, // 49: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	33, // 50: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	43, // 51: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	33, // 52: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	33, // 53: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	33, // 54: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	31, // 55: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 56: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	49, // 57: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 58: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 59: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	34, // 60: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 61: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	36, // 62: holdfast.state.Pin.sharding:type_name -> holdfast.state.Sharding
+	5,  // 63: holdfast.state.Sharding.state:type_name -> holdfast.state.Sharding.State
+	36, // 64: holdfast.state.ShardingChange.to:type_name -> holdfast.state.Sharding
+	35, // 65: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	39, // 66: holdfast.state.Claim.trashed:type_name -> holdfast.state.Trashed
+	42, // 67: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	44, // 68: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	46, // 69: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	47, // 70: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	33, // 71: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	49, // 72: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 73: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	51, // 74: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	53, // 75: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 76: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	55, // 77: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	57, // 78: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	55, // 79: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	56, // 80: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	58, // 81: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	63, // 82: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	71, // 83: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	33, // 84: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	33, // 85: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	69, // 86: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	72, // 87: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	73, // 88: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	71, // 89: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	72, // 90: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	6,  // 91: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	20, // 92: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
+	33, // 93: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
+	33, // 94: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
+	95, // [95:95] is the sub-list for method output_type
+	95, // [95:95] is the sub-list for method input_type
+	95, // [95:95] is the sub-list for extension type_name
+	95, // [95:95] is the sub-list for extension extendee
+	0,  // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -7198,20 +7488,20 @@ func file_state_statepb_state_proto_init() {
 	}
 	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[30].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[34].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[41].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[45].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[62].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[63].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[32].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[36].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[47].OneofWrappers = []any{}
 	file_state_statepb_state_proto_msgTypes[64].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[65].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[66].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
-			NumEnums:      6,
-			NumMessages:   69,
+			NumEnums:      7,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

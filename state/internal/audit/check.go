@@ -180,6 +180,9 @@ func (k *checker) decode(key, value []byte, verbose bool) *statepb.Pin {
 	if pin.Revision == 0 || pin.Revision > k.meta.Applied {
 		complain("the pin %s has revision %d, the pinset is at %d", c, pin.Revision, k.meta.Applied)
 	}
+	if err := layout.CheckSharding(pin); err != nil {
+		complain("the pin %s is invalid: %v", c, err)
+	}
 	if pin.Timestamp == nil {
 		complain("the pin %s has no creation time", c)
 	}

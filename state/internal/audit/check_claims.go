@@ -15,14 +15,14 @@ import (
 // checkClaimed verifies that a pin agrees with the claims on it in owner, replication, mode and
 // expiry (INV-CLAIM), and adds it to the expected counters of claimed pins.
 func (k *checker) checkClaimed(c []byte, pin *statepb.Pin) error {
+	if layout.TypeNames[pin.Type] != "" && !slices.ContainsFunc(pin.Holders, func(number uint32) bool { return number > k.peers }) {
+		layout.CountClaimed(k.counted, pin, 1)
+	}
 	if !pin.Claimed {
 		if len(pin.Namespace) > 0 {
 			k.report("the pin %s has no claims but belongs to namespace %q", cidText(c), pin.Namespace)
 		}
 		return nil
-	}
-	if layout.TypeNames[pin.Type] != "" && !slices.ContainsFunc(pin.Holders, func(number uint32) bool { return number > k.peers }) {
-		layout.CountClaimed(k.counted, pin, 1)
 	}
 	var claims []*statepb.Claim
 	err := layout.Scan(k.r, append([]byte{layout.PrefixClaimByCid}, c...), func(key, _ []byte) error {
@@ -193,6 +193,7 @@ func (k *checker) checkClaimCounts() error {
 		{"claims of the default namespace", []uint64{k.counted.DefaultClaims}, []uint64{k.meta.DefaultClaims}},
 		{"claimed pins", []uint64{k.counted.ClaimedPins}, []uint64{k.meta.ClaimedPins}},
 		{"pins that are only in a trash", []uint64{k.counted.TrashedPins}, []uint64{k.meta.TrashedPins}},
+		{"shards", []uint64{k.counted.ShardPins}, []uint64{k.meta.ShardPins}},
 		{"pins of other namespaces by type", k.counted.ForeignTypes, k.meta.ForeignTypes},
 		{"pins of other namespaces by peer number", k.counted.ForeignHolders, k.meta.ForeignHolders},
 	} {

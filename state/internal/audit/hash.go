@@ -172,7 +172,23 @@ func (h *hasher) pin(pin *statepb.Pin) error {
 		h.bytes([]byte("claimed"))
 		h.bytes(pin.Namespace)
 	}
+	h.sharding(pin)
 	return nil
+}
+
+func (h *hasher) sharding(pin *statepb.Pin) {
+	if layout.IsShard(pin) {
+		h.bytes([]byte("shard_of"))
+		h.bytes(pin.ShardOf)
+	}
+	if s := pin.Sharding; s != nil {
+		h.bytes([]byte("sharding"))
+		h.bytes(s.Layout)
+		for _, n := range []uint64{uint64(s.State), s.ShardSize, s.Shards, s.Blocks, s.Bytes} {
+			h.number(n)
+		}
+		h.bytes(s.Problem)
+	}
 }
 
 // verbatim hashes a value as it is stored.

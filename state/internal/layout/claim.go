@@ -201,7 +201,7 @@ func ShownClaim(claims []*statepb.Claim) *statepb.Claim {
 // View returns a stored pin as one namespace sees it: with the pin's allocations and the merged
 // options of claims, which are that namespace's claims on it. There must be at least one.
 func View(c cid.Cid, pin *statepb.Pin, claims []*statepb.Claim, peers []peer.ID) (api.Pin, error) {
-	view, err := PinFromProto(c, &statepb.Pin{Type: pin.Type, Holders: pin.Holders, Revision: pin.Revision, Claimed: pin.Claimed}, peers)
+	view, err := PinFromProto(c, &statepb.Pin{Type: pin.Type, Holders: pin.Holders, Revision: pin.Revision, Claimed: pin.Claimed, Sharding: pin.Sharding}, peers)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -257,13 +257,14 @@ func Unsatisfied(pin *statepb.Pin, claim *statepb.Claim) string {
 }
 
 // CountClaimed adds (by = 1) or subtracts (by = -1) a stored pin, which may be nil, in the counters
-// of pins with claims and of "foreign" pins, on which the default namespace has no claim.
+// of pins with claims, of shards and of "foreign" pins, on which the default namespace has no claim.
 func CountClaimed(meta *statepb.Meta, pin *statepb.Pin, by int) {
-	if !pin.GetClaimed() {
-		return
+	if pin.GetClaimed() {
+		meta.ClaimedPins += uint64(by)
 	}
-	meta.ClaimedPins += uint64(by)
-	if len(pin.Namespace) == 0 {
+	if IsShard(pin) {
+		meta.ShardPins += uint64(by)
+	} else if len(pin.GetNamespace()) == 0 {
 		return
 	}
 	if OnlyInTrash(pin) {

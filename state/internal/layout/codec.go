@@ -36,8 +36,17 @@ var priorityNumbers = map[api.Priority]statepb.Priority{
 	api.PriorityHigh: statepb.Priority_HIGH,
 }
 
+func priorityOf(stored statepb.Priority) api.Priority {
+	for name, number := range priorityNumbers {
+		if number == stored {
+			return name
+		}
+	}
+	return ""
+}
+
 // PinToProto converts a pin for use in a command. It omits UserAllocations, which only apply to one
-// request.
+// request, and Sharding and ShardOf, which Apply sets.
 func PinToProto(p api.Pin) *statepb.Pin {
 	out := &statepb.Pin{
 		Cid:            p.Cid.Bytes(),
@@ -126,6 +135,8 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		Revision:  in.Revision,
 		Claimed:   in.Claimed,
 		Namespace: string(in.Namespace),
+		Sharding:  shardingFromProto(in.Sharding),
+		ShardOf:   string(in.ShardOf),
 		Inherited: api.Inherited{Replication: in.Inherited&1 != 0, Require: in.Inherited&2 != 0, Avoid: in.Inherited&4 != 0},
 	}
 	if in.Mode != statepb.Mode_RECURSIVE { // other modes are rare, so skip the conversion for most pins
@@ -136,11 +147,7 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		out.Mode = mode
 	}
 	if in.Priority != 0 { // as for the mode
-		for name, number := range priorityNumbers {
-			if number == in.Priority {
-				out.Priority = name
-			}
-		}
+		out.Priority = priorityOf(in.Priority)
 	}
 	out.MaxDepth = out.Mode.MaxDepth()
 	if len(in.Holders) > 0 {

@@ -87,7 +87,7 @@ func CidOf(key []byte) ([]byte, bool) {
 		size = 9
 	case PrefixByMeta:
 		size = 1 + hashBytes
-	case PrefixByName:
+	case PrefixByName, PrefixShard, PrefixSharded:
 		size = nameSize(key, 1)
 	case PrefixClaimByTime, PrefixClaimByName, PrefixClaimByMeta:
 		size = claimIDOffset(key)
@@ -128,6 +128,8 @@ var Indexes = []Index{
 	{PrefixByPeer, "index by peer"},
 	{PrefixExpiry, "index by expiry"},
 	{PrefixBelowMax, "index of pins below their maximum replication"},
+	{PrefixShard, "index of shards"},
+	{PrefixSharded, "index of sharded pins"},
 }
 
 // IndexKeys holds the distinct index keys of one pin or claim. It can be reused for the next.
@@ -168,6 +170,14 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 	}
 	for _, kv := range Distinct(pin.Metadata) {
 		k.buf = AppendMetaKey(k.buf, kv.Key, kv.Value)
+		k.end(c)
+	}
+	if IsShard(pin) {
+		k.buf = AppendLayoutKey(k.buf, PrefixShard, pin.ShardOf)
+		k.end(c)
+	}
+	if pin.Sharding != nil {
+		k.buf = AppendLayoutKey(k.buf, PrefixSharded, pin.Sharding.Layout)
 		k.end(c)
 	}
 	k.split()

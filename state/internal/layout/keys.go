@@ -74,6 +74,12 @@ const (
 	PrefixRecordKind  = 'Q' // kind → revision of its last change, as a varint
 )
 
+// The kinds of keys since command version 16.
+const (
+	PrefixShard   = 's' // layout ID, 0, CID of a shard → nothing
+	PrefixSharded = 'l' // layout ID, 0, CID of the pin that has the layout → nothing
+)
+
 // RequestIDBytes is the length of a hashed request ID.
 const RequestIDBytes = 16
 

@@ -32,6 +32,7 @@ func (s *Selection) countFromCounters() (count uint64, ok bool, err error) {
 	all := newTable(s.Source, s.filter, "")
 	byPeer := s.filter.Peer != "" && len(all.lists) == 1 && len(all.ranges) == 0 && !all.filterTypes
 	switch isDefault := s.filter.Namespace == api.DefaultNamespace; {
+	case isDefault && s.Meta.ShardPins > 0 && !s.hidesShards(): // the counters treat shards as foreign
 	case isDefault && !all.indexed():
 		return all.countTypes(s.Meta.Types) - all.countTypes(s.Meta.ForeignTypes), true, nil
 	case isDefault && byPeer:
@@ -75,6 +76,8 @@ func (s *Selection) countPins() (uint64, error) {
 	switch {
 	case s.pins == nil:
 		return 0, nil
+	case s.pins.noShards:
+		return s.countWithoutShards()
 	case !s.pins.plainOnly && !s.pins.noTrash:
 		return s.pins.count()
 	case s.pins.indexed() || s.pins.filterTypes:
@@ -103,4 +106,22 @@ func (s *Selection) countPins() (uint64, error) {
 		return true, nil
 	})
 	return count, errors.Join(err, claimed.close())
+}
+
+// countWithoutShards is countPins for a table that skips shards. It reads the matching pins or the shards,
+// whichever are fewer.
+func (s *Selection) countWithoutShards() (uint64, error) {
+	with, pins := *s, *s.pins
+	with.pins, pins.noShards = &pins, false
+	count, err := with.countPins()
+	switch {
+	case err != nil || !s.filter.SelectsType(api.TypeShard):
+		return count, err
+	case !pins.indexed():
+		return count - s.Meta.ShardPins, nil
+	case count <= s.Meta.ShardPins:
+		return s.pins.countRows()
+	}
+	shards, err := pins.countMatches(keyRange{[]byte{layout.PrefixShard}, []byte{layout.PrefixShard + 1}})
+	return count - shards, err
 }

@@ -35,6 +35,7 @@ type table struct {
 	claimsOf  string // the namespace whose claims are read; empty for pins
 	plainOnly bool   // skip pins that have claim records
 	noTrash   bool   // skip pins whose claims are all in a trash
+	noShards  bool   // skip shards
 
 	number      uint32 // number of filter.Peer, or layout.EveryPeer if it has none
 	filterTypes bool   // the filter excludes the type of some existing pins
@@ -199,7 +200,7 @@ func (s *table) openLists() (*intersection, error) {
 // matches checks every condition, because an index may yield false positives.
 func (s *table) matches(pin *statepb.Pin) bool {
 	f := &s.filter
-	if s.plainOnly && pin.Claimed || s.noTrash && layout.OnlyInTrash(pin) {
+	if s.plainOnly && pin.Claimed || s.noTrash && layout.OnlyInTrash(pin) || s.noShards && layout.IsShard(pin) {
 		return false
 	}
 	if s.filterTypes && !f.SelectsType(layout.TypeNames[pin.Type]) {
@@ -240,7 +241,7 @@ func hasMeta(pin *statepb.Pin, want map[string]string) bool {
 }
 
 // count returns the number of matching rows. It uses counters or indexes alone where they are
-// exact, and reads the rows otherwise. It must not be used with plainOnly or noTrash.
+// exact, and reads the rows otherwise. It must not be used with plainOnly, noTrash or noShards.
 func (s *table) count() (uint64, error) {
 	switch {
 	case s.claimsOf != "" && !s.indexed():

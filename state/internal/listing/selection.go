@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -14,7 +15,7 @@ import (
 // Selection answers queries for a filter. Without a namespace it reads the stored pins, and
 // for api.AllNamespaces those that are not only in a trash. For a
 // namespace it reads that namespace's claims, and for the default one also the pins that have no
-// claim records.
+// claim records. That one and api.AllNamespaces have shards only if the filter names their type.
 type Selection struct {
 	Source
 	filter api.PinFilter
@@ -30,16 +31,22 @@ func Select(from Source, filter api.PinFilter) *Selection {
 	case filter.Namespace == "" || filter.Namespace == api.AllNamespaces, isDefault && from.Meta.ClaimedPins == 0:
 		s.pins = newTable(from, filter, "")
 		s.pins.noTrash = filter.Namespace == api.AllNamespaces && from.Meta.TrashedPins > 0
+		s.pins.noShards = s.hidesShards()
 		return s
 	case isDefault && from.Meta.Pins > from.Meta.ClaimedPins:
 		s.pins = newTable(from, filter, "")
-		s.pins.plainOnly = true
+		s.pins.plainOnly, s.pins.noShards = true, s.hidesShards()
 	}
 	if !isDefault || from.Meta.DefaultClaims > 0 {
 		filter.Peer, filter.Types = "", nil
 		s.claims = newTable(from, filter, filter.Namespace)
 	}
 	return s
+}
+
+// hidesShards reports whether there are shards that the results must omit.
+func (s *Selection) hidesShards() bool {
+	return s.Meta.ShardPins > 0 && s.filter.Namespace != "" && !slices.Contains(s.filter.Types, api.TypeShard)
 }
 
 // order is a way to read a table, such as table.each.
@@ -62,6 +69,11 @@ func (s *Selection) Newest(fn func(api.Pin) (bool, error)) error {
 func (s *Selection) BelowMax(holders int, fn func(api.Pin) (bool, error)) error {
 	end := layout.PeerKey(layout.PrefixBelowMax, uint32(min(holders, maxHolders)))
 	return s.pins.eachInRange(keyRange{[]byte{layout.PrefixBelowMax}, end}, false, converted(s.pinOf, fn))
+}
+
+// Under calls fn, until it returns false, with the pins whose index keys have a prefix, in key order.
+func (s *Selection) Under(prefix []byte, fn func(api.Pin) (bool, error)) error {
+	return s.pins.eachInRange(keyRange{prefix, layout.PrefixEnd(prefix)}, false, converted(s.pinOf, fn))
 }
 
 // maxHolders exceeds the number of holders of any pin.

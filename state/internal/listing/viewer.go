@@ -60,7 +60,7 @@ func (v *Viewer) Load(c cid.Cid) (pin *statepb.Pin, own []*statepb.Claim, err er
 		if own, err = v.loadClaims(key[1:]); err != nil {
 			return nil, nil, err
 		}
-	} else if v.namespace == api.DefaultNamespace {
+	} else if v.namespace == api.DefaultNamespace && !layout.IsShard(pin) {
 		own = append(own, layout.PlainClaim(pin))
 	}
 	v.cid, v.pin, v.own = c, pin, own
