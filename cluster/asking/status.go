@@ -137,6 +137,8 @@ func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInf
 	_, held := answer.ShallowCopyOf(pin.Mode)
 	held = held && answer.Status != api.StatusPinned
 	switch {
+	case c.isOtherForm(pin, reported):
+		answer = api.PinInfoShort{PeerName: answer.PeerName, IPFS: answer.IPFS, IPFSAddresses: answer.IPFSAddresses}
 	case answer.Status == api.StatusPinned && !reported.Mode.Covers(pin.Mode):
 		answer.Shallow = append(slices.Clip(answer.Shallow),
 			api.ShallowCopy{Mode: reported.Mode, Complete: true, Measured: true, Blocks: answer.Blocks, Bytes: answer.Bytes})
@@ -150,6 +152,17 @@ func (c *Statuses) adjustForLag(member peer.ID, pin api.Pin, reported api.PinInf
 	answer.Error = fmt.Sprintf("%s has not seen the current version of this pin: "+
 		"it or this peer is behind on the Raft log (pin revision %d)", c.peers.NameOf(member), pin.Revision)
 	return answer
+}
+
+// isOtherForm reports whether a peer's status was reached before the pin moved into or out of shards (INV-FORM).
+func (c *Statuses) isOtherForm(pin api.Pin, reported api.PinInfo) bool {
+	if pin.Sharding == nil && reported.Form == "" || reported.Status&(api.StatusPinned|unfinished) == 0 {
+		return false
+	}
+	if pin.Claimed && pin.Mode.MaxDepth() >= 0 { // a view that may be shallower than what the holders store
+		pin, _ = c.pinOf(pin.Cid)
+	}
+	return reported.Form != pin.Form()
 }
 
 // callPeer passes in to local if member is this peer, and to remote otherwise.
@@ -178,7 +191,7 @@ func (c *Statuses) localView(member peer.ID, status api.TrackerStatus, at time.T
 // Released reports whether this peer may drop its copy of a pin that moved away: enough other
 // holders have it pinned.
 func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
-	status, err := c.Status(ctx, pin.Cid, false)
+	status, err := c.Status(copies.HoldersOnly(ctx), pin.Cid, false)
 	if err != nil {
 		return false
 	}
