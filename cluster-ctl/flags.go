@@ -207,6 +207,9 @@ func (p *program) pinOptions(c *cli.Context) (api.PinOptions, error) {
 	if c.IsSet("replication") && (c.IsSet("replication-min") || c.IsSet("replication-max")) {
 		return api.PinOptions{}, usagef("--replication sets both the minimum and the maximum; remove --replication-min and --replication-max")
 	}
+	if c.IsSet("shard-size") && !c.IsSet("shard") {
+		return api.PinOptions{}, usagef("--shard-size has no effect without --shard; add that flag")
+	}
 	q := url.Values{}
 	for _, option := range api.Options {
 		for _, param := range option.Params {

@@ -26,6 +26,9 @@ func TestEveryOptionHasItsFlag(t *testing.T) {
 			if p.Keyed() {
 				value = "KEY=" + value
 			}
+			if p.Flag == "shard" { // it excludes other options
+				value = "false"
+			}
 			args = append(args, "--"+p.Flag+"="+value)
 			option.Copy(&want, &every)
 		}

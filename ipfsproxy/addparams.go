@@ -23,13 +23,8 @@ const maxInlineSize = 128
 // addParams parses the DAG and pin options of add. Errors use Kubo's texts.
 func (c *call) addParams(now time.Time, set importSettings) (api.AddParams, error) {
 	params := api.NewAddParams()
-	for name, instead := range map[string]string{
-		"nocopy": "the peers cannot read files on your machine; add without this option",
-		"shard":  "add without this option; a directory of any size is stored as one pin",
-	} {
-		if c.flag(name, false) {
-			return params, unsupported(name, instead)
-		}
+	if c.flag("nocopy", false) {
+		return params, unsupported("nocopy", "the peers cannot read files on your machine; add without this option")
 	}
 	options, err := c.pinOptions(now)
 	if err != nil {
@@ -86,6 +81,10 @@ func (c *call) fileMode(params *api.AddParams) (os.FileMode, error) {
 func (c *call) pinParams(params *api.AddParams) error {
 	params.OnlyHash = c.flag("only-hash", false)
 	params.NoPin = params.OnlyHash || !c.flag("pin", true) || c.flag("no-pin", false)
+	params.Shard = params.Shard && !params.OnlyHash
+	if params.Shard && c.has("to-files") {
+		return unsupported("shard", "MFS keeps whole copies of its files; omit shard or to-files")
+	}
 	if !c.has("pin-name") {
 		return nil
 	}

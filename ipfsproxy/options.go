@@ -223,7 +223,7 @@ func unsupported(name, instead string) error {
 
 // kuboOverrides are cluster pin options that are ignored here because Kubo's commands express them
 // differently.
-var kuboOverrides = []string{"mode", "pin-update", "shard-size"}
+var kuboOverrides = []string{"mode", "pin-update"}
 
 // pinOptions parses the cluster's pin options, which clients of IPFS Cluster's proxy may send along
 // with Kubo's. All errors have api.CodeInvalid.
@@ -233,6 +233,11 @@ func (c *call) pinOptions(now time.Time) (api.PinOptions, error) {
 		if !slices.Contains(kuboOverrides, name) {
 			values.Set(name, text)
 		}
+	}
+	if c.flag("shard", false) {
+		values.Set("shard", "true")
+	} else {
+		values.Del("shard-size") // clients of IPFS Cluster always send one
 	}
 	return api.ReadPinOptions(values, now)
 }

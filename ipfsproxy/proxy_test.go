@@ -335,7 +335,7 @@ func TestAddParams(t *testing.T) {
 			}
 		})
 	}
-	for _, query := range []string{"nocopy=true", "shard=true", "mode=sideways"} {
+	for _, query := range []string{"nocopy=true", "shard=true&to-files=/a", "mode=sideways"} {
 		t.Run(query, func(t *testing.T) {
 			s := newSetup(t)
 			got := s.upload(t, "/api/v0/add?"+query)
@@ -575,5 +575,15 @@ func TestPinThatIsTooLarge(t *testing.T) {
 	s := newSetup(t)
 	if got := s.post(t, "/api/v0/pin/add?timeout=10s&max-size=5&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "exceeds its max-size") {
 		t.Errorf("%s", got)
+	}
+}
+
+func TestAddShards(t *testing.T) {
+	for query, size := range map[string]uint64{"shard=true&shard-size=1048576": 1 << 20, "shard=false&shard-size=104857600": 0} {
+		s := newSetup(t)
+		got := s.upload(t, "/api/v0/add?"+query)
+		if p := s.adder.params; got.status != 200 || p.Shard != (size > 0) || p.ShardSize != size {
+			t.Errorf("%s: %s\nadded with %+v", query, got, p)
+		}
 	}
 }

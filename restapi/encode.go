@@ -206,6 +206,14 @@ func (e *encoder) pin(p api.Pin) {
 		e.unsigned(p.Revision)
 	}
 	e.namespace(p.Namespace)
+	if p.Sharding != nil {
+		e.raw(`,"sharding":`)
+		e.value(p.Sharding)
+	}
+	if p.IsShard() {
+		e.raw(`,"shard_of":`)
+		e.text(p.ShardOf)
+	}
 	e.buf = append(e.buf, '}')
 }
 
@@ -292,6 +300,10 @@ func (e *encoder) status(g api.GlobalPinInfo) {
 	if len(g.OtherNamespaces) > 0 {
 		e.raw(`,"other_namespaces":`)
 		e.value(g.OtherNamespaces)
+	}
+	if g.Sharding != nil {
+		e.raw(`,"sharding":`)
+		e.value(g.Sharding)
 	}
 	e.raw("}")
 }

@@ -27,6 +27,9 @@ func TestEncoderMatchesEncodingJSON(t *testing.T) {
 		pin.Namespace, pin.Claimed = pick(g, "", "acme"), pick(g, false, true)
 		status.Namespace, status.Claimed = pin.Namespace, pin.Claimed
 		status.OtherNamespaces = pick(g, nil, []string{"ann", "bob"})
+		sharding := api.Sharding{State: api.ShardsStored, Layout: "a1", Shards: 3, Problem: g.text()}
+		pin.Shard, pin.Sharding, pin.ShardOf = pick(g, false, true), pick(g, nil, &sharding), pick(g, "", "a1")
+		status.Sharding = pick(g, nil, &api.ShardStatus{Sharding: sharding, Survives: -1, Worst: []api.Cid{g.cid()}})
 		note(unseen, pin)
 		note(unseen, status)
 		for _, short := range status.PeerMap {

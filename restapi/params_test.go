@@ -182,7 +182,7 @@ func TestAddRefusals(t *testing.T) {
 		{"hash=sha3-512&cid-version=0", contentType, 400, "parameter hash invalid"},
 		{"format=car&wrap-with-directory=true", contentType, 400, "wrap-with-directory"},
 		{"pin-update=x", contentType, 400, "pin-update"},
-		{"shard=true", contentType, 501, "parameter shard"},
+		{"shard=true&no-pin=true", contentType, 400, "omit shard"},
 		{"nocopy=true", contentType, 501, "parameter nocopy"},
 	} {
 		resp, got := ask(t, &fake.Service{}, "POST", "/add?"+tc.query, tc.contentType, body)

@@ -29,6 +29,9 @@ func (s *Service) mergeMetadata(ctx context.Context, query url.Values, metadata 
 }
 
 func (s *Service) isOption(ctx context.Context, key, value string) bool {
+	if key == "shard" && value != "true" && value != "false" { // 1 is the number of an application's shard
+		return false
+	}
 	code := api.CodeOf(s.checkOptions(ctx, url.Values{key: {value}, "only-hash": {"true"}}.Encode(), 0))
 	return code != api.CodeInvalid && code != api.CodeUnsupported
 }

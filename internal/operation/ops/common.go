@@ -27,6 +27,18 @@ var namespaceOrAll = param.Checked(func(name string) error {
 // PinOptions are the parameters of the table api.Options.
 var PinOptions = param.Shared("pin options", pinOptions())
 
+// unshardedOptions returns options that refuse shard, for content that is kept in versions.
+func unshardedOptions(options param.Param[api.PinOptions]) param.Param[api.PinOptions] {
+	read := options.Read
+	options.Read = func(o *api.PinOptions, from param.Source) error {
+		if err := read(o, from); err != nil || !o.Shard {
+			return err
+		}
+		return api.Errorf(api.CodeInvalid, "versions share their blocks, so they cannot be sharded; omit the parameter shard")
+	}
+	return options
+}
+
 // pinOptions returns the parameters of api.Options. If names are given, it declares only those.
 func pinOptions(names ...string) param.Param[api.PinOptions] {
 	var docs []route.Param

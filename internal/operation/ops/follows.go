@@ -27,7 +27,7 @@ var (
 var AddFollow = operation.Op[api.FollowSpec, api.Follow]{
 	Method: "POST", Path: "/follows/ipns/{follow}", Scope: api.ScopePin, Reach: route.OneNamespace,
 	Summary: "Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; " +
-		"`mode`, expiry, `protect`, `pin-update` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.",
+		"`mode`, expiry, `protect`, `pin-update`, `shard` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.",
 	Errors: route.WithCodes(followErrors, api.CodeNotEnoughPeers, api.CodeOverQuota), Example: "keep=3&max-size=10GiB",
 	Params: param.List[api.FollowSpec]{
 		param.Path("follow", ipnsName, func(r *api.FollowSpec) *string { return &r.Name }),
@@ -37,7 +37,7 @@ var AddFollow = operation.Op[api.FollowSpec, api.Follow]{
 			"time between checks, at most `24h`; default: `5m`; below `1m` needs the scope `admin`"),
 		param.Query("pinset", param.Bool, func(r *api.FollowSpec) *bool { return &r.Pinset },
 			"the name points to a published pinset; pin its entries, up to `max-size` in all"),
-		param.Within(func(r *api.FollowSpec) *api.PinOptions { return &r.Options }, PinOptions),
+		param.Within(func(r *api.FollowSpec) *api.PinOptions { return &r.Options }, unshardedOptions(PinOptions)),
 	},
 }
 

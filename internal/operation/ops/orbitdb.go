@@ -29,7 +29,7 @@ var PinOrbitDB = operation.Op[api.OrbitDBRequest, api.OrbitDB]{
 		param.Query("access-head", heads, func(r *api.OrbitDBRequest) *[]api.Cid { return &r.AccessHeads },
 			"the same for the database of an access controller of the type `orbitdb`"),
 		param.Within(func(r *api.OrbitDBRequest) *api.PinOptions { return &r.Options },
-			pinOptions("replication", "replication-min", "replication-max", "origins", "priority", "protect", "require", "avoid", "spread-by")),
+			unshardedOptions(pinOptions("replication", "replication-min", "replication-max", "origins", "priority", "protect", "require", "avoid", "spread-by"))),
 	},
 }
 

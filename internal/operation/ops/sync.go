@@ -57,7 +57,7 @@ type SyncRequest struct {
 	Size uint64    // for SyncCheck
 }
 
-var syncOptions = param.Within(func(r *SyncRequest) *api.PinOptions { return &r.Options }, PinOptions)
+var syncOptions = param.Within(func(r *SyncRequest) *api.PinOptions { return &r.Options }, unshardedOptions(PinOptions))
 
 var syncLifetime = param.Within(func(r *SyncRequest) *time.Duration { return &r.ExpireIn }, param.Param[time.Duration]{
 	Read: func(lifetime *time.Duration, from param.Source) error {

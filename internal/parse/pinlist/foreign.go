@@ -12,7 +12,7 @@ import (
 
 // lineKeys are the keys that api.BulkLine reads besides those of api.Options.
 var lineKeys = []string{"cid", "path", "unpin", "force", "confirm", "type", "max_depth", "allocations", "reference",
-	"timestamp", "revision", "namespace", "blocks", "bytes", KeyExportBegins, KeyExportEnds}
+	"timestamp", "revision", "namespace", "blocks", "bytes", "sharding", KeyExportBegins, KeyExportEnds}
 
 func isLineKey(key string) bool {
 	key = strings.ToLower(key) // as encoding/json matches keys
