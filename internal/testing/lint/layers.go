@@ -63,6 +63,7 @@ var layers = []layer{
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
+	{pkg: "internal/shard/index", may: with(storage, "internal/shard/manifest"), why: whyComponent},
 	{pkg: "internal/shard/manifest", why: "the format is pure"},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
