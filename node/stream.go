@@ -1,0 +1,100 @@
+package node
+
+import (
+	"context"
+	"iter"
+	"sync"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+// Stream returns a reader of a pin's blocks that stores nothing. It reads from the local store, the members
+// and bitswap, obeys FetchRate, and waits for a missing block until the call's context ends. As for Fetch,
+// holders includes the pin's origins. The reader is safe for concurrent use until ctx ends, which it must.
+func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading {
+	o, ctx, done, err := n.ops.begin(ctx, "stream "+pin.Cid.String())
+	if err != nil {
+		return func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] {
+			return func(yield func(blocks.Block, error) bool) { yield(nil, err) }
+		}
+	}
+	needed := make(chan struct{})
+	go func() {
+		defer done()
+		n.keepSources(ctx, o, holders, needed)
+	}()
+	remote := peerread.Waiting(n.config.Elsewhere, sync.OnceValue(func() exchange.Fetcher {
+		close(needed)
+		return peerread.NewBitswapSession(ctx, o.core.Bitswap, n.config.StallTimeout)
+	}))
+	read := peerread.LocalFirst(func(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+		if b, ok := dag.Identity(c); ok {
+			return b, nil
+		}
+		return o.readIfLocal(ctx, c)
+	}, n.rateLimited(remote, isBackground(pin)))
+	return func(call context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			_, call, done, err := n.ops.begin(call, "stream blocks")
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			defer done()
+			read(call, wanted)(yield)
+		}
+	}
+}
+
+// keepSources keeps bitswap connected to the holders, from when needed is closed until ctx ends.
+func (n *Node) keepSources(ctx context.Context, o *openNode, holders []peer.AddrInfo, needed <-chan struct{}) {
+	select {
+	case <-needed:
+	case <-ctx.Done():
+		return
+	}
+	defer n.peers.dialOrigins(ctx, o, holders, needed)()
+	for {
+		n.peers.connect(ctx, o, holders)
+		if !backoff.Sleep(ctx, n.config.StallTimeout) {
+			return
+		}
+		o.bitswapPeers.restore(idsOf(holders))
+	}
+}
+
+// rateLimited counts the blocks of source as fetched, and applies FetchRate.
+func (n *Node) rateLimited(source contract.Reading, background bool) contract.Reading {
+	return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
+		return func(yield func(blocks.Block, error) bool) {
+			tokens := n.limiter.NewReservation(background)
+			defer tokens.Close()
+			for rest := wanted; len(rest) > 0; {
+				batch := rest[:tokens.BatchSize(len(rest), 0)]
+				rest = rest[len(batch):]
+				for b, err := range source(ctx, batch) {
+					if err == nil {
+						tokens.Received(len(b.RawData()))
+						n.counters.addFetched([]blocks.Block{b})
+					}
+					if !yield(b, err) || err != nil {
+						return
+					}
+				}
+				if err := tokens.Wait(ctx, 0, func() {}); err != nil {
+					yield(nil, err)
+					return
+				}
+			}
+		}
+	}
+}
