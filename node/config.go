@@ -174,6 +174,8 @@ type Config struct {
 	// for missing blocks before bitswap. RPC commands that only read, and the gateway with
 	// GatewayFetch, do not store the blocks that members supply.
 	Elsewhere func() contract.Reading
+	// Relay, if set, supplies further blocks for bitswap to serve. Nothing else in the node sees them.
+	Relay RelaySource
 	// Wanted, if set, is called once per GC run. The function it returns lists the pins whose local
 	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
 	// that have not changed since the first.
@@ -333,6 +335,9 @@ func (c *Config) forwardMemberCallbacks(target *atomic.Pointer[Config]) {
 			}
 			return api.FetchState{}, errClosing
 		}
+	}
+	if c.Relay != nil {
+		c.Relay = detachableRelay{target}
 	}
 	if c.Elsewhere != nil {
 		c.Elsewhere = func() contract.Reading {

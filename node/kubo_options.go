@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
+	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
 
 // extendedRepo carries a node's additions to the fx options registered in init, which Kubo applies
@@ -22,6 +23,7 @@ type extendedRepo struct {
 	denied  *denylist.Lists             // may be nil
 	serves  func(peer.ID, cid.Cid) bool // bitswap's denylist filter; nil without denylists
 	members *peerread.Members           // nil if only bitswap supplies missing blocks
+	relay   *relay.Relay                // may be nil
 }
 
 func init() {
@@ -29,7 +31,7 @@ func init() {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
 			fx.Provide(fx.Annotate(traceBlocks, fx.ResultTags(`group:"bitswap-options"`))),
-			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites)), nil
+			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks)), nil
 	})
 }
 

@@ -34,6 +34,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
+	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
 
 // Node is an embedded IPFS node. It is safe for concurrent use. Before Ready is closed and after
@@ -63,6 +64,7 @@ type Node struct {
 	limiter      *ratelimit.Limiter
 
 	readAhead readahead.Budget // of the gateway and the RPC commands
+	relay     *relay.Relay     // nil without Config.Relay
 
 	// Garbage collection.
 	gc           *gcScheduler
@@ -136,6 +138,9 @@ func New(c Config, logger *slog.Logger) (*Node, error) {
 		mfsChanged:      make(chan struct{}, 1),
 	}
 	n.downloads = peerfetch.NewDownloads(n.members, c.FetchStateOf, c.FetchRate)
+	if c.Relay != nil {
+		n.relay = relay.New(c.Relay)
+	}
 	n.gc, n.blockReader, n.userPins = newGCScheduler(n), blockReader{&n.ops}, userPins{n}
 	return n, nil
 }
@@ -196,6 +201,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	loops.Go(func() { n.peers.run(closing, o) })
 	loops.Go(func() { n.runDisks(closing, o) })
+	loops.Go(func() { n.runRelay(closing, o) })
 	loops.Go(func() {
 		if err := n.indexInner(closing, o); err != nil && closing.Err() == nil {
 			n.logger.Warn("cannot find the CIDs to announce within earlier pins; the next start tries again", "err", err)
@@ -243,7 +249,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
-		serves: n.denylistFilter(), members: n.membersOf(repo.store)}
+		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
 		Online: true, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
@@ -255,6 +261,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	context.AfterFunc(kubo.Context(), cancel) // Kubo's context ends after it has closed
 	kubo.IsDaemon = true
 	publishForUsers(kubo)
+	hideRelay(kubo)
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
