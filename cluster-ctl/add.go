@@ -287,5 +287,8 @@ func (a *addRun) waitForRoot(ctx context.Context, w waitOptions) error {
 		return err
 	}
 	a.reportCopies(max(a.last.Copies, copies.In(info).Complete))
+	if info.Sharding != nil && !a.quiet && !a.quieter && !a.JSON {
+		fmt.Fprintln(a.Err, show.Sentence(copies.DescribeShards(*info.Sharding)))
+	}
 	return nil
 }

@@ -99,7 +99,7 @@ func (p *program) sendScrub(ctx context.Context, req api.ScrubRequest, of api.Ci
 			return nil, err
 		}
 	}
-	if len(pin.Allocations) == 0 { // no CID, or a pin on every peer
+	if len(pin.Allocations) == 0 || pin.Sharding != nil { // no CID, or a pin that any peer may have blocks of
 		return p.cluster.Scrub(ctx, req)
 	}
 	answered := false

@@ -56,7 +56,7 @@ func pinOptions(p api.Pin) string {
 	if p.MaxSize > 0 {
 		parts = append(parts, "at most "+p.MaxSize.String())
 	}
-	return joinSet(", ", append(parts, labelled("expires ", minute(p.ExpireAt)), labelled("priority ", string(p.Priority)),
+	return joinSet(", ", append(parts, sharding(p), labelled("expires ", minute(p.ExpireAt)), labelled("priority ", string(p.Priority)),
 		labelled("requires ", strings.Join(p.Require, ",")), labelled("avoids ", strings.Join(p.Avoid, ",")),
 		labelled("spread by ", strings.Join(p.SpreadBy, ",")))...)
 }

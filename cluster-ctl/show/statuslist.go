@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // peerStatus is the status of a pin on one peer.
@@ -87,6 +88,9 @@ func writeStatusTable(w io.Writer, width int, info api.GlobalPinInfo, namespaces
 		fmt.Fprintln(w, line)
 	} else {
 		fmt.Fprintf(w, "%s\n%s\n", info.Cid, strings.Join(breakCell(title, width), "\n"))
+	}
+	if info.Sharding != nil {
+		fmt.Fprintf(w, "  %s\n", strings.Join(breakCell(Sentence(copies.DescribeShards(*info.Sharding)), max(1, width-2)), "\n  "))
 	}
 	// The least widths align the tables of consecutive pins.
 	t := table[peerStatus]{width: width, indent: "  ", bare: true, notes: statusNotes, columns: []Column[peerStatus]{

@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // The text formats in this file match those of ipfs-cluster-ctl, which scripts parse. Additional
@@ -177,7 +178,7 @@ func writePin(w io.Writer, pin api.Pin, suffix string) {
 			fmt.Fprintf(w, " | %s: %v", option.Key, option.Value(&pin.PinOptions))
 		}
 	}
-	fmt.Fprintln(w, suffix)
+	fmt.Fprintln(w, labelled(" | ", sharding(pin))+suffix)
 }
 
 // Change writes one line for a change of the pinset. It does not say whether a peer has the content.
@@ -248,6 +249,9 @@ func writeStatus(w io.Writer, info api.GlobalPinInfo, suffix string) {
 		p := info.PeerMap[id]
 		peerName := cmp.Or(p.PeerName, id)
 		fmt.Fprintf(w, "    > %-20s : %s\n", Name(peerName), statusLine(p))
+	}
+	if info.Sharding != nil {
+		fmt.Fprintf(w, "    %s\n", Sentence(copies.DescribeShards(*info.Sharding)))
 	}
 }
 

@@ -54,7 +54,7 @@ func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[
 				}
 			}
 		}
-		for info, err := range c.StatusAll(ctx, api.StatusQuery{Filter: unfinished}) {
+		for info, err := range c.StatusAll(copies.HoldersOnly(ctx), api.StatusQuery{Filter: unfinished}) {
 			var pin api.Pin
 			exists := false
 			if err == nil {

@@ -182,7 +182,15 @@ func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, b
 		return ctx.Err()
 	}
 	wanted := func(pin api.Pin) bool { return time.Since(pin.Timestamp) < newPinAge || c.isFirstHolder(pin, q.Among) }
-	return c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), visit)
+	more := true
+	err := c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
+		more = visit(root, below)
+		return more
+	})
+	if err != nil || !more {
+		return err
+	}
+	return c.belowShards(ctx, q.Namespace, wanted, visit)
 }
 
 // search finds the local pins that contain the sought blocks. A block that is not stored here
@@ -206,14 +214,20 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 		return nil
 	}
 	wanted := func(pin api.Pin) bool { return !q.Whole || pin.Mode == api.ModeRecursive }
-	return c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
+	more := true
+	err = c.node.Below(ctx, c.roots(ctx, q.Namespace, wanted), func(root, below cid.Cid) bool {
 		if !left[below] {
 			return true
 		}
 		delete(left, below)
 		c.rememberRoot(root)
-		return visit(root, below) && len(left) > 0
+		more = visit(root, below) && len(left) > 0
+		return more
 	})
+	if err != nil || !more {
+		return err
+	}
+	return c.searchShards(ctx, q.Namespace, left, visit)
 }
 
 // roots yields this peer's pins that can have descendants. Recent matches come first, because
@@ -223,7 +237,7 @@ func (c *Lineage) roots(ctx context.Context, namespace string, wanted func(api.P
 	return func(yield func(api.Pin, error) bool) {
 		eligible := func(pin api.Pin) bool {
 			pin = asPlaced(pin)
-			return pin.Mode != api.ModeDirect && !pin.IsFiles() && pin.Cid.Type() != cid.Raw && pin.AllocatedTo(c.cfg.Self) && wanted(pin)
+			return pin.Mode != api.ModeDirect && !pin.IsFiles() && !pin.RootOnly() && pin.Cid.Type() != cid.Raw && pin.AllocatedTo(c.cfg.Self) && wanted(pin)
 		}
 		c.mu.Lock()
 		found := slices.Clone(c.recentRoots)

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 )
 
 // merge is a k-way merge, by CID, of the peers' status streams and the pinset.
@@ -18,6 +19,8 @@ type merge struct {
 	members []peer.ID
 	sources []*source
 	pins    *cursor[api.Pin] // nil if the filter can be answered from the peers' statuses without the pinset
+	sharded *cursor[api.Cid] // without pins: the sharded ones, which can match although no holder's own status does
+	survey  shardSurvey
 }
 
 // cursor iterates over a sequence with one item of lookahead.
@@ -52,7 +55,7 @@ type source struct {
 }
 
 func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
-	m := &merge{c: c, query: q, members: c.peers.Members()}
+	m := &merge{c: c, query: q, members: c.peers.Members(), survey: shardSurvey{c: c}}
 	if q.Local {
 		m.members = []peer.ID{c.cfg.Self}
 	}
@@ -83,6 +86,8 @@ func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
 	wg.Wait()
 	if q.Filter == api.StatusUndefined || q.Filter&api.StatusRemote != 0 {
 		m.pins = newCursor(c.state.Pins(api.PinFilter{After: q.After}))
+	} else if c.state.ShardCount() > 0 {
+		m.sharded = newCursor(c.shardedAfter(q.After))
 	}
 	return m
 }
@@ -130,9 +135,12 @@ func (m *merge) stop() {
 	if m.pins != nil {
 		m.pins.stop()
 	}
+	if m.sharded != nil {
+		m.sharded.stop()
+	}
 }
 
-// next returns the status of the next CID. Its PeerMap may be empty.
+// next returns the status of the next CID. Its PeerMap may be empty, and it has no CID if the query hides the pin.
 func (m *merge) next(ctx context.Context) (api.GlobalPinInfo, bool, error) {
 	smallest, ok, err := m.minCid()
 	if err != nil || !ok {
@@ -164,8 +172,31 @@ func (m *merge) next(ctx context.Context) (api.GlobalPinInfo, bool, error) {
 	if inPinset {
 		m.fill(global, pin)
 	}
+	if m.sharded != nil && m.sharded.ok && m.sharded.item == smallest {
+		m.sharded.advance()
+	}
+	switch {
+	case pin.IsShard() && m.query.Pins.Namespace != "":
+		return api.GlobalPinInfo{}, true, nil
+	case pin.Sharding != nil:
+		global = m.withShards(ctx, pin, global)
+	}
 	keepMatching(global, m.query)
 	return global, true, nil
+}
+
+// withShards completes the status of a sharded pin.
+func (m *merge) withShards(ctx context.Context, pin api.Pin, global api.GlobalPinInfo) api.GlobalPinInfo {
+	switch {
+	case isScoped(m.query.Pins.Namespace) && pin.Namespace != "": // it will not be listed
+		return global
+	case m.pins == nil: // the peers have filtered their reports
+		return m.c.StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{Local: m.query.Local})[0]
+	case m.query.Local:
+		return global
+	}
+	peers.Mark(global, m.c.peers.Doubts())
+	return m.survey.withShards(ctx, pin, global)
 }
 
 // fill adds the peers that sent no status for pin: non-holders, and holders that have not seen it yet.
@@ -208,6 +239,12 @@ func (m *merge) minCid() (api.Cid, bool, error) {
 			return smallest, false, m.pins.err
 		}
 		consider(m.pins.item.Cid)
+	}
+	if m.sharded != nil && m.sharded.ok {
+		if m.sharded.err != nil {
+			return smallest, false, m.sharded.err
+		}
+		consider(m.sharded.item)
 	}
 	return smallest, found, nil
 }

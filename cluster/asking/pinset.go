@@ -109,7 +109,7 @@ func (c *Pinset) ChangesIn(ctx context.Context, namespace string, since uint64, 
 		c.agreement.CatchUp(ctx)
 		for woken := false; ; {
 			changed, applied := c.state.Changed(), c.state.Applied()
-			changes, err := c.someChanges(namespace, since)
+			changes, err := c.state.NamespaceChanges(namespace, since, changeBatchSize)
 			if err != nil {
 				yield(api.PinChange{}, err)
 				return
@@ -140,13 +140,6 @@ func (c *Pinset) ChangesIn(ctx context.Context, namespace string, since uint64, 
 			}
 		}
 	}
-}
-
-func (c *Pinset) someChanges(namespace string, since uint64) ([]api.Change, error) {
-	if isScoped(namespace) {
-		return c.state.NamespaceChanges(namespace, since, changeBatchSize)
-	}
-	return c.state.SomeChanges(since, changeBatchSize)
 }
 
 // withCurrentPin attaches the CID's current pin to a change.

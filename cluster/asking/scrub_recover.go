@@ -48,8 +48,11 @@ func (c *Statuses) Scrub(ctx context.Context, req api.ScrubRequest) ([]api.Scrub
 	return out, nil
 }
 
-// Recover makes the holders of a failed pin retry it now.
+// Recover makes the holders of a failed pin, and those of its shards, retry it now.
 func (c *Statuses) Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	if err := c.recoverShards(ctx, id, local); err != nil {
+		return api.GlobalPinInfo{}, err
+	}
 	return c.callHolders(ctx, id, api.StatusQuery{Local: local}, c.local.LocalRecover, c.remote.Recover)
 }
 
@@ -71,6 +74,7 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 				}
 				items = c.recoverAt(ctx, member)
 			}
+			layouts := map[string]bool{} // whose pins were yielded
 			for info, err := range items {
 				if err != nil {
 					c.peers.Unanswered(ctx, member, begun, err)
@@ -80,6 +84,12 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 				pin, exists := c.pinOf(info.Cid)
 				if exists {
 					info.PinInfoShort = c.adjustForLag(member, pin, info)
+				}
+				if layout := pin.ShardOf; layout != "" {
+					if pin, exists, err = c.state.PinOfLayout(layout); err != nil || !exists || layouts[layout] {
+						continue
+					}
+					layouts[layout] = true
 				}
 				global := pin.GlobalInfo()
 				global.PeerMap[member.String()] = info.PinInfoShort

@@ -61,7 +61,7 @@ type pinSource struct {
 func (s pinSource) on(ctx context.Context, c api.Cid) ([]entry, error) {
 	pin, err := s.pinset.Allocation(ctx, c)
 	switch {
-	case errors.Is(err, api.ErrNotFound):
+	case errors.Is(err, api.ErrNotFound), pin.IsShard():
 		return nil, nil
 	case err != nil:
 		return nil, err

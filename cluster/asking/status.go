@@ -62,7 +62,7 @@ type Statuses struct {
 func NewStatuses(cfg Config, deps Deps) *Statuses {
 	c := &Statuses{cfg: cfg, state: deps.State, local: deps.Local, remote: deps.Remote, agreement: deps.Agreement,
 		peers: deps.Peers, logger: deps.Logger}
-	c.watcher = watch.New(watch.Deps{Pinset: deps.State, Peers: deps.Peers, Ask: c.askHolder, List: c.listHolder})
+	c.watcher = watch.New(watch.Deps{Pinset: deps.State, Peers: deps.Peers, Ask: c.askHolder, List: c.listHolder, WithShards: c.pollShards})
 	return c
 }
 
@@ -94,10 +94,13 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 	global := pin.GlobalInfo()
 	if q.Local {
 		info, err := callLocal(ctx, id)
+		if exists && c.isOtherForm(pin, info) {
+			info.PinInfoShort = c.adjustForLag(c.cfg.Self, pin, info)
+		}
 		global.PeerMap[c.cfg.Self.String()] = info.PinInfoShort
 		return global, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	bounded, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -111,7 +114,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 			continue
 		}
 		wg.Go(func() {
-			info, err := callPeer(ctx, c.peers, member, id, callLocal, callRemote)
+			info, err := callPeer(bounded, c.peers, member, id, callLocal, callRemote)
 			if err != nil {
 				info.PinInfoShort = c.localView(member, api.StatusClusterError, time.Now(), err.Error())
 			}
@@ -125,7 +128,8 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 	}
 	wg.Wait()
 	peers.Mark(global, c.peers.Doubts())
-	return global, nil
+	survey := shardSurvey{c: c}
+	return survey.withShards(ctx, pin, global), nil
 }
 
 // adjustForLag returns a peer's status for pin, changed to pin_queued if the peer has not applied
@@ -217,7 +221,7 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	if len(pins) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	bounded, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
 	members := []peer.ID{c.cfg.Self}
 	if !q.Local {
@@ -227,7 +231,7 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	failed := make([]error, len(members))
 	var wg sync.WaitGroup
 	for i, member := range members {
-		wg.Go(func() { reported[i], failed[i] = c.fetchStatuses(ctx, member, pins) })
+		wg.Go(func() { reported[i], failed[i] = c.fetchStatuses(bounded, member, pins) })
 	}
 	wg.Wait()
 	// Look up each member's name and addresses once, not per pin.
@@ -236,14 +240,19 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 		remote[i], keys[i] = c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
 	}
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
+	survey := shardSurvey{c: c}
 	for _, pin := range pins {
-		global := pin.GlobalInfo()
+		global, sharded := pin.GlobalInfo(), pin.Sharding != nil && !q.Local
 		for i, member := range members {
-			if short := c.answerOf(member, pin, reported[i], failed[i], remote[i]); q.Shows(short.Status) {
+			if short := c.answerOf(member, pin, reported[i], failed[i], remote[i]); sharded || q.Shows(short.Status) {
 				global.PeerMap[keys[i]] = short
 			}
 		}
-		if peers.Mark(global, doubts); isListed(global, q) {
+		if peers.Mark(global, doubts); sharded {
+			global = survey.withShards(ctx, pin, global)
+			keepMatching(global, q)
+		}
+		if isListed(global, q) {
 			out = append(out, global)
 		}
 	}

@@ -25,7 +25,8 @@ func (c *Statuses) Usage(ctx context.Context, filter api.PinFilter) (api.Usage, 
 	if filter.SelectsAll() && c.hasAllPins(ctx, filter.Namespace) {
 		usage := c.usageOfAll()
 		c.addLeftOut(ctx, &usage)
-		return usage, ctx.Err()
+		err := c.discountShards(ctx, &usage)
+		return usage, cmp.Or(err, ctx.Err())
 	}
 	return c.usageOfSome(ctx, filter)
 }
@@ -76,7 +77,10 @@ func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
 	defer cancel()
 	var batch []api.Pin
 	add := func() {
-		for _, size := range c.sizesOf(ctx, batch) {
+		for i, size := range c.sizesOf(ctx, batch) {
+			if batch[i].RootOnly() {
+				size.Blocks, size.Bytes = 0, 0 // they are counted with its shards
+			}
 			if size.Pins > 0 && usage.PinsLeftOut > 0 { // PinsLeftOut comes from older reports, so it can reach 0 early
 				usage.Content = usage.Content.Plus(size)
 				usage.PinsLeftOut--
@@ -130,7 +134,15 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 		at[member.String()] = len(out.Peers)
 		out.Peers = append(out.Peers, api.PeerUsage{Peer: member, PeerName: c.peers.NameOf(member)})
 	}
-	for info, err := range c.StatusAll(ctx, api.StatusQuery{Pins: filter, OmitRemote: true}) {
+	survey, pins := shardSurvey{c: c}, api.StatusQuery{Pins: filter, OmitRemote: true}
+	for info, err := range c.StatusAll(copies.HoldersOnly(ctx), pins) {
+		var pin api.Pin
+		if err == nil && c.state.ShardCount() > 0 {
+			pin, _, err = pinIn(c.state, filter.Namespace, info.Cid.Cid)
+		}
+		if err == nil && pin.Sharding != nil && pin.Mode.MaxDepth() < 0 {
+			err = survey.addShardCopies(ctx, pin.Sharding.Layout, &out, at)
+		}
 		if err != nil {
 			return api.Usage{}, err
 		}
@@ -142,8 +154,10 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 				out.Peers[i].Error = short.Error
 			case member && short.Finished(): // an unproven copy takes up space too
 				one := api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes}
+				if content = larger(content, one); pin.RootOnly() {
+					one = api.Amount{Pins: 1}
+				}
 				out.Peers[i].Copies, out.Copies = out.Peers[i].Copies.Plus(one), out.Copies.Plus(one)
-				content = larger(content, one)
 			}
 		}
 		out.Content = out.Content.Plus(content)

@@ -37,7 +37,7 @@ func hides(queried, stored string) bool { return queried == api.AllNamespaces &&
 func pinsIn(pinset *state.Pinset, namespace string, cids []cid.Cid, pins []api.Pin) error {
 	err := pinset.GetMany(cids, pins)
 	for i := 0; i < len(pins) && err == nil; i++ {
-		if hides(namespace, pins[i].Namespace) {
+		if hides(namespace, pins[i].Namespace) || pins[i].IsShard() {
 			pins[i] = api.Pin{}
 		} else if isScoped(namespace) && (pins[i].Claimed || namespace != api.DefaultNamespace) {
 			var exists bool
@@ -107,7 +107,7 @@ func (c *Statuses) callHoldersIn(ctx context.Context, namespace string, id api.C
 		return info, err
 	}
 	c.agreement.CatchUp(ctx)
-	if namespace != api.DefaultNamespace || c.state.HasClaims() {
+	if namespace != api.DefaultNamespace || c.state.HasClaims() || c.isShard(id) {
 		if _, exists, err := c.state.View(namespace, id.Cid); err != nil || !exists {
 			return c.unpinnedStatus(id, local), err
 		}
@@ -145,7 +145,9 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 		return api.GlobalPinInfo{}, false, err
 	}
 	out := view.GlobalInfo()
-	out.PeerMap = info.PeerMap
+	if out.PeerMap = info.PeerMap; view.Mode.MaxDepth() < 0 {
+		out.Sharding = info.Sharding
+	}
 	return out, true, c.restrict(namespace, out)
 }
 

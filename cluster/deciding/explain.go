@@ -36,7 +36,7 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	}
 	peers := c.Peers(nil)
 	request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
-	if reported := largest(status); reported.improves(pinSize{request.Bytes, request.More}) {
+	if reported := largest(status); !pin.RootOnly() && reported.improves(pinSize{request.Bytes, request.More}) {
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}
 	reasons, placeErr := peers.Explain(request)
@@ -56,7 +56,8 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	for i := range out.Former {
 		out.Former[i].PeerName = c.deps.Peers.NameOf(out.Former[i].Peer)
 	}
-	return out, nil
+	err = c.explainShards(&out, status.Sharding)
+	return out, err
 }
 
 // remedy describes the repair of a pin that has the given number of trusted holders. moving means
@@ -102,6 +103,9 @@ func summary(e api.Explanation, placeErr error) string {
 	}
 	text := fmt.Sprintf("%d of its %s %s %s", complete, english.Plural(holders, "holder", ""),
 		english.PluralWord(complete, "has", "have"), describeMode(e.Pin.Mode))
+	if e.Pin.RootOnly() {
+		text = "its root has " + english.Plural(holders, "holder", "")
+	}
 	switch {
 	case len(doubts) > 0:
 		text += "; " + strings.Join(doubts, ", ") + "; " + remedy(e.Pin, holders-len(doubts), moving)

@@ -40,7 +40,15 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 		full.Pin = view
 		return full, nil
 	}
-	return s.explainView(namespace, view, full)
+	out, err := s.explainView(namespace, view, full)
+	if err != nil || view.Sharding == nil {
+		return out, err
+	}
+	info, err := s.cluster.StatusIn(ctx, namespace, c, false)
+	if info.Sharding != nil {
+		out.Summary = copies.DescribeShards(*info.Sharding) + "; " + out.Summary
+	}
+	return out, err
 }
 
 // explainView reduces the explanation of a pin that namespaces may share to its peers and their

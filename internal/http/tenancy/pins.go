@@ -85,13 +85,16 @@ func (s *Service) Allocation(ctx context.Context, c api.Cid) (api.Pin, error) {
 	if err != nil {
 		return api.Pin{}, err
 	}
+	if s.inspectsShard(ctx, c) {
+		namespace = ""
+	}
 	return s.cluster.AllocationIn(ctx, namespace, c)
 }
 
 // Allocations yields the caller's pins that filter selects.
 func (s *Service) Allocations(ctx context.Context, filter api.PinFilter) iter.Seq2[api.Pin, error] {
 	var err error
-	if filter.Namespace, err = s.readScope(ctx); err != nil {
+	if filter, err = s.confine(ctx, filter); err != nil {
 		return failed[api.Pin](err)
 	}
 	return s.cluster.Allocations(ctx, filter)
@@ -99,7 +102,7 @@ func (s *Service) Allocations(ctx context.Context, filter api.PinFilter) iter.Se
 
 // Count returns the number of the caller's pins that filter selects.
 func (s *Service) Count(ctx context.Context, filter api.PinFilter) (_ uint64, err error) {
-	if filter.Namespace, err = s.readScope(ctx); err != nil {
+	if filter, err = s.confine(ctx, filter); err != nil {
 		return 0, err
 	}
 	return s.cluster.Count(ctx, filter)
@@ -135,7 +138,7 @@ func (s *Service) Changes(ctx context.Context, since uint64, follow bool) iter.S
 // Sizes yields the caller's pins that filter selects, with their sizes.
 func (s *Service) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api.SizedPin, error] {
 	var err error
-	if filter.Namespace, err = s.readScope(ctx); err != nil {
+	if filter, err = s.confine(ctx, filter); err != nil {
 		return failed[api.SizedPin](err)
 	}
 	return s.cluster.Sizes(ctx, filter)
@@ -143,7 +146,7 @@ func (s *Service) Sizes(ctx context.Context, filter api.PinFilter) iter.Seq2[api
 
 // Usage returns the total size of the caller's pins that filter selects, as the holders report it.
 func (s *Service) Usage(ctx context.Context, filter api.PinFilter) (_ api.Usage, err error) {
-	if filter.Namespace, err = s.readScope(ctx); err != nil {
+	if filter, err = s.confine(ctx, filter); err != nil {
 		return api.Usage{}, err
 	}
 	return s.cluster.Usage(ctx, filter)
@@ -170,7 +173,7 @@ func (s *Service) Below(ctx context.Context) iter.Seq2[api.Cid, error] {
 // Prove asks the peers that hold one of the caller's pins for signed proofs that they store it.
 func (s *Service) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	namespace, err := s.inspectScope(ctx, in.Cid)
-	if err == nil && (namespace != api.DefaultNamespace || s.pinset.HasClaims()) {
+	if err == nil && (namespace != api.DefaultNamespace || s.pinset.HasClaims() || s.pinset.ShardCount() > 0) {
 		var view api.Pin
 		view, err = s.cluster.AllocationIn(ctx, namespace, in.Cid)
 		in.Mode = view.Mode

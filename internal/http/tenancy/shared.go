@@ -21,7 +21,7 @@ func (s *Service) otherNamespaces(ctx context.Context, own string, c api.Cid) ([
 		return nil, nil
 	}
 	pin, exists, err := s.pinset.Get(c.Cid)
-	if err != nil || !exists {
+	if err != nil || !exists || pin.IsShard() {
 		return nil, err
 	}
 	claims := []api.Claim{{Namespace: api.DefaultNamespace}}

@@ -19,9 +19,12 @@ func isOperator(ctx context.Context) bool {
 
 // inspectScope returns the namespace in which to look up the state of one CID. For an operator,
 // that is api.AllNamespaces if the default namespace lacks the CID, because alerts name the CIDs of
-// all namespaces. It is "", the stored pins, if an alert names a pin that is only in a trash.
+// all namespaces. It is "", the stored pins, for a shard or if an alert names a pin that is only in a trash.
 func (s *Service) inspectScope(ctx context.Context, c api.Cid) (string, error) {
 	namespace, err := s.readScope(ctx)
+	if err == nil && s.inspectsShard(ctx, c) {
+		return "", nil
+	}
 	if err != nil || !isOperator(ctx) || !s.pinset.HasClaims() {
 		return namespace, err
 	}
@@ -72,7 +75,7 @@ func (s *Service) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[ap
 	if len(q.Cids) == 1 && q.Pins.SelectsAll() {
 		q.Pins.Namespace, err = s.statusScope(ctx, q.Cids[0])
 	} else {
-		q.Pins.Namespace, err = s.readScope(ctx)
+		q.Pins, err = s.confine(ctx, q.Pins)
 	}
 	if err != nil {
 		return failed[api.GlobalPinInfo](err)

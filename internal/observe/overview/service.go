@@ -73,7 +73,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	s.inheritHistory(ctx)
 	worker.Every(ctx, sampleInterval, func(context.Context) error {
-		s.history.record(s.deps.Wall(), s.deps.Pinset.Stats().Pins, s.deps.View())
+		s.history.record(s.deps.Wall(), userPins(s.deps.Pinset.Stats()), s.deps.View())
 		return nil
 	})
 	loops.Wait()
@@ -157,3 +157,6 @@ func (s *Service) repairProgress(ctx context.Context) *api.Repair {
 	}
 	return repair
 }
+
+// userPins returns the number of pins that are not shards.
+func userPins(stats state.Stats) uint64 { return stats.Pins - stats.Types[api.TypeShard] }

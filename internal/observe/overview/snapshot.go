@@ -40,7 +40,7 @@ func (s *Service) snapshot(repair *api.Repair) (*snapshot, error) {
 		repair = nil // a former leader has stopped its work
 	}
 	now := &snapshot{
-		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: stats.Pins,
+		Overview: api.Overview{Time: s.deps.Wall().UTC(), Alerts: s.deps.Cluster.Alerts(), Pins: userPins(stats),
 			Peers: []api.PeerOverview{}, Repair: repair},
 		self: s.deps.Self, leader: leader, hasLeader: hasLeader, views: map[peer.ID]api.PeerView{}, maintenance: pinset.Maintenance(),
 		rebalancing: pinset.Rebalance().Running(), applyingPolicy: pinset.Policy().Running(), ongoing: ongoing,

@@ -57,6 +57,9 @@ type poll struct {
 	number  uint64
 	minimal bool            // it may ask only as many holders as the pin needs
 	done    chan<- struct{} // for Fresh; buffered
+
+	holdersOnly bool // see copies.HoldersOnly
+	sharded     bool // Status has yet to reflect the shards
 }
 
 // begin reads the pins of polls and queues them for their holders. It skips those that it cannot read.
@@ -75,6 +78,7 @@ func (w *Watcher) begin(polls []*poll, at priority) (failed error) {
 			p.Pin = pin
 		}
 		p.Status, readable = p.Pin.GlobalInfo(), append(readable, p)
+		p.sharded = w.needsShards(p)
 	}
 	members := w.deps.Peers.Members()
 	defer signal(w.queued)
@@ -89,8 +93,8 @@ func (w *Watcher) begin(polls []*poll, at priority) (failed error) {
 			w.enqueueForHolders(p, members, at)
 		}
 		if p.waiting == 0 {
-			w.finish(p)
-		} else if p.entry != nil && p.waiting > 1 {
+			w.finish(p, at)
+		} else if p.entry != nil && p.waiting > 1 && !p.sharded {
 			w.running = append(w.running, p)
 		}
 	}
@@ -101,7 +105,7 @@ func (w *Watcher) begin(polls []*poll, at priority) (failed error) {
 // that the subscribers wait for, it asks one holder, if possible this peer. w.mu must be held.
 func (w *Watcher) enqueueForHolders(p *poll, members []peer.ID, at priority) {
 	var only peer.ID
-	if p.minimal && !p.Pin.Claimed && p.Pin.ReplicationFactorMin == 1 && len(p.Pin.Allocations) > 1 {
+	if p.minimal && !p.sharded && !p.Pin.Claimed && p.Pin.ReplicationFactorMin == 1 && len(p.Pin.Allocations) > 1 {
 		if only, p.Partial = w.deps.Peers.Self(), true; !p.Pin.AllocatedTo(only) {
 			only = slices.Min(p.Pin.Allocations) // the same for many pins, which makes fewer calls
 		}
@@ -161,6 +165,10 @@ func (w *Watcher) dispatch(ctx context.Context, calls *sync.WaitGroup) {
 
 // call asks one holder about a batch, and finishes the polls that waited only for it.
 func (w *Watcher) call(ctx context.Context, h *holder, at priority, batch []*poll) {
+	if h.id == "" && w.deps.WithShards != nil {
+		w.callShards(ctx, h, at, batch)
+		return
+	}
 	pins := make([]api.Pin, len(batch))
 	for i, p := range batch {
 		pins[i] = p.Pin
@@ -183,7 +191,7 @@ func (w *Watcher) call(ctx context.Context, h *holder, at priority, batch []*pol
 			p.Status = info
 		}
 		if p.waiting--; p.waiting == 0 {
-			w.finish(p)
+			w.finish(p, at)
 		}
 	}
 	if h.queues[at].calls--; len(h.queues[at].polls) > 0 {
@@ -192,8 +200,10 @@ func (w *Watcher) call(ctx context.Context, h *holder, at priority, batch []*pol
 }
 
 // finish delivers a poll that has all its answers, unless a later one has overtaken it. w.mu must be held.
-func (w *Watcher) finish(p *poll) {
+func (w *Watcher) finish(p *poll, at priority) {
 	switch e := p.entry; {
+	case p.sharded:
+		w.enqueueForShards(p, at)
 	case e == nil:
 		p.done <- struct{}{}
 	case e.span != nil && p.number > e.delivered:
@@ -238,6 +248,11 @@ func updatesOf(polls []*poll) []Update {
 	for i, p := range polls {
 		if updates[i] = p.Update; p.waiting > 0 {
 			updates[i].Partial, updates[i].Status.PeerMap = true, maps.Clone(p.Status.PeerMap)
+			if p.sharded {
+				for key := range p.Status.PeerMap {
+					updates[i].Status.PeerMap[key] = api.PinInfoShort{Status: api.StatusPinQueued, Timestamp: p.Pin.Timestamp}
+				}
+			}
 		}
 	}
 	return updates

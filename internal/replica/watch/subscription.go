@@ -166,7 +166,7 @@ func (s *Subscription) Take() []Update {
 func (s *Subscription) Next(ctx context.Context) ([]Update, error) {
 	for ctx.Err() == nil {
 		if updates := s.Take(); len(updates) > 0 {
-			return updates, nil
+			return forCaller(ctx, updates), nil
 		}
 		select {
 		case <-s.ready:

@@ -46,6 +46,8 @@ type Deps struct {
 	List func(ctx context.Context, holder peer.ID, q api.StatusQuery) iter.Seq2[api.PinInfo, error]
 	// StatusOf replaces Ask where holders cannot be asked one by one. A slow holder then delays the others.
 	StatusOf func(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+	// WithShards, which goes with Ask, replaces the Status of each sharded pin by one that reflects its shards.
+	WithShards func(context.Context, []Update)
 }
 
 // Update is the result of one poll of a pin.
@@ -58,7 +60,8 @@ type Update struct {
 	// Partial means that some holders have not answered yet or were not asked. They appear as queued.
 	Partial bool
 
-	dormant bool // the pin has made no progress for dormantAfter
+	dormant bool                        // the pin has made no progress for dormantAfter
+	own     map[string]api.PinInfoShort // the holders' own reports, if Status reflects shards
 }
 
 // Copies summarizes the holders' answers.

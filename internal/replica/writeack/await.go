@@ -146,6 +146,8 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 	reports := copies.In(info)
+	// Another holder of the root would not replace a copy of a shard, so both are left to repair.
+	inShards := info.Sharding != nil && info.Sharding.State == api.ShardsStored
 	before, now := w.holders, w.classify(reports)
 	w.holders = now
 	w.result.Copies, w.result.Blocks, w.result.Bytes = now.complete, now.blocks, now.bytes
@@ -155,6 +157,8 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	switch {
 	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
 		return true, nil
+	case inShards && now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > info.Sharding.Survives):
+		return true, nil // no further copy is being made
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
 	case now.permanent != nil && before.permanent != nil && now.complete < w.required: // must be seen in two polls, because the first error may predate this write
@@ -166,7 +170,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 			"size limit allows. It stays listed and resumes if there is room; unpin it otherwise", w.Pin.Cid, api.Bytes(now.bytes), w.Pin.Namespace)
 	}
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
-	if now.fetching > 0 || now.complete == 0 {
+	if now.fetching > 0 || now.complete == 0 || inShards {
 		w.stalledSince = time.Time{}
 	} else if more, err := w.expectsMore(ctx); err != nil {
 		return false, err

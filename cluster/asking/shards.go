@@ -1,0 +1,226 @@
+package asking
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+)
+
+const (
+	shardBatch = 1024 // shards per round of status requests
+	// shardRecoveries is the number of shards that one holder is asked to check at a time.
+	shardRecoveries = 32
+)
+
+// shardSurvey asks the holders of shards, for one request. It does not ask a peer again that has failed to answer.
+type shardSurvey struct {
+	c      *Statuses
+	failed map[peer.ID]error
+}
+
+// withShards adds the state of a pin's shards to info, which must have the report of every holder.
+func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
+	if pin.Sharding == nil || pin.Mode == api.ModeDirect || copies.IsHoldersOnly(ctx) {
+		return info
+	}
+	shards := copies.NewShards(*pin.Sharding, info)
+	err := s.each(ctx, pin.Sharding.Layout, shards.Add)
+	if err == nil && shards.Missing() > 0 {
+		if now, _ := s.c.pinOf(pin.Cid); now.Sharding == nil || now.Sharding.Layout != pin.Sharding.Layout {
+			err = api.Errorf(api.CodeConflict, "the pin has just changed; ask again")
+		}
+	}
+	if err != nil {
+		return withUnknownShards(pin, info, err)
+	}
+	if info = shards.Apply(info); pin.Mode.MaxDepth() >= 0 {
+		info.Sharding = nil // the shards are for another namespace's claim
+	}
+	return info
+}
+
+// withUnknownShards returns a status that shows neither success nor failure, if that depends on the shards.
+func withUnknownShards(pin api.Pin, info api.GlobalPinInfo, err error) api.GlobalPinInfo {
+	info.PeerMap = maps.Clone(info.PeerMap)
+	for _, holder := range copies.In(info).Holders() {
+		if state := pin.Sharding.State; state != api.ShardsSplitting && !(state == api.ShardsJoining && holder.Finished()) {
+			holder.Status, holder.Error = api.StatusClusterError, "cannot check the shards: "+err.Error()
+			info.PeerMap[holder.Peer] = holder.PinInfoShort
+		}
+	}
+	return info
+}
+
+// pollShards implements watch.Deps.WithShards.
+func (c *Statuses) pollShards(ctx context.Context, updates []watch.Update) {
+	survey := shardSurvey{c: c}
+	for i, u := range updates {
+		updates[i].Status = survey.withShards(ctx, u.Pin, u.Status)
+	}
+}
+
+// each calls visit with the status of every shard of a layout.
+func (s *shardSurvey) each(ctx context.Context, layout string, visit func(copies.Summary)) error {
+	return s.c.shardBatches(ctx, layout, func(shards []api.Pin) {
+		members, doubts := s.c.peers.Members(), s.c.peers.Doubts()
+		reported := make([]map[string]api.PinInfo, len(members))
+		s.callHolders(members, shards, func(i int, held []api.Pin) (err error) {
+			ctx, cancel := context.WithTimeout(ctx, s.c.cfg.PeerTimeout)
+			defer cancel()
+			reported[i], err = s.c.fetchStatuses(ctx, members[i], held)
+			return err
+		})
+		absent, keys := make([]api.PinInfoShort, len(members)), make([]string, len(members))
+		for i, member := range members {
+			absent[i], keys[i] = s.c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
+		}
+		for _, shard := range shards {
+			info := shard.GlobalInfo()
+			for i, member := range members {
+				if shard.AllocatedTo(member) {
+					info.PeerMap[keys[i]] = s.c.answerOf(member, shard, reported[i], s.failed[member], absent[i])
+				}
+			}
+			peers.Mark(info, doubts)
+			visit(copies.Of(shard, info))
+		}
+	})
+}
+
+// callHolders runs call in parallel, with the index of each member that holds some of the shards.
+func (s *shardSurvey) callHolders(members []peer.ID, shards []api.Pin, call func(i int, held []api.Pin) error) {
+	failed := make([]error, len(members))
+	var wg sync.WaitGroup
+	for i, member := range members {
+		var held []api.Pin
+		for _, shard := range shards {
+			if shard.AllocatedTo(member) {
+				held = append(held, shard)
+			}
+		}
+		if len(held) > 0 && s.failed[member] == nil {
+			wg.Go(func() { failed[i] = call(i, held) })
+		}
+	}
+	wg.Wait()
+	if s.failed == nil {
+		s.failed = map[peer.ID]error{}
+	}
+	for i, err := range failed {
+		if err != nil {
+			s.failed[members[i]] = err
+		}
+	}
+}
+
+// shardBatches passes the shards of a layout to use, which must not keep the slice.
+func (c *Statuses) shardBatches(ctx context.Context, layout string, use func([]api.Pin)) error {
+	var batch []api.Pin
+	for shard, err := range c.state.Shards(layout) {
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if batch = append(batch, shard); len(batch) == shardBatch {
+			use(batch)
+			batch = batch[:0]
+		}
+	}
+	if len(batch) > 0 {
+		use(batch)
+	}
+	return nil
+}
+
+// recoverShards makes the holders of a pin's shards retry or verify them. The pin's status shows those that do not answer.
+func (c *Statuses) recoverShards(ctx context.Context, id api.Cid, local bool) error {
+	if c.state.ShardCount() == 0 || copies.IsHoldersOnly(ctx) {
+		return nil
+	}
+	pin, _, err := c.state.Get(id.Cid)
+	if err != nil || pin.Sharding == nil {
+		return err
+	}
+	survey, members := shardSurvey{c: c}, []peer.ID{c.cfg.Self}
+	if !local {
+		members = c.peers.Members()
+	}
+	return c.shardBatches(ctx, pin.Sharding.Layout, func(shards []api.Pin) {
+		survey.callHolders(members, shards, func(i int, held []api.Pin) error {
+			for some := range slices.Chunk(held, shardRecoveries) {
+				if err := c.recoverEach(ctx, members[i], some); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	})
+}
+
+// recoverEach makes a member recover pins in parallel. It fails only if every call does.
+func (c *Statuses) recoverEach(ctx context.Context, member peer.ID, pins []api.Pin) error {
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	defer cancel()
+	failed := make([]error, len(pins))
+	var wg sync.WaitGroup
+	for i, pin := range pins {
+		wg.Go(func() { _, failed[i] = callPeer(ctx, c.peers, member, pin.Cid, c.local.LocalRecover, c.remote.Recover) })
+	}
+	if wg.Wait(); slices.Contains(failed, nil) {
+		return nil
+	}
+	return failed[0]
+}
+
+// isShard reports whether id is a shard of some pin.
+func (c *Statuses) isShard(id api.Cid) bool {
+	if c.state.ShardCount() == 0 {
+		return false
+	}
+	pin, _ := c.pinOf(id)
+	return pin.IsShard()
+}
+
+// shardedPage is the number of CIDs that shardedAfter keeps from one pass over the sharded pins.
+const shardedPage = 1 << 15
+
+// shardedAfter yields the CIDs of the sharded pins in order.
+func (c *Statuses) shardedAfter(after api.Cid) iter.Seq2[api.Cid, error] {
+	lowest := func(page []api.Cid) []api.Cid {
+		slices.SortFunc(page, func(a, b api.Cid) int { return cmp.Compare(a.KeyString(), b.KeyString()) })
+		return page[:min(len(page), shardedPage)]
+	}
+	return func(yield func(api.Cid, error) bool) {
+		for more := true; more; {
+			var page []api.Cid
+			for pin, err := range c.state.ShardedPins() {
+				if err != nil {
+					yield(api.Cid{}, err)
+					return
+				}
+				if pin.Cid.KeyString() <= after.KeyString() {
+					continue
+				}
+				if page = append(page, pin.Cid); len(page) == 2*shardedPage {
+					page = lowest(page)
+				}
+			}
+			more = len(page) >= shardedPage
+			for _, after = range lowest(page) {
+				if !yield(after, nil) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package copies
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// maxWorst is the number of shards that a status names.
+const maxWorst = 5
+
+// Shards summarizes the shards of a pin, in memory that does not depend on their number.
+type Shards struct {
+	status  api.ShardStatus
+	whole   Reports // of the holders that keep whole copies
+	fewest  int     // fewest peers that have the blocks of a shard, in either form
+	weakest Summary // the shard with the fewest complete copies
+	peers   map[peer.ID]bool
+}
+
+// NewShards returns an empty summary. info has the reports of the pin's own holders, and must not be modified afterwards.
+func NewShards(sharding api.Sharding, info api.GlobalPinInfo) *Shards {
+	s := &Shards{status: api.ShardStatus{Sharding: sharding}, fewest: math.MaxInt, peers: map[peer.ID]bool{}}
+	if sharding.State == api.ShardsSplitting || sharding.State == api.ShardsJoining {
+		s.whole = In(info)
+	}
+	return s
+}
+
+// Add counts one shard.
+func (s *Shards) Add(shard Summary) {
+	status, sources := &s.status, s.whole.Complete
+	for _, id := range shard.Pin.Allocations {
+		if s.peers[id] = true; shard.Holder(id).Complete() && !s.whole.Holder(id).Complete() {
+			sources++
+		}
+	}
+	s.fewest = min(s.fewest, sources)
+	if status.Found++; status.Found == 1 || isWeaker(shard, s.weakest) {
+		s.weakest = shard
+	}
+	switch {
+	case !shard.HasCopy():
+		if status.Unavailable++; status.Unavailable == 1 {
+			status.Worst = nil
+		}
+	case shard.Complete < shard.Pin.ReplicationFactorMin:
+		if status.Degraded++; status.Unavailable > 0 {
+			return
+		}
+	default:
+		return
+	}
+	if len(status.Worst) < maxWorst {
+		status.Worst = append(status.Worst, shard.Pin.Cid)
+	}
+}
+
+func isWeaker(a, b Summary) bool {
+	worstFirst := []api.TrackerStatus{api.StatusPinError, api.StatusClusterError, api.StatusPinQueued, api.StatusPinning}
+	return cmp.Or(a.Complete-b.Complete, slices.Index(worstFirst, outlook(a))-slices.Index(worstFirst, outlook(b))) < 0
+}
+
+// outlook returns the status of the next copy that a shard lacks.
+func outlook(shard Summary) api.TrackerStatus {
+	working, silent := shard.Fetching+shard.Waiting+shard.Releasing > 0, shard.Possible() > shard.Complete || shard.Total() == 0
+	switch {
+	case silent && !(working && shard.HasCopy()):
+		return api.StatusClusterError
+	case working:
+		return api.StatusPinning
+	case shard.Failed > 0:
+		return api.StatusPinError
+	}
+	return api.StatusPinQueued // no peer has been chosen for it
+}
+
+// Missing returns the number of shards of the layout that were not counted.
+func (s *Shards) Missing() uint64 { return s.status.Shards - min(s.status.Shards, s.status.Found) }
+
+// Apply returns info, the reports of the pin's own holders, with the state of the shards. A pin that is only in
+// shards has no more complete copies than its weakest shard. info is not modified.
+func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
+	own, status := In(info), s.status
+	status.Peers, status.Unavailable = len(s.peers), status.Unavailable+s.Missing()
+	switch {
+	case s.Missing() > 0, status.Shards == 0 && !status.Complete():
+		status.Survives = s.whole.Complete - 1
+	case status.Found == 0: // the content is inlined in its CID
+		status.Survives = own.Complete - 1
+	default:
+		status.Survives = s.fewest - 1
+	}
+	info.Sharding, info.PeerMap = &status, maps.Clone(info.PeerMap)
+	allowed, lack := s.limit()
+	lost := allowed == 0 && lack.Status == api.StatusPinError
+	stored, complete := status.State == api.ShardsStored, 0
+	for _, holder := range own.Holders() {
+		if holder.Complete() {
+			complete++
+		}
+		switch state := holder.State(); {
+		case state == Unreachable, state == Releasing, stored && holder.Reason == api.ReasonTooLarge:
+		case status.State == api.ShardsBuilding && holder.Finished():
+			info.PeerMap[holder.Peer] = restate(holder, api.PinInfoShort{Status: api.StatusPinning})
+		case stored && (allowed == 0 || state == Complete && complete > allowed):
+			info.PeerMap[holder.Peer] = restate(holder, lack)
+		case status.Complete() && state == Failed && own.Possible() == 0 && !lost: // clients delete a failed pin
+			info.PeerMap[holder.Peer] = restate(holder,
+				api.PinInfoShort{Status: api.StatusPinQueued, Error: holder.Error + "; the shards keep the content"})
+		}
+	}
+	return info
+}
+
+// limit returns how many complete copies the shards amount to, and the report for any further one.
+func (s *Shards) limit() (allowed int, lack api.PinInfoShort) {
+	switch {
+	case s.Missing() > 0:
+		return 0, api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonIncomplete, Error: fmt.Sprintf(
+			"the pinset lacks %d of its %d shards; add the content again or restore it from a backup", s.Missing(), s.status.Shards)}
+	case s.status.Found == 0:
+		return math.MaxInt, lack
+	}
+	shard := s.weakest
+	lack.Status = outlook(shard)
+	lack.Error = fmt.Sprintf("shard %s has only %s", shard.Pin.Cid, english.Plural(shard.Complete, "complete copy", "complete copies"))
+	if !shard.HasCopy() {
+		lack.Error = fmt.Sprintf("shard %s is unavailable", shard.Pin.Cid)
+	}
+	for _, id := range shard.Pin.Allocations {
+		switch holder := shard.Holder(id); holder.State() {
+		case Complete:
+		case Absent:
+			lack.Error += fmt.Sprintf("; %s was removed from the cluster", id)
+		default:
+			lack.Error += fmt.Sprintf("; %s: %s", cmp.Or(holder.PeerName, holder.Peer), cmp.Or(holder.Problem(), holder.Status.String()))
+			if lack.LastBlockAt = cmp.Or(lack.LastBlockAt, holder.LastBlockAt); holder.Reason != "" {
+				lack.Reason = api.ReasonIncomplete
+			}
+		}
+	}
+	return shard.Complete, lack
+}
+
+// restate returns a holder's report with the status and the cause of another.
+func restate(holder Holder, as api.PinInfoShort) api.PinInfoShort {
+	report := holder.PinInfoShort
+	report.Status, report.Error, report.Reason, report.LastBlockAt = as.Status, as.Error, as.Reason, as.LastBlockAt
+	report.ErrorCode, report.Limit = "", 0
+	report.Shallow = slices.DeleteFunc(slices.Clone(report.Shallow), func(c api.ShallowCopy) bool { return c.Mode != api.ModeDirect })
+	return report
+}
