@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
@@ -63,6 +64,8 @@ type Deps struct {
 	Peers      func() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error]
 	// Reuse finds the blocks that peers already have. If nil, every block is sent to every destination.
 	Reuse *reuse.Peers
+	// Operations reaches the leader for an add with the option Shard. If nil, such adds are refused.
+	Operations *operation.Registry
 	// Namespace returns the quota and usage of a namespace. It is called for every block. If nil, adds
 	// are not checked against quotas.
 	Namespace func(name string) (api.Namespace, bool)
@@ -156,7 +159,10 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if !params.OnlyHash {
+	store := a.store
+	if params.Shard && !params.OnlyHash {
+		store = a.storeSharded // each shard has its own protection
+	} else if !params.OnlyHash {
 		release, err := a.deps.Lease(ctx)
 		if err != nil {
 			return api.Errorf(api.CodeOf(err), "protect the upload from garbage collection: %w", err)
@@ -178,7 +184,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 		s.close()
 	}()
 	out := &outputs{emit: emit, memory: memory}
-	if err := a.store(ctx, upload, s, out); err != nil {
+	if err := store(ctx, upload, s, out); err != nil {
 		if !params.NoPin { // otherwise the meter has charged the blocks
 			a.deps.Unpinned.ChargeFailed(ctx, s.written-uint64(s.bytes), err)
 		}
@@ -299,8 +305,11 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations, root.Copies = pin.Allocations, len(stored)
 			continue
 		}
-		result, err := writeack.Await(ctx, cluster,
-			writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
+		write := writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()}
+		if pin.RootOnly() { // whole copies are not kept, so only its shards count
+			write = writeack.Write{Pin: pin}
+		}
+		result, err := writeack.Await(ctx, cluster, write)
 		if errors.Is(err, writeack.ErrUnpinned) {
 			return err
 		}
@@ -325,7 +334,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
 			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(), Written: s.written,
-				Size: s.meter.size(root.Cid.Cid), Keep: true, Affinity: s.affinity}
+				Size: s.meter.size(root.Cid.Cid), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
 				request.Allocations = nil
 			}

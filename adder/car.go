@@ -66,6 +66,10 @@ func (im *carImporter) run(ctx context.Context, upload *multipart.Reader) ([]api
 	if err := im.fillMissing(ctx); err != nil {
 		return nil, err
 	}
+	if im.sink.shards != nil && !im.links.allBelow(im.roots[0].Cid.Cid) { // shards would keep them, uncharged, for as long as the root
+		return nil, api.Errorf(api.CodeInvalid, "CAR has blocks that its root does not link to, which a sharded add cannot leave out; "+
+			"nothing was pinned: export the root again with 'ipfs dag export'")
+	}
 	if im.plan.params.ManyRoots {
 		return im.roots, im.emit(api.AddedOutput{Bytes: im.bytes, Blocks: im.blocks})
 	}

@@ -152,6 +152,16 @@ func (s *linkChecker) eachMissing(root cid.Cid, depth int, visit func(at uint32,
 	}
 }
 
+// allBelow reports whether root leads to every block. Links form no cycle, so it does if all others have a parent.
+func (s *linkChecker) allBelow(root cid.Cid) bool {
+	linked := make([]bool, len(s.nodes))
+	linked[s.index[keyOf(root)]] = true
+	for _, child := range s.links {
+		linked[child] = true
+	}
+	return !slices.Contains(linked, false)
+}
+
 func keyOf(c cid.Cid) blockKey {
 	sum := sha256.Sum256(cid.NewCidV1(c.Type(), c.Hash()).Bytes())
 	return blockKey(sum[:16])

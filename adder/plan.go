@@ -1,6 +1,7 @@
 package adder
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -18,7 +19,7 @@ type plan struct {
 // newPlan validates params. All errors have api.CodeInvalid.
 func newPlan(params api.AddParams, wall func() time.Time) (plan, error) {
 	p := plan{params: params, wall: wall}
-	if err := params.Validate(); err != nil {
+	if err := cmp.Or(params.Validate(), checkShardedAdd(&params)); err != nil {
 		return plan{}, err
 	}
 	if params.MaxSize > 0 { // rejected, because the limit could only take effect after all blocks were stored

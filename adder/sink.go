@@ -46,6 +46,9 @@ type sink struct {
 	affinity []peer.ID // the peers that probably have most of the content
 	complete []peer.ID // the destinations that have all blocks which a CAR omits; nil if the batches hold the entire content
 
+	shards *shardWriter // if not nil, it gets the blocks, and the sink has no destinations
+	blocks uint64       // that it got
+
 	sent      retained
 	streaming bool        // a batch was sent and discarded
 	waiting   atomic.Bool // the add is waiting for a destination
@@ -86,6 +89,15 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if seen, err := s.markSent(c); seen || err != nil {
 		return err
 	}
+	if s.shards != nil {
+		s.blocks, s.written = s.blocks+1, s.written+uint64(len(data))
+		return s.shards.put(ctx, c, data)
+	}
+	return s.add(ctx, c, data)
+}
+
+// add appends a block to the batch, and sends that if it is full.
+func (s *sink) add(ctx context.Context, c cid.Cid, data []byte) error {
 	s.batch = append(s.batch, api.Block{Cid: api.NewCid(c), Data: data})
 	s.bytes += len(data)
 	s.written += uint64(len(data))

@@ -52,6 +52,9 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 			}
 			continue
 		}
+		if count > 1 && im.plan.params.Shard {
+			return errSeveralRoots()
+		}
 		im.mode, im.mtime = entries.Node().Mode(), entries.Node().ModTime()
 		root, err := im.addRoot(ctx, entries.Name(), entries.Node())
 		if err != nil {

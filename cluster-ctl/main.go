@@ -128,7 +128,7 @@ func (p *program) commands() []*cli.Command {
 		catCommand(p),
 		lsCommand(p),
 		group("pin", "Add, remove and list pins",
-			pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p)),
+			pinAddCommand(p), pinRmCommand(p), pinConfirmCommand(p), pinLsCommand(p), pinExplainCommand(p), pinUpdateCommand(p), pinConvertCommand(p)),
 		trashCommand(p),
 		allocationsCommand(p),
 		statusCommand(p),

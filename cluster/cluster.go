@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/deciding"
 	"github.com/holdfast-ipfs/holdfast/cluster/handover"
 	"github.com/holdfast-ipfs/holdfast/cluster/health"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/cluster/leading"
 	"github.com/holdfast-ipfs/holdfast/cluster/membership"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
@@ -237,6 +238,7 @@ type Cluster struct {
 	operations *operation.Registry
 	endpoints  *[]operation.Endpoint // a pointer keeps Cluster comparable
 	tokenUses  *tokenUses
+	shards     *sharding.Leader
 }
 
 // New returns the Cluster of one peer. It starts nothing.
@@ -324,6 +326,8 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			Agreement: c.agreement, Peers: others, Clock: clock, Proofs: c.Prover, Wall: deps.Wall, Busy: decider.Busy, Logger: deps.Logger,
 			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
+	c.shards = &sharding.Leader{Defaults: defaults, State: deps.State, Agreement: c.agreement, Pins: decider, Statuses: c.Statuses,
+		Wall: deps.Wall, Logger: deps.Logger}
 	c.tokenUses = new(tokenUses)
 	c.registerOperations()
 	c.registerCustomerOperations()
@@ -360,7 +364,8 @@ func (c *Cluster) Run(ctx context.Context) error {
 func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
 	_ = c.AwaitClock(ctx) // repair must run even if the clocks disagree
-	worker.Run(ctx, worker.Loop("proof-examiner", c.Prover.Examine), worker.Nested(c.recordEvents), worker.Nested(c.duties.Lead))
+	worker.Run(ctx, worker.Loop("proof-examiner", c.Prover.Examine), worker.Nested(c.recordEvents), worker.Nested(c.duties.Lead),
+		worker.Loop("shards", c.shards.Run))
 }
 
 // Repairs returns the counts of lost peers and of the pins that this peer has repaired as leader.

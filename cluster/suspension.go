@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
@@ -13,7 +14,7 @@ import (
 
 func (c *Cluster) registerCustomerOperations() {
 	l := c.leader
-	c.endpoints = new(c.operations.Register(append(c.trashOperations(),
+	c.endpoints = new(c.operations.Register(append(slices.Concat(c.trashOperations(), c.shards.Bindings()),
 		ops.SuspendNamespace.Bind(l.suspendNamespace),
 		ops.ResumeNamespace.Bind(l.resumeNamespace),
 		ops.DelegateToken.Bind(operation.NoResponse((&delegation{leader: l}).put)),

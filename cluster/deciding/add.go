@@ -62,7 +62,7 @@ func (c *Decider) fillUp(ctx context.Context, req api.PinRequest, options api.Pi
 	}
 	request := c.newRequest(req.Cid, options, holders)
 	request.Affinity = req.Affinity
-	if len(failed) > 0 { // a destination may have failed for lack of space, so require space for the entire upload
+	if len(failed) > 0 && !options.Shard { // a destination may have failed for lack of space, so require space for the entire upload
 		request.Bytes = max(request.Bytes, req.Written)
 	}
 	if len(holders) < request.Min { // a new leader may still be waiting for reports

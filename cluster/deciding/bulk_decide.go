@@ -224,7 +224,7 @@ func (d *bulkDecision) decidePlain(ctx context.Context, line *api.BulkLine, curr
 	if err != nil {
 		return nil, err
 	}
-	if current.Revision != 0 {
+	if current.Revision != 0 && cmd.Sharding == nil {
 		asStored := cmd.Pin
 		if line.Import == nil {
 			asStored.Timestamp = current.Timestamp
@@ -250,7 +250,7 @@ func (d *bulkDecision) decideClaim(ctx context.Context, line *api.BulkLine, set 
 	claim := cmd.Put[len(cmd.Put)-1]
 	old, exists := set.Find(claim.Namespace, claim.ID.Key)
 	if exists && len(cmd.Put) == 1 && len(cmd.Delete) == 0 && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
-		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) {
+		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) && cmd.Sharding == nil {
 		return nil, agreement.ErrNothingToDo
 	}
 	d.c.overReplicated.track(*cmd.Pin)

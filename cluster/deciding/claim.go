@@ -91,6 +91,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	merged := *cmd.Pin
 	merged.UserAllocations = prefer
+	if cmd.Sharding, err = c.planForm(ctx, &req, &set, &merged.PinOptions, by); err != nil {
+		return state.ClaimCommand{}, err
+	}
 	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, set, claim, merged, have, by)
 	return cmd, err
 }
@@ -165,7 +168,9 @@ func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set
 		return state.PinCommand{}, changedError(req.Cid)
 	}
 	var err error
-	if pin.Allocations, err = c.chooseHolders(ctx, req, pin, pin.PinOptions, pin.Allocations, by); err != nil {
+	options := pin.PinOptions
+	options.Shard = pin.RootOnly()
+	if pin.Allocations, err = c.chooseHolders(ctx, req, pin, options, pin.Allocations, by); err != nil {
 		return state.PinCommand{}, api.Errorf(api.CodeOf(err), "no other peer can hold %s now", req.Cid)
 	}
 	return state.PinCommand{Pin: pin, Expect: pin.Revision, RequestID: req.RequestID, By: req.By, At: now}, nil

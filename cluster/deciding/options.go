@@ -184,6 +184,11 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 		return err
 	}
 	options.ReplicationFactorMin, options.ReplicationFactorMax = lo, hi
+	if options.Shard { // inherited options may rule it out
+		if err := options.Validate(); err != nil {
+			return err
+		}
+	}
 	defaults := api.PinOptions{Require: c.cfg.Require, Avoid: c.cfg.Avoid}
 	if defaults.AsksNew() && defaults.Since() <= c.deps.State.Version() {
 		*options = defaults.Under(*options)

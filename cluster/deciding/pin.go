@@ -158,8 +158,12 @@ func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api
 	pin := api.Pin{PinOptions: options, Cid: req.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
 		Timestamp: c.creation.created(c.deps.State.Version(), now), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
 	pin.UserAllocations = nil
+	form, err := c.planForm(ctx, &req, &claims.Set{Pin: current}, &options, by)
+	if err != nil {
+		return state.PinCommand{}, err
+	}
 	pin.Allocations, err = c.chooseHolders(ctx, req, current, options, have, by)
-	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now}
+	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now, Sharding: form}
 	if !req.Reallocate {
 		cmd.Action, cmd.By = c.auditable(actionPin, req.By)
 	}
@@ -204,6 +208,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	case !req.Force:
 		err = checkModeCovers(current, options.Mode)
 	}
+	options.Shard = false
 	return options, open, have, err
 }
 

@@ -1,11 +1,13 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -41,7 +43,7 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 		}
 	}
 	if explicit && !by.May(api.ScopeAdmin) {
-		return namespace, c.checkSharedOptions(options)
+		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options))
 	}
 	return namespace, nil
 }

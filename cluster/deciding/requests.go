@@ -49,7 +49,7 @@ func fewer(a, b int) int {
 func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
 	kept := overridden(asked, &result.Pin.PinOptions)
 	if len(kept) == 0 {
-		return ""
+		return shardWarning(asked, &result.Pin)
 	}
 	cause := "this request never makes an existing pin keep less; use 'cluster-ctl pin add' to replace its options"
 	switch {

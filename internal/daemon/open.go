@@ -391,6 +391,7 @@ func (d *Daemon) openAdder() (err error) {
 		LocalBlock: d.node.LocalBlock,
 		Peers:      d.blockSources().NewSession,
 		Reuse:      d.reusePeers(),
+		Operations: d.cluster.Operations(),
 		Namespace:  d.state.Namespace,
 		Memory:     d.memory,
 		Unpinned:   d.unpinned,

@@ -19,6 +19,7 @@ var All = []operation.Declaration{
 	Audit, RecordAudit,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
+	Convert, LeaseShards, PlaceShard, PinShard, ReportBuild,
 	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,

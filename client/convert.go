@@ -1,0 +1,19 @@
+package client
+
+import (
+	"context"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+)
+
+// Shard starts to divide a pin of Config.Namespace into shards of a size in bytes; 0 means the default. Its whole
+// copies stay until the pin's Sharding has the state api.ShardsStored.
+func (c *Client) Shard(ctx context.Context, id api.Cid, size uint64) (api.Pin, error) {
+	return invoke(ctx, c.sender, ops.Convert, ops.ConvertRequest{Cid: id, To: ops.ToShards, ShardSize: size})
+}
+
+// Unshard starts to make whole copies of a sharded pin. Its shards stay until the pin has no Sharding.
+func (c *Client) Unshard(ctx context.Context, id api.Cid) (api.Pin, error) {
+	return invoke(ctx, c.sender, ops.Convert, ops.ConvertRequest{Cid: id, To: ops.ToWhole})
+}

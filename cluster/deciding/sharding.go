@@ -1,0 +1,54 @@
+package deciding
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// planForm returns how a request changes the form of the pin in set, or nil. next has the options that the pin
+// will be placed by, in which planForm sets Shard if its holders will store only the root block.
+func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims.Set, next *api.PinOptions, by placer) (*state.ShardingChange, error) {
+	if set.Pin.IsShard() && !req.Reallocate {
+		return nil, api.Errorf(api.CodeInvalid, "%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
+	}
+	if set.Pin.Sharding == nil && !req.Options.Shard && !req.Options.PinUpdate.Defined() {
+		return nil, nil
+	}
+	asked, current := req.Options, set.Pin
+	if asked.PinUpdate.Defined() && current.Revision == 0 && len(req.Allocations) == 0 { // a new version is about as large
+		base, _, err := c.updateBase(req.By.In(), asked.PinUpdate)
+		if err != nil {
+			return nil, err
+		}
+		asked = base.Sharding.Request(asked)
+	}
+	r := sharding.Request{Current: current, Built: req.Shards, Uploaded: len(req.Allocations) > 0 && asked.Mode.MaxDepth() < 0,
+		Owner:  sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
+		Status: sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) })}
+	if asked.Shard {
+		r.ShardSize = asked.ShardLimit()
+	}
+	var change *state.ShardingChange
+	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
+	if req.Revision == 0 && next.Mode.MaxDepth() < 0 {
+		if change = r.Change(); change != nil {
+			after.Sharding = change.To
+		}
+	}
+	next.Shard = after.RootOnly()
+	return change, nil
+}
+
+// shardWarning says why a pin that was asked to be sharded is not, or returns "".
+func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
+	if !asked.Shard || pin.Sharding != nil && pin.Sharding.State != api.ShardsJoining {
+		return ""
+	}
+	return fmt.Sprintf("%s stays in whole copies. An administrator can shard it with 'cluster-ctl pin convert'.", pin.Cid)
+}

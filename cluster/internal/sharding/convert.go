@@ -1,0 +1,91 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+)
+
+// convert starts a conversion, and returns the pin as the caller's namespace sees it.
+func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, error) {
+	by := caller.Of(ctx)
+	missing := api.Errorf(api.CodeNotFound, "%s is not pinned in namespace %s; 'cluster-ctl pin add --shard' pins it in shards", req.Cid, by.In())
+	err := l.update(ctx, req.Cid, func(pin api.Pin) (agreement.Command, error) {
+		set, err := claims.Load(l.State, req.Cid, pin)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(set.Of(by.In())) == 0 || pin.IsShard():
+			return nil, missing
+		case req.To == ops.ToWhole:
+			return l.toWhole(set.Pin, Owns(by, set.Claims))
+		}
+		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize)
+	})
+	if err != nil {
+		return api.Pin{}, err
+	}
+	view, exists, err := l.State.View(by.In(), req.Cid.Cid)
+	if err == nil && !exists {
+		err = missing
+	}
+	return view, err
+}
+
+func errShared(id api.Cid) error {
+	return api.Errorf(api.CodeForbidden, "only an administrator can change the form in which %s is stored", id)
+}
+
+func isWhole(pin api.Pin) bool { return pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining }
+
+func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uint64) (agreement.Command, error) {
+	options := pin.PinOptions
+	options.Shard, options.ShardSize = true, size
+	if err := cmp.Or(options.Validate(), CheckSize(caller.Of(ctx), options)); err != nil {
+		return nil, err
+	}
+	switch {
+	case pin.IsFiles():
+		return nil, api.Errorf(api.CodeInvalid, "%s is the MFS tree of a peer, whose versions share their blocks, so it cannot be sharded", pin.Cid)
+	case pin.Sharding != nil && size != 0 && size != pin.Sharding.ShardSize:
+		return nil, api.Errorf(api.CodeConflict, "%s already has shards of %s; for another size, convert it to whole copies first",
+			pin.Cid, api.Bytes(pin.Sharding.ShardSize))
+	}
+	status := sync.OnceValue(func() api.GlobalPinInfo { return l.statusOf(ctx, pin).Info() })
+	if change := (Request{Current: pin, Status: status, Owner: owner, ShardSize: options.ShardLimit()}).Change(); change != nil {
+		return l.withSharding(pin, change.To), nil
+	}
+	if isWhole(pin) {
+		return nil, errShared(pin.Cid)
+	}
+	return nil, nil
+}
+
+func (l *Leader) toWhole(pin api.Pin, owner bool) (agreement.Command, error) {
+	switch {
+	case isWhole(pin):
+		return nil, nil
+	case !owner:
+		return nil, errShared(pin.Cid)
+	case pin.Sharding.Shards == 0: // nothing relies on an unfinished layout
+		return l.withSharding(pin, nil), nil
+	case pin.RootOnly() && !pin.IsEverywhere(): // its holders were not chosen for their space
+		candidates, _ := l.Pins.Look(nil)
+		request := requestFor(pin.Cid.Cid, pin.PinOptions)
+		request.Bytes, request.Affinity = pin.Sharding.Bytes, pin.Allocations
+		request.Min = max(request.Min, min(request.Max, len(pin.Allocations))) // with fewer, the shards would stay for ever
+		decision, err := allocator.NewPeers(candidates, l.Defaults.SpreadBy).Place(request)
+		if err != nil {
+			return nil, api.Errorf(api.CodeOf(err), "the pin stays sharded, because its whole copies cannot be placed: %w", err)
+		}
+		pin.Allocations = decision.Allocations
+	}
+	return l.withSharding(pin, inState(*pin.Sharding, api.ShardsJoining)), nil
+}

@@ -1,0 +1,168 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+const (
+	// reportDelay is how long the peers' reports may take to show a write, or to reach a new leader.
+	reportDelay = 3 * time.Second
+	// smallestShard is the size to which a shard is reduced when the peers are nearly full.
+	smallestShard = 4 << 20
+)
+
+// recentWrites has the shards that the free space in their holders' reports may not reflect yet.
+type recentWrites struct {
+	mu     sync.Mutex
+	writes []write
+}
+
+type write struct {
+	holders []peer.ID
+	bytes   uint64
+	at      time.Time
+}
+
+func (r *recentWrites) add(holders []peer.ID, bytes uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.writes = append(r.writes, write{holders, bytes, time.Now()})
+}
+
+func (r *recentWrites) byPeer() map[peer.ID]uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.writes = slices.DeleteFunc(r.writes, func(w write) bool { return time.Since(w.at) >= reportDelay })
+	bytes := map[peer.ID]uint64{}
+	for _, w := range r.writes {
+		for _, id := range w.holders {
+			bytes[id] += w.bytes
+		}
+	}
+	return bytes
+}
+
+// place chooses the holders of the next shard. If it would get too few, it waits for current reports.
+func (l *Leader) place(ctx context.Context, req ops.PlaceShardRequest) (ops.ShardPlacement, error) {
+	req.Options = api.PinOptions{Require: l.Defaults.Require, Avoid: l.Defaults.Avoid}.Under(req.Options)
+	for start := time.Now(); ; {
+		candidates, undecided := l.Pins.Look(nil)
+		recent, tight := l.written.byPeer(), false
+		for i := range candidates {
+			c := &candidates[i]
+			c.Coming, c.Garbage = recent[c.ID], 0 // a stream of blocks cannot wait for GC
+			tight = tight || c.Coming > 0 && c.Left() < 2*smallestShard
+		}
+		placement, err := choose(candidates, l.Defaults.SpreadBy, req)
+		mayImprove := err != nil && undecided || tight && len(placement.Peers) < req.Options.ReplicationFactorMax
+		if !mayImprove || time.Since(start) > reportDelay || !backoff.Sleep(ctx, reportDelay/10) {
+			return placement, err
+		}
+	}
+}
+
+// choose returns the largest shard that gets as many suitable holders as the smallest would.
+func choose(candidates []allocator.Candidate, spreadBy []string, req ops.PlaceShardRequest) (ops.ShardPlacement, error) {
+	placeholder, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum([]byte(rand.Text()))
+	if err != nil {
+		return ops.ShardPlacement{}, err
+	}
+	peers, request := allocator.NewPeers(candidates, spreadBy), requestFor(placeholder, req.Options)
+	request.Probe, request.Affinity = true, leastLoaded(candidates, req)
+	placeBytes := func(bytes uint64) (allocator.Decision, error) {
+		request.Bytes = bytes + min(bytes/8, smallestShard) // with its manifest
+		return peers.Place(request)
+	}
+	smallest := min(smallestShard, req.Options.ShardLimit())
+	best, err := placeBytes(smallest)
+	if err != nil {
+		return ops.ShardPlacement{}, err
+	}
+	for bytes := min(req.Options.ShardLimit(), 1<<40); bytes > smallest; bytes /= 2 {
+		if d, err := placeBytes(bytes); err == nil && len(d.Allocations) >= len(best.Allocations) && len(d.Unmet) <= len(best.Unmet) {
+			return ops.ShardPlacement{Peers: d.Allocations, Bytes: bytes}, nil
+		}
+	}
+	return ops.ShardPlacement{Peers: best.Allocations, Bytes: smallest}, nil
+}
+
+func requestFor(c cid.Cid, o api.PinOptions) allocator.Request {
+	return allocator.Request{Cid: c, Min: o.ReplicationFactorMin, Max: o.ReplicationFactorMax, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy}
+}
+
+// leastLoaded orders the peers by the part of their space that the layout has taken, so that it is spread over
+// all of them and they fill up together. The first shard is left to the allocator's score.
+func leastLoaded(candidates []allocator.Candidate, req ops.PlaceShardRequest) (ids []peer.ID) {
+	if len(req.Placed) == 0 {
+		return nil
+	}
+	load := map[peer.ID]float64{}
+	for _, c := range candidates {
+		if !slices.Contains(req.Failed, c.ID) {
+			ids, load[c.ID] = append(ids, c.ID), float64(req.Placed[c.ID.String()]+1)/float64(c.Left()+1)
+		}
+	}
+	slices.SortFunc(ids, func(a, b peer.ID) int { return cmp.Compare(load[a], load[b]) })
+	return ids
+}
+
+// inherit returns the options of a shard with the replication and placement of from. A pin on every peer
+// leaves the replication as it is.
+func inherit(shard, from api.PinOptions) api.PinOptions {
+	if from.ReplicationFactorMin != api.Everywhere {
+		shard.ReplicationFactorMin, shard.ReplicationFactorMax = from.ReplicationFactorMin, from.ReplicationFactorMax
+	}
+	shard.Require, shard.Avoid, shard.SpreadBy, shard.Priority = from.Require, from.Avoid, from.SpreadBy, from.Priority
+	return shard
+}
+
+func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin, error) {
+	err := l.update(ctx, req.Cid, func(current api.Pin) (agreement.Command, error) {
+		if used, err := l.inUse(req.Layout); err != nil || !used || current.Revision != 0 && current.ShardOf != req.Layout {
+			return nil, cmp.Or(err, errAbandoned())
+		}
+		if current.Revision != 0 { // by an earlier attempt
+			return nil, nil
+		}
+		shard := api.Pin{Cid: req.Cid, Type: api.TypeShard, ShardOf: req.Layout, MaxDepth: -1,
+			PinOptions: inherit(api.PinOptions{Mode: api.ModeRecursive, ShardSize: req.Options.ShardSize}, req.Options)}
+		for _, id := range req.Holders {
+			if _, member, _ := l.State.Member(id); member {
+				shard.Allocations = append(shard.Allocations, id)
+			}
+		}
+		if len(shard.Allocations) == 0 {
+			return nil, api.Errorf(api.CodeUnavailable, "the peers that a shard was written to have since been removed; try again")
+		}
+		return state.PinCommand{Pin: shard, At: l.Wall()}, nil
+	})
+	if err != nil {
+		return api.Pin{}, err
+	}
+	l.written.add(req.Holders, req.Options.ShardSize)
+	shard, exists, err := l.State.Get(req.Cid.Cid)
+	if err == nil && !exists {
+		err = errAbandoned()
+	}
+	return shard, err
+}
+
+func errAbandoned() error {
+	return api.Errorf(api.CodeConflict, "the shards were given up, because their pin has changed or the leader lost contact with this peer; try again")
+}

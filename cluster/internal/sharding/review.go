@@ -1,0 +1,171 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+)
+
+const (
+	statusBatch    = 1024 // shards per status query
+	maxProblemSize = 500  // characters
+)
+
+func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error {
+	root, exists, err := l.State.PinOfLayout(report.Layout)
+	if err != nil || !exists {
+		return cmp.Or(err, errAbandoned())
+	}
+	return l.update(ctx, root.Cid, func(pin api.Pin) (agreement.Command, error) {
+		if pin.Sharding == nil || pin.Sharding.Layout != report.Layout || pin.Sharding.Shards > 0 {
+			return nil, nil
+		}
+		next := *pin.Sharding
+		if next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); next.Problem == "" {
+			shards, err := l.shardsOf(report.Layout)
+			if err != nil {
+				return nil, err
+			}
+			next.Shards, next.Blocks, next.Bytes = uint64(len(shards)), report.Blocks, report.Bytes
+		}
+		if next == *pin.Sharding {
+			return nil, nil
+		}
+		return l.withSharding(pin, &next), nil
+	})
+}
+
+// reviewPins passes changed options down to the shards, and ends the conversions that are complete. aligned has,
+// for each layout, the revision of the pin whose options its shards have.
+func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (failed error) {
+	var due []api.Pin
+	exists := map[string]bool{}
+	for pin, err := range l.State.ShardedPins() {
+		if err != nil {
+			return err
+		}
+		exists[pin.Sharding.Layout] = true
+		if aligned[pin.Sharding.Layout] != pin.Revision || !pin.RootOnly() || !pin.Sharding.Complete() || exceedsLimit(pin) {
+			due = append(due, pin)
+		}
+	}
+	maps.DeleteFunc(aligned, func(layout string, _ uint64) bool { return !exists[layout] })
+	for _, pin := range due {
+		if layout := pin.Sharding.Layout; aligned[layout] != pin.Revision {
+			err := l.eachShard(ctx, layout, func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) })
+			if err == nil {
+				aligned[layout] = pin.Revision
+			} else if !errors.Is(err, api.ErrConflict) {
+				failed = cmp.Or(failed, err)
+			}
+		}
+		failed = cmp.Or(failed, l.advance(ctx, pin))
+	}
+	return failed
+}
+
+// align gives a shard the options of its pin. The holders stay, and repair adds, moves or removes copies.
+func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
+	shard, exists, err := l.State.Get(id.Cid)
+	if options := inherit(shard.PinOptions, root.PinOptions); exists && !options.Same(shard.PinOptions) {
+		_, err = l.Pins.Pin(ctx, api.PinRequest{Cid: id, Options: options, Allocations: shard.Allocations, Revision: shard.Revision, Reallocate: true})
+	}
+	return err
+}
+
+// advance gives a pin its next form, if it is ready for that and has not changed meanwhile.
+func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
+	to, ready, err := l.nextForm(ctx, pin)
+	if err != nil || !ready {
+		return err
+	}
+	return l.update(ctx, pin.Cid, func(current api.Pin) (agreement.Command, error) {
+		if current.Revision != pin.Revision {
+			return nil, nil
+		}
+		return l.withSharding(pin, to), nil
+	})
+}
+
+// nextForm lets one form replace the other as a version of a pin replaces an earlier one: once it has as many
+// complete copies, or all that the pin asks for (INV-FORM).
+func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, ready bool, err error) {
+	now := *pin.Sharding
+	if now.State == api.ShardsJoining || pin.Mode.MaxDepth() >= 0 {
+		whole := l.statusOf(ctx, pin)
+		if ready = whole.MinimumReached(); ready {
+			ready, _, err = l.everyShard(ctx, now.Layout, whole.MayReplace)
+		}
+		return nil, ready, err
+	}
+	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
+		return inState(*newLayout(now.ShardSize), api.ShardsBuilding), refused, err
+	}
+	if now.Complete() || now.Shards == 0 {
+		return nil, false, nil
+	}
+	var whole copies.Summary
+	if now.State == api.ShardsSplitting {
+		whole = l.statusOf(ctx, pin)
+	}
+	ready, found, err := l.everyShard(ctx, now.Layout, func(shard copies.Summary) bool {
+		return shard.For(inherit(shard.Pin.PinOptions, pin.PinOptions)).MayReplace(whole)
+	})
+	return inState(now, api.ShardsStored), ready && found >= now.Shards && ctx.Err() == nil, err
+}
+
+// everyShard reports whether the copies of each shard of a layout are ok, and if so how many shards there are.
+func (l *Leader) everyShard(ctx context.Context, layout string, ok func(copies.Summary) bool) (all bool, found uint64, _ error) {
+	ids, err := l.shardsOf(layout)
+	for batch := range slices.Chunk(ids, statusBatch) {
+		shards := make([]api.Pin, len(batch))
+		for i, id := range batch {
+			if shards[i], _, err = l.State.Get(id.Cid); err != nil || shards[i].Revision == 0 {
+				return false, 0, err
+			}
+		}
+		infos := map[api.Cid]api.GlobalPinInfo{}
+		for _, info := range l.Statuses.StatusOf(ctx, shards, api.StatusQuery{}) {
+			infos[info.Cid] = info
+		}
+		if slices.ContainsFunc(shards, func(shard api.Pin) bool { return !ok(copies.Of(shard, infos[shard.Cid])) }) {
+			return false, 0, nil
+		}
+	}
+	return err == nil, uint64(len(ids)), err
+}
+
+func exceedsLimit(pin api.Pin) bool {
+	return pin.MaxSize > 0 && pin.Sharding.Bytes > uint64(pin.MaxSize)
+}
+
+// refusedForSize reports whether a pin has shards although its holders have given it up at its size limit. Like
+// the blocks of such a fetch they are garbage, or a tenant could store any amount without being charged.
+func (l *Leader) refusedForSize(ctx context.Context, pin api.Pin) (bool, error) {
+	if pin.MaxSize == 0 {
+		return false, nil
+	}
+	if pin.Sharding.Shards > 0 { // only if the claims that it was complete for have left
+		claims, err := l.State.ClaimsOn(pin.Cid.Cid)
+		served := slices.ContainsFunc(claims, func(c api.Claim) bool { return c.Options.Mode.MaxDepth() != 0 && (!c.Pending || c.Bytes > 0) })
+		if err != nil || served || !pin.Claimed || !exceedsLimit(pin) {
+			return false, err
+		}
+	}
+	for _, err := range l.State.Shards(pin.Sharding.Layout) {
+		if err != nil {
+			return false, err
+		}
+		status := l.statusOf(ctx, pin)
+		return status.Oversized() && status.AllGaveUp(), nil
+	}
+	return false, nil
+}

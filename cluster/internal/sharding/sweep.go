@@ -1,0 +1,126 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/operation"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// leaseTimeout is how long the shards of an add stay after the leader last heard from its peer.
+const leaseTimeout = 5 * time.Minute
+
+// renewals has the time at which each lease was last renewed. Only the existence of a lease is in the log, so
+// no clock is compared, and a new leader starts to count again.
+type renewals struct {
+	mu   sync.Mutex
+	last map[string]time.Time
+}
+
+func (r *renewals) renew(layout string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, known := r.last[layout]; known {
+		r.last[layout] = time.Now()
+	}
+}
+
+// keepOnly sets the leases that exist, and returns those that have expired.
+func (r *renewals) keepOnly(layouts []string) (expired []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := map[string]time.Time{}
+	for _, layout := range layouts {
+		if last[layout] = cmp.Or(r.last[layout], time.Now()); time.Since(last[layout]) >= leaseTimeout {
+			expired = append(expired, layout)
+		}
+	}
+	r.last = last
+	return expired
+}
+
+func leaseKey(layout string) state.RecordKey {
+	return state.RecordKey{Kind: state.ShardLeaseKind, Name: layout}
+}
+
+func (l *Leader) lease(ctx context.Context, req ops.LeaseRequest) error {
+	record, err := l.State.Record(leaseKey(req.Layout))
+	if err != nil {
+		return err
+	}
+	change := state.RecordChange{Key: leaseKey(req.Layout), Expect: record.Revision}
+	switch exists := record.Revision != 0; {
+	case req.Begin && !exists:
+		change.Value = "{}"
+	case req.End && exists:
+		change.Remove = true
+	default:
+		l.renewals.renew(req.Layout)
+		return nil
+	}
+	// The request ID keeps a delayed attempt from bringing back a lease that has expired.
+	_, err = l.Agreement.Propose(ctx, state.RecordCommand{RecordChange: change, RequestID: operation.RequestID(ctx), At: l.Wall()})
+	return err
+}
+
+func (l *Leader) expireLeases(ctx context.Context) (failed error) {
+	var layouts []string
+	for record, err := range l.State.Records(state.ShardLeaseKind, "") {
+		if err != nil {
+			return err
+		}
+		layouts = append(layouts, record.Name)
+	}
+	for _, layout := range l.renewals.keepOnly(layouts) {
+		l.Logger.Warn("removing the shards of an add whose peer has stopped", "layout", layout)
+		failed = cmp.Or(failed, l.lease(ctx, ops.LeaseRequest{Layout: layout, End: true}))
+	}
+	return failed
+}
+
+// inUse reports whether a layout has a lease or a pin. The pinset lets a pin take the layout of an add only
+// while it has a lease, so read in this order, false is final (INV-SWEPT).
+func (l *Leader) inUse(layout string) (bool, error) {
+	if record, err := l.State.Record(leaseKey(layout)); err != nil || record.Revision != 0 {
+		return true, err
+	}
+	_, exists, err := l.State.PinOfLayout(layout)
+	return exists || err != nil, err
+}
+
+// sweep removes the shards of the layouts that are not in use.
+func (l *Leader) sweep(ctx context.Context) (failed error) {
+	var unused []string
+	for layout, err := range l.State.ShardLayouts() {
+		if err != nil {
+			return err
+		}
+		if used, err := l.inUse(layout); err != nil {
+			return err
+		} else if !used {
+			unused = append(unused, layout)
+		}
+	}
+	for _, layout := range unused {
+		failed = cmp.Or(failed, l.eachShard(ctx, layout, l.removeUnused))
+	}
+	return failed
+}
+
+func (l *Leader) removeUnused(ctx context.Context, id api.Cid) error {
+	return l.update(ctx, id, func(shard api.Pin) (agreement.Command, error) {
+		if !shard.IsShard() {
+			return nil, nil
+		}
+		if used, err := l.inUse(shard.ShardOf); used { // an import has brought its pin back
+			return nil, err
+		}
+		return state.UnpinCommand{Cid: id.Cid, Expect: shard.Revision, At: l.Wall(), Shard: true}, nil
+	})
+}

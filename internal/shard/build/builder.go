@@ -1,0 +1,159 @@
+package build
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+// Pinset is this peer's copy of the pinset.
+type Pinset interface {
+	Get(cid.Cid) (api.Pin, bool, error)
+	ShardedPins() iter.Seq2[api.Pin, error]
+}
+
+// Index knows the blocks in the shards of a layout.
+type Index interface {
+	Load(ctx context.Context, layout string, progress func()) error
+	SizeIn(layout string, c cid.Cid) (size int, found bool, err error)
+}
+
+// Builder builds the shards of the pins that are allocated to this peer.
+type Builder struct {
+	Self   peer.ID
+	Pinset Pinset
+	Index  Index
+	// Live lists the members that are not known to be lost.
+	Live func() []peer.ID
+	// Stream reads blocks from anywhere without storing them.
+	Stream   func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
+	Store    func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
+	Report   func(context.Context, ops.BuildReport) error
+	StatusOf func(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+	Memory   *share.Pool
+	Logger   *slog.Logger
+}
+
+const pollInterval = time.Second
+
+// errSuperseded ends a build that is no longer up to this peer.
+var errSuperseded = errors.New("the pin has changed, or another holder builds its shards")
+
+// builderOf returns the holder that is to build the shards of a pin, or "" if there are none to build. Peers may
+// disagree for a moment, which costs only a redundant shard.
+func (b *Builder) builderOf(pin api.Pin) peer.ID {
+	if pin.Sharding == nil || pin.Sharding.Shards > 0 || pin.Mode.MaxDepth() >= 0 {
+		return ""
+	}
+	live := b.Live()
+	holders := pin.Allocations
+	if pin.IsEverywhere() {
+		holders = slices.Sorted(slices.Values(live))
+	}
+	for _, id := range holders {
+		if slices.Contains(live, id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// Fetch is the tracker's fetch of a pin in the state building. It builds the shards, or repeats the progress and
+// the failure of the holder that does. It never succeeds: the leader gives the pin another form, which cancels it.
+func (b *Builder) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	for failedBefore := false; ; {
+		current, _, err := b.Pinset.Get(pin.Cid.Cid)
+		if err != nil {
+			return fmt.Errorf("read pinset: %w", err)
+		}
+		switch builder := b.builderOf(current); builder {
+		case b.Self:
+			current.Origins = pin.Origins
+			if err := b.build(ctx, current, holders, progress, more); err != nil && !errors.Is(err, errSuperseded) {
+				return err
+			}
+		case "":
+		default:
+			report := b.reportOf(ctx, current, builder)
+			progress(report.Blocks, report.Bytes)
+			if report.State() == copies.Failed && failedBefore { // at first it may not have seen the pin's latest change
+				return api.Errorf(report.ErrorCode, "%s", report.Error).Because(report.Reason).Exceeding(report.Limit)
+			}
+			failedBefore = report.State() == copies.Failed
+		}
+		if progress(0, 0); !backoff.Sleep(ctx, pollInterval) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (b *Builder) reportOf(ctx context.Context, pin api.Pin, holder peer.ID) copies.Holder {
+	for _, info := range b.StatusOf(copies.HoldersOnly(ctx), []api.Pin{pin}, api.StatusQuery{}) {
+		return copies.In(info).Holder(holder)
+	}
+	return copies.Holder{}
+}
+
+// build makes one attempt. Unless it is waiting for a block, it calls progress at least every pollInterval.
+func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInfo,
+	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	t := &traversal{pin: pin, index: b.Index, read: b.Stream(ctx, pin, holders), memory: b.Memory, progress: progress, more: more}
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() {
+		for backoff.Sleep(ctx, pollInterval) {
+			now, _, err := b.Pinset.Get(pin.Cid.Cid)
+			if err == nil && (b.builderOf(now) != b.Self || now.Sharding.Layout != pin.Sharding.Layout || now.Sharding.State != pin.Sharding.State) {
+				cancel(errSuperseded)
+			} else if !t.waiting.Load() {
+				progress(0, 0)
+			}
+		}
+	})
+	err := b.Index.Load(ctx, pin.Sharding.Layout, func() {})
+	if err == nil {
+		err = b.Store(ctx, pin, t.blocks(ctx))
+	}
+	if err == nil {
+		report := ops.BuildReport{Layout: pin.Sharding.Layout}
+		report.Blocks, report.Bytes = t.walk.Progress()
+		err = b.Report(ctx, report)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case t.err != nil:
+		return t.err
+	}
+	return storageError(err)
+}
+
+// storageError keeps the tracker from taking another peer's failure for one of its own node or disk.
+func storageError(err error) error {
+	reason := api.ReasonInternal
+	if code := api.CodeOf(err); code == api.CodeNoSpace || code == api.CodeNotEnoughPeers {
+		reason = api.ReasonDiskFull
+	}
+	return api.Errorf(api.CodeNotEnoughPeers, "%s", err.Error()).Because(reason)
+}

@@ -1,0 +1,95 @@
+package build
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+)
+
+const (
+	// splitPatience is how long a conversion waits for a block. Its holders normally have all of them.
+	splitPatience = time.Minute
+	maxSplits     = 4 // conversions that a peer runs at a time, of different namespaces
+	minRetry      = 5 * time.Second
+	maxRetry      = 10 * time.Minute
+	idleFactor    = 100 // a slow scan is followed by a pause this many times as long
+)
+
+// conversion is the schedule of one pin in the state splitting.
+type conversion struct {
+	pause time.Duration
+	due   time.Time
+}
+
+// Run builds the shards of the pins in the state splitting until ctx is cancelled. The tracker has no part in
+// that, because their whole copies stay pinned meanwhile.
+func (b *Builder) Run(ctx context.Context) {
+	var splits sync.WaitGroup
+	defer splits.Wait()
+	schedule, busy := map[string]conversion{}, map[string]bool{} // by layout, and by namespace
+	ended := make(chan api.Pin, maxSplits)
+	for {
+		start := time.Now()
+		due, err := b.duePins(schedule)
+		worker.Report(ctx, err)
+		for _, pin := range due {
+			if !busy[pin.Namespace] && len(busy) < maxSplits {
+				busy[pin.Namespace] = true
+				splits.Go(func() {
+					b.split(ctx, pin)
+					ended <- pin
+				})
+			}
+		}
+		select {
+		case pin := <-ended:
+			delete(busy, pin.Namespace)
+			pause := min(max(2*schedule[pin.Sharding.Layout].pause, minRetry), maxRetry)
+			schedule[pin.Sharding.Layout] = conversion{pause, time.Now().Add(pause)}
+		case <-time.After(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// duePins lists the pins that this peer should split now, and removes finished ones from the schedule.
+func (b *Builder) duePins(schedule map[string]conversion) (due []api.Pin, _ error) {
+	open := map[string]bool{}
+	for pin, err := range b.Pinset.ShardedPins() {
+		if err != nil {
+			return nil, err
+		}
+		if pin.Sharding.State == api.ShardsSplitting && b.builderOf(pin) == b.Self {
+			if open[pin.Sharding.Layout] = true; !time.Now().Before(schedule[pin.Sharding.Layout].due) {
+				due = append(due, pin)
+			}
+		}
+	}
+	maps.DeleteFunc(schedule, func(layout string, _ conversion) bool { return !open[layout] })
+	slices.SortStableFunc(due, func(x, y api.Pin) int {
+		return schedule[x.Sharding.Layout].due.Compare(schedule[y.Sharding.Layout].due)
+	})
+	return due, nil
+}
+
+// split makes one attempt, and records its failure in the pin.
+func (b *Builder) split(ctx context.Context, pin api.Pin) {
+	attempt, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stall := time.AfterFunc(splitPatience, func() { cancel(errors.New("no reachable peer has the rest of the content")) })
+	defer stall.Stop()
+	err := b.build(attempt, pin, nil, func(uint64, uint64) { stall.Reset(splitPatience) }, nil)
+	if err == nil || errors.Is(err, errSuperseded) || ctx.Err() != nil {
+		return
+	}
+	b.Logger.Warn("cannot divide a pin into shards; its whole copies stay", "cid", pin.Cid, "err", err)
+	_ = b.Report(ctx, ops.BuildReport{Layout: pin.Sharding.Layout, Problem: err.Error()}) // the next attempt reports again
+}
