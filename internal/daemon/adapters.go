@@ -124,12 +124,9 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 			d.monitor.WithView(func(views []api.PeerView) { id = blocktransfer.PeerOfNode(views, node) })
 			return id
 		},
-		Holders: func(c api.Cid) []peer.ID {
-			pin, _, _ := d.state.Get(c.Cid) // without a pin, all peers are asked
-			return pin.Allocations
-		},
-		Zone: blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
-		View: d.monitor.View,
+		Holders: d.holdersOfBlock,
+		Zone:    blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
+		View:    d.monitor.View,
 	}
 }
 

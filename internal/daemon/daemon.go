@@ -42,6 +42,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
@@ -97,6 +98,7 @@ type Daemon struct {
 	node          Node
 	remote        *rpc.Client
 	receivers     blocktransfer.Receivers
+	shardIndex    *index.Index
 	adder         *adder.Adder
 	uploads       *upload.Service
 	backups       *backup.Keeper // nil unless configured

@@ -84,6 +84,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		},
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
+		Relay:              d.shardIndex,
 		Receivers:          d.receivingNodes,
 		FetchStateOf:       fetchStates(sources),
 		FetchRate:          uint64(c.FetchBytes),

@@ -36,6 +36,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 	g.AtStop("pinset", d.state.Close)
 	g.Go(worker.Essential("pinset-filter", d.state.Survey))
 	d.trust = swarm.NewTrust(d.ID(), d.state, d.opts.Cluster.Seeds, func(id peer.ID) netip.Prefix { return swarm.AddressOf(d.host, id) })
+	d.openShardIndex(g)
 	if d.node, err = d.seams.Node(func(ctx context.Context, keep func(api.Pin) bool) error { return d.gc.Roots()(ctx, keep) }); err != nil {
 		return err
 	}
@@ -150,6 +151,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Essential("sites", d.follows.Sites().Run))
 	g.Go(worker.Essential("uploads", d.uploads.Run))
 	g.Go(d.readCacheSweeper())
+	g.Go(worker.Loop("shard-index", d.shardIndex.Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)
 	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
 }

@@ -1,0 +1,35 @@
+package daemon
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
+	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+)
+
+// openShardIndex must precede the node, which relays through the index.
+func (d *Daemon) openShardIndex(g *worker.Group) {
+	d.shardIndex = index.New(index.Deps{
+		Self:       d.ID(),
+		Pinset:     d.state,
+		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
+		Peers:      func() index.Peers { return d.blockSources() },
+		FS:         d.seams.FS,
+		Dir:        filepath.Join(d.opts.Dir, "shard-index"),
+		Logger:     d.loggerFor("shard-index"),
+	})
+	g.AtStop("shard index", d.shardIndex.Close)
+}
+
+// holdersOfBlock returns the peers that are known to have a block. Without any, all peers are asked.
+func (d *Daemon) holdersOfBlock(c api.Cid) []peer.ID {
+	if pin, found, _ := d.state.Get(c.Cid); found {
+		return pin.Allocations
+	}
+	return d.shardIndex.Holders(c.Cid)
+}
