@@ -116,8 +116,11 @@ func (o pinsetRun) export(c *cli.Context) error {
 		fmt.Fprintln(o.err, "note:", note)
 	}
 	tenants := ""
+	if w.Shards > 0 {
+		tenants = fmt.Sprintf(", %d shards", w.Shards)
+	}
 	if w.Records > 0 {
-		tenants = fmt.Sprintf(", %d records", w.Records)
+		tenants += fmt.Sprintf(", %d records", w.Records)
 	}
 	if w.Namespaces+w.Tokens > 0 {
 		tenants += fmt.Sprintf(", %d namespaces and %d tokens", w.Namespaces, w.Tokens)

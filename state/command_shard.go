@@ -22,6 +22,13 @@ type ShardingChange struct {
 	Leased bool
 }
 
+// ValidateSharding returns why Apply would reject the Sharding or ShardOf of a pin as malformed, or nil.
+func ValidateSharding(pin api.Pin) error {
+	stored := layout.PinToProto(pin)
+	stored.Sharding, stored.ShardOf = layout.ShardingToProto(pin.Sharding), []byte(pin.ShardOf)
+	return layout.CheckSharding(stored)
+}
+
 func (c *ShardingChange) toProto() *statepb.ShardingChange {
 	if c == nil {
 		return nil

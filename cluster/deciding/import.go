@@ -2,6 +2,7 @@ package deciding
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -17,11 +18,25 @@ import (
 // planImport returns the command that stores a line of a pinset export as a pin without claim records.
 func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api.Caller, current api.Pin, now time.Time,
 	by placer) (state.PinCommand, error) {
-	pin, err := c.importedPin(line, current, now)
-	if err == nil && !pin.IsEverywhere() {
-		pin.Allocations, err = c.placeImport(ctx, pin, line.Import.Allocations, current, by)
+	if err := checkImportedForm(line, caller, current); err != nil {
+		return state.PinCommand{}, err
 	}
+	if line.Import.ShardOf != "" {
+		return c.planShardImport(ctx, line, current, now, by)
+	}
+	pin, err := c.importedPin(line, current, now)
 	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}
+	if errors.Is(err, agreement.ErrNothingToDo) {
+		cmd.Pin = current
+		cmd.Sharding, err = c.restoredForm(line, &cmd.Pin)
+		return cmd, err
+	}
+	if err == nil {
+		cmd.Sharding, err = c.importedForm(line, current, &cmd.Pin)
+	}
+	if err == nil && !pin.IsEverywhere() {
+		cmd.Pin.Allocations, err = c.placeImport(ctx, cmd.Pin, line.Import.Allocations, current, by)
+	}
 	cmd.Action, cmd.By = c.auditable(actionImport, caller)
 	return cmd, err
 }
@@ -58,6 +73,19 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 // request): the one that the line carries, or else the keyless one of the caller's namespace,
 // within its quota.
 func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
+	by placer) (state.ClaimCommand, error) {
+	if err := checkImportedForm(line, caller, set.Pin); err != nil {
+		return state.ClaimCommand{}, err
+	}
+	cmd, err := c.planImportedClaim(ctx, line, caller, set, now, by)
+	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.RootOnly() {
+		cmd = state.ClaimCommand{Cid: line.Cid.Cid, Pin: new(set.Pin), Expect: set.Pin.Revision, Put: set.Claims[:1], At: now, NoQuota: true}
+		cmd.Sharding, err = c.restoredForm(line, cmd.Pin)
+	}
+	return cmd, err
+}
+
+func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
 	by placer) (state.ClaimCommand, error) {
 	saved, claim := line.Import.Claim, api.Claim{Creator: caller.Principal()}
 	if saved != nil {
@@ -148,9 +176,9 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 	return c.placeImported(ctx, cmd, line, set, by)
 }
 
-// placeImported returns cmd, which stores the claim of line, with the holders of its pin.
+// placeImported returns cmd, which stores the claim of line, with the form and holders of its pin.
 func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, line *api.BulkLine, set claims.Set, by placer) (_ state.ClaimCommand, err error) {
-	if !cmd.Pin.IsEverywhere() {
+	if cmd.Sharding, err = c.importedForm(line, set.Pin, cmd.Pin); err == nil && !cmd.Pin.IsEverywhere() {
 		cmd.Pin.Allocations, err = c.placeImport(ctx, *cmd.Pin, line.Import.Allocations, set.Pin, by)
 	}
 	return cmd, err
@@ -179,6 +207,7 @@ func (c *Decider) placeImport(ctx context.Context, pin api.Pin, named []peer.ID,
 	if lo <= len(have) && len(have) <= hi && len(have) >= min(len(named), hi) {
 		return have, nil
 	}
+	pin.Shard = pin.RootOnly()
 	request := c.newRepinRequest(ctx, by, current, pin.Cid, pin.PinOptions, have)
 	request.Min, request.Prefer = lo, named
 	decision, err := by.place(ctx, request)

@@ -89,7 +89,7 @@ func (u *Unpins) pinsLeft(name string) float64 {
 	if pending := u.inFlight[name]; pending != nil {
 		return pending.left
 	}
-	if name == api.DefaultNamespace && !u.deps.State.HasClaims() {
+	if name == api.DefaultNamespace && !u.deps.State.HasClaims() && u.deps.State.ShardCount() == 0 {
 		return float64(u.deps.State.Size())
 	}
 	// This reads a counter. If that fails, 0 only makes the guard stricter.

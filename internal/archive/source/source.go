@@ -57,7 +57,12 @@ func (s Source) export(ctx context.Context, to io.Writer, begin func(api.BackupI
 	buffered := bufio.NewWriterSize(to, 64<<10)
 	packed, _ := gzip.NewWriterLevel(buffered, gzip.BestSpeed) // the level is valid
 	lines := backup.NewWriter(packed)
-	err := backup.Dump(ctx, s.Pinset, s.Wall(), func(index uint64) error { info.Index = index; return begin(info) }, lines.WriteRecord)
+	err := backup.Dump(ctx, s.Pinset, s.Wall(), func(index uint64) error { info.Index = index; return begin(info) }, func(record backup.Record) error {
+		if record.Pin.IsShard() { // a sharded pin is archived as its DAG
+			return nil
+		}
+		return lines.WriteRecord(record)
+	})
 	for _, finish := range []func() error{lines.End, packed.Close, buffered.Flush} {
 		if err == nil {
 			err = finish()

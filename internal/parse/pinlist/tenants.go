@@ -13,6 +13,7 @@ const (
 	TypeToken     api.PinType = "token"
 	TypeClaim     api.PinType = "claim"
 	TypeRecord    api.PinType = "record"
+	TypeShard     api.PinType = "shard"
 )
 
 // KeyClaims is the JSON key under which an exported pin of the default namespace lists its claims,
@@ -28,7 +29,7 @@ func retryExportLine(text []byte, cause error) (line api.BulkLine, err error) {
 		return line, cause
 	}
 	switch kind := api.PinType(bytes.Trim(fields["type"], `"`)); {
-	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim, kind == TypeRecord:
+	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim, kind == TypeRecord, kind == TypeShard:
 		return line, api.Errorf(api.CodeInvalid,
 			"the line is a %s from an export; restore it with 'cluster-service state import'", kind)
 	case fields[KeyClaims] == nil:

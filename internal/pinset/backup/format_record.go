@@ -44,9 +44,9 @@ func parseRecord(text []byte) (*state.Record, error) {
 }
 
 // dumpRecord calls each with a record as exports have it: without its revision, and not at all if it has a
-// secret, like a webhook.
+// secret, like a webhook, or is the lease of an add.
 func dumpRecord(record state.Record, each func(Record) error) error {
-	if record.HasSecret {
+	if record.HasSecret || record.Kind == state.ShardLeaseKind {
 		return nil
 	}
 	record.Revision = 0

@@ -35,6 +35,8 @@ type Rules struct {
 	Skip func(text []byte) error
 	// Change, if not nil, may modify each pin.
 	Change func(*api.Pin)
+	// Shard, if not nil, receives the shards of sharded pins. Read neither counts them nor treats them as pins.
+	Shard func(Entry) error
 	// Memory, if not nil, links two reads of one file with the same rules. The second read fails if an
 	// entry differs from the first.
 	Memory *Memory
@@ -50,7 +52,7 @@ func (r Rules) postpone(expiry *time.Time) {
 type Summary struct {
 	Pins    uint64 // pins and claims passed to the callback of Read
 	Expired uint64 // skipped because they have expired
-	Shards  uint64 // parts of sharded content, skipped because the pin of their root covers them
+	Shards  uint64 // parts of IPFS Cluster's sharded content, skipped because the pin of their root covers them
 	Skipped uint64 // entries that are not valid pins: passed to Rules.Skip, or else rejected
 	Export  bool   // the file is an export or backup, not another list of pins
 	// Warnings describes input that was ignored, without duplicates.
@@ -179,6 +181,9 @@ func (r *reader) handle(e *entry, each func(Entry) error) error {
 		r.problem(err)
 		return nil
 	}
+	if pin.IsShard() {
+		return r.deliverShard(e, pin)
+	}
 	if pin.Type == api.TypeShard || pin.Type == api.TypeClusterDAG {
 		r.summary.Shards++
 		return nil
@@ -241,7 +246,7 @@ func (r *reader) checkMemory(e *entry) error {
 // fields lists the known JSON fields other than pin options. Unknown fields, such as those of a
 // later release, are ignored with a warning.
 var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision",
-	"namespace", "claim", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
+	"namespace", "claim", "sharding", "shard_of", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
 func isKnownField(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })
@@ -285,6 +290,9 @@ func (r *reader) decode(e *entry) (api.Pin, error) {
 	}
 	pin.Reference = nil // only links the parts of sharded content
 	r.applyMaxDepth(&pin, e.fields["max_depth"])
+	if err := checkSharding(e, &pin); err != nil || pin.IsShard() {
+		return pin, err
+	}
 	switch pin.Type {
 	case api.TypeData:
 	case api.TypeMeta, api.TypeClusterDAG, api.TypeShard:

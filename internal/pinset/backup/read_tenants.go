@@ -80,10 +80,10 @@ func (r *reader) handleTenant(record Record) {
 	r.summary.Tenants.Add(record)
 }
 
-// claimPin returns a pin with the CID, options and creation time of claim and the allocations of placed.
+// claimPin returns a pin with the CID, options and creation time of claim and the allocations and Sharding of placed.
 func claimPin(claim api.Claim, placed api.Pin) api.Pin {
 	pin := api.Pin{PinOptions: claim.Options, Cid: claim.ID.Cid, Type: api.TypeData, Allocations: placed.Allocations,
-		MaxDepth: claim.Options.Mode.MaxDepth(), Timestamp: claim.Created}
+		MaxDepth: claim.Options.Mode.MaxDepth(), Timestamp: claim.Created, Sharding: placed.Sharding}
 	if claim.Namespace != api.DefaultNamespace {
 		pin.Namespace = claim.Namespace
 	}

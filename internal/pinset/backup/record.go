@@ -21,11 +21,11 @@ type Record struct {
 	Stored    *state.Record    `json:",omitempty"`
 	Pin       api.Pin          `json:",omitzero"`
 	// Claims are claim records on the pin's CID, oldest first. A plain pin has none. If there are any,
-	// only the CID and the allocations of Pin count. Entries of a trash are in their stored form; see package trash.
+	// only the CID, allocations and Sharding of Pin count. Entries of a trash are in their stored form; see package trash.
 	Claims []api.Claim `json:",omitempty"`
 }
 
-// IsPin reports whether the record is a pin.
+// IsPin reports whether the record is a pin, which may be a shard.
 func (r *Record) IsPin() bool { return r.Namespace == nil && r.Token == nil && r.Stored == nil }
 
 // Namespace is a namespace with its past usage.
@@ -129,7 +129,7 @@ type NamespaceSource interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 }
 
-// DumpNamespace is like Dump for one namespace. Its claims are a snapshot taken at or after the
+// DumpNamespace is like Dump for one namespace, without shards. Its claims are a snapshot taken at or after the
 // index that begin receives. For the default namespace only the trash, pins and records are listed, because its API
 // tokens may grant access to the entire cluster.
 func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now time.Time,
@@ -149,7 +149,7 @@ func DumpNamespace(ctx context.Context, from NamespaceSource, name string, now t
 		}
 		return from.DumpAll(ctx, now, state.Dumper{Begin: begin, Namespace: ownTrash, Record: ownRecord, Pin: func(pin api.Pin, claims []api.Claim) error {
 			own := slices.DeleteFunc(slices.Clone(claims), func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != name })
-			if len(claims) > 0 && len(own) == 0 {
+			if len(claims) > 0 && len(own) == 0 || pin.IsShard() {
 				return ctx.Err()
 			}
 			return errors.Join(ctx.Err(), each(Record{Pin: pin, Claims: own}))
@@ -181,7 +181,7 @@ func dumpClaims(ctx context.Context, from NamespaceSource, name string, each fun
 		if err != nil {
 			return err
 		}
-		if err := each(Record{Pin: api.Pin{Cid: claim.ID.Cid, Allocations: pin.Allocations}, Claims: []api.Claim{claim}}); err != nil {
+		if err := each(Record{Pin: api.Pin{Cid: claim.ID.Cid, Allocations: pin.Allocations, Sharding: pin.Sharding}, Claims: []api.Claim{claim}}); err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,7 @@ type Writer struct {
 	lines uint64
 
 	// Pins counts the pins without claims and the claims written; the others count their lines.
-	Pins, Namespaces, Tokens, Records uint64
+	Pins, Namespaces, Tokens, Records, Shards uint64
 }
 
 // NewWriter returns a Writer to out. Call End after the last record.
@@ -50,6 +50,10 @@ func (w *Writer) WriteRecord(record Record) error {
 	case record.Stored != nil:
 		w.Records++
 		return w.writeLine(newRecordLine(record.Stored))
+	case record.Pin.IsShard():
+		w.Shards++
+		record.Pin.Type = pinlist.TypeShard
+		return w.writePin(pinLine{Pin: record.Pin})
 	case len(record.Claims) == 0:
 		w.Pins++
 		return w.writePin(pinLine{Pin: record.Pin})

@@ -35,7 +35,13 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 			missing++
 			return each(record)
 		}
-		summary, err := backup.Read(file, backup.Rules{}, func(entry backup.Entry) error { return keepIfMissing(entry.Record()) })
+		keepShard := func(shard backup.Entry) error { // an import takes it only together with its pin
+			if _, pinned, err := r.pinset.PinOfLayout(shard.Pin.ShardOf); pinned || err != nil {
+				return err
+			}
+			return each(shard.Record())
+		}
+		summary, err := backup.Read(file, backup.Rules{Shard: keepShard}, func(entry backup.Entry) error { return keepIfMissing(entry.Record()) })
 		if err == nil {
 			err = summary.Tenants.Each(keepIfMissing)
 		}

@@ -43,6 +43,7 @@ type Pinset interface {
 	Namespace(name string) (api.Namespace, bool)
 	APIToken(id string) (api.StoredToken, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
+	PinOfLayout(id string) (api.Pin, bool, error)
 	Record(state.RecordKey) (state.Record, error)
 	Records(kind, namespace string) iter.Seq2[state.Record, error]
 	Webhooks(namespace string) iter.Seq2[api.StoredWebhook, error]

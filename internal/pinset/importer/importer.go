@@ -71,6 +71,8 @@ type Importer struct {
 	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
 	hasClaims    bool                     // the input has claim records
 	hasTrash     bool                     // some of them are entries of a trash
+	layouts      map[string]*savedLayout  // by ID
+	hasSharding  bool                     // a selected pin is sharded, or asks to be
 	total        uint64                   // pins and claims in the input, including those outside the scope
 	expired      uint64                   // pins and claims that were skipped for their expiry, in all namespaces
 
@@ -145,6 +147,9 @@ func (i *Importer) Apply(ctx context.Context) error {
 	if err := i.store(ctx); err != nil {
 		return err
 	}
+	if err := i.storeShards(ctx); err != nil {
+		return err
+	}
 	if i.AfterPins != nil {
 		if err := i.AfterPins(ctx); err != nil {
 			return err
@@ -208,7 +213,8 @@ func (i *Importer) scan() (backup.Summary, error) {
 	var problems []string
 	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
 	i.depthLimited, i.hasRecord = map[string]int{}, map[state.RecordKey]bool{}
-	summary, err := i.read(func(e backup.Entry) error {
+	i.layouts = map[string]*savedLayout{}
+	summary, err := i.read(i.noteShard, func(e backup.Entry) error {
 		if err := i.note(e); err != nil && len(problems) < maxProblems {
 			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
 		}
@@ -278,18 +284,20 @@ func (i *Importer) note(e backup.Entry) error {
 	if into := cmp.Or(i.scope.into, namespace); e.Pin.MaxDepth > 0 && into != api.DefaultNamespace {
 		i.depthLimited[namespace] = e.Line
 	}
-	return nil
+	return i.noteSharding(e)
 }
 
-// read reads the input from its start.
-func (i *Importer) read(each func(backup.Entry) error) (backup.Summary, error) {
+// read reads the input from its start. shard may be nil.
+func (i *Importer) read(shard, each func(backup.Entry) error) (backup.Summary, error) {
 	if _, err := i.in.Seek(0, io.SeekStart); err != nil {
 		return backup.Summary{}, fmt.Errorf("rewind the import file: %w", err)
 	}
 	if i.Only != nil {
 		return i.readSelected(each)
 	}
-	return backup.Read(i.in, i.Rules, each)
+	rules := i.Rules
+	rules.Shard = shard
+	return backup.Read(i.in, rules, each)
 }
 
 // readSelected reads the input as if it had only the selected pins and their namespaces.
@@ -317,7 +325,7 @@ func (i *Importer) store(ctx context.Context) error {
 	out.maxPins = cmp.Or(i.BatchPins, out.maxPins)
 	var present uint64
 	var replaced, detached []backup.Record
-	summary, err := i.read(func(e backup.Entry) error {
+	summary, err := i.read(nil, func(e backup.Entry) error {
 		switch {
 		case !i.scope.selects(namespaceOf(e)):
 			return nil
@@ -331,6 +339,7 @@ func (i *Importer) store(ctx context.Context) error {
 				return err
 			}
 		}
+		i.chooseForm(&e)
 		record := i.scope.record(e)
 		if i.Only != nil && len(record.Claims) > 0 && detach(&record.Claims[0]) {
 			detached = append(detached, record) // sent last, so that a user's own pin of the CID keeps its options

@@ -59,10 +59,11 @@ func (l *Lines) AddRecord(record backup.Record) error {
 
 // AppendRecord appends the line of a record, which ReadRecords decodes.
 func AppendRecord(to []byte, pins *restapi.PinLines, record backup.Record) ([]byte, error) {
-	if record.IsPin() && len(record.Claims) == 0 {
+	if pin := &record.Pin; !record.IsPin() || len(record.Claims) > 0 {
+		*pin = api.Pin{Cid: pin.Cid, Allocations: pin.Allocations, Sharding: pin.Sharding}
+	} else if pin.Sharding == nil && !pin.IsShard() {
 		return pins.Append(to, record.Pin)
 	}
-	record.Pin = api.Pin{Cid: record.Pin.Cid, Allocations: record.Pin.Allocations}
 	text, err := json.Marshal(record)
 	return append(append(append(to, recordMark), text...), '\n'), err
 }

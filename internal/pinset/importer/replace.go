@@ -21,6 +21,9 @@ func (i *Importer) compare(ctx context.Context) error {
 		return nil
 	}
 	_, err := i.pinset.Dump(ctx, only, func(uint64) error { return nil }, func(record backup.Record) error {
+		if record.Pin.IsShard() { // the leader removes it after its pin
+			return nil
+		}
 		if record.Stored != nil {
 			i.compareRecord(record.Stored.RecordKey)
 		}

@@ -18,12 +18,16 @@ func (i *Importer) planTenants(ctx context.Context) error {
 	if i.SkipTokens {
 		i.tenants.Tokens = nil
 	}
-	if len(needed) == 0 && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims {
+	if len(needed) == 0 && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims && !i.hasSharding {
 		return nil
 	}
 	current, err := i.pinset.Tenants(ctx)
 	if err != nil {
 		return fmt.Errorf("read the cluster's namespaces: %w", err)
+	}
+	if current.CommandVersion < api.ShardingSince && i.hasSharding {
+		return api.Errorf(api.CodeUnsupported, "sharded pins need command version %d; "+
+			"upgrade all peers and turn off cluster.hold_version", api.ShardingSince)
 	}
 	if !current.Supported {
 		return api.Errorf(api.CodeUnsupported, "namespaces, tokens and claims need command version %d; "+

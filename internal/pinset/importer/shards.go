@@ -1,0 +1,115 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+)
+
+// savedLayout is what the input has of one set of shards.
+type savedLayout struct {
+	root   api.Cid // undefined if no pin has it
+	needed uint64  // the highest Sharding.Shards of its pin
+	shards uint64  // distinct ones
+	kept   bool    // its pin was sent with it
+}
+
+func (i *Importer) layout(id string) *savedLayout {
+	if i.layouts[id] == nil {
+		i.layouts[id] = &savedLayout{}
+	}
+	return i.layouts[id]
+}
+
+// noteShard counts a shard during the first pass.
+func (i *Importer) noteShard(e backup.Entry) error {
+	key := pinKey("", e.Pin.Cid)
+	if first := i.lineOf[key]; first != 0 {
+		return api.Errorf(api.CodeInvalid, "line %d: shard %s is a duplicate of line %d", e.Line, e.Pin.Cid, first)
+	}
+	i.lineOf[key] = e.Line
+	i.layout(e.Pin.ShardOf).shards++
+	return nil
+}
+
+// noteSharding indexes the layout of a pin during the first pass.
+func (i *Importer) noteSharding(e backup.Entry) error {
+	saved := e.Pin.Sharding
+	i.hasSharding = i.hasSharding || (saved != nil || e.Pin.Shard) && i.scope.selects(namespaceOf(e))
+	if saved == nil {
+		return nil
+	}
+	layout := i.layout(saved.Layout)
+	if layout.root, layout.needed = cmp.Or(layout.root, e.Pin.Cid), max(layout.needed, saved.Shards); layout.root != e.Pin.Cid {
+		return fmt.Errorf(`%s has the layout of %s; replace its "sharding" by "shard":true`, e.Pin.Cid, layout.root)
+	}
+	return nil
+}
+
+// chooseForm sets the Sharding that an entry gets if its pin is new. The saved layout stays only if all its
+// shards are imported too. Otherwise the cluster builds another.
+func (i *Importer) chooseForm(e *backup.Entry) {
+	saved, asks := e.Pin.Sharding, e.Pin.Shard
+	if e.Pin.Shard = false; e.Claim != nil {
+		e.Claim.Options.Shard = false
+	}
+	if saved == nil {
+		if asks {
+			e.Pin.Sharding = newLayout(api.ShardsBuilding, e.Pin.ShardLimit())
+		}
+		return
+	}
+	switch layout := i.layout(saved.Layout); {
+	case i.Into == "" && layout.shards >= max(layout.needed, 1) && (saved.Shards > 0 || !saved.Complete()):
+		layout.kept = true
+	case saved.State == api.ShardsJoining:
+		e.Pin.Sharding = nil
+	case saved.State == api.ShardsSplitting: // its holders may have the only copies (INV-FORM)
+		e.Pin.Sharding = newLayout(api.ShardsSplitting, saved.ShardSize)
+	default:
+		e.Pin.Sharding = newLayout(api.ShardsBuilding, saved.ShardSize)
+	}
+}
+
+func newLayout(state api.ShardingState, shardSize uint64) *api.Sharding {
+	return &api.Sharding{State: state, Layout: rand.Text(), ShardSize: shardSize}
+}
+
+// storeShards reads the input once more for the shards. They follow their pins, because the leader removes
+// shards that have none.
+func (i *Importer) storeShards(ctx context.Context) error {
+	var total, without uint64
+	for _, layout := range i.layouts {
+		if layout.kept {
+			total += layout.shards
+		} else if layout.root.Defined() {
+			without++
+		}
+	}
+	if without > 0 && i.Into == "" && !i.Snapshot {
+		fmt.Fprintf(i.Log, "the file lacks shards of %d pins; those that are new fetch their content again\n", without)
+	}
+	if total == 0 {
+		return nil
+	}
+	out := newSender(ctx, i.pinset.Import, importConcurrency, noProgress)
+	_, err := i.read(func(shard backup.Entry) error {
+		if !i.layout(shard.Pin.ShardOf).kept {
+			return nil
+		}
+		return out.add(shard.Record())
+	}, func(backup.Entry) error { return nil })
+	sum, err := out.finish(err)
+	if done := sum.Changed + sum.Unchanged; err == nil && done != total {
+		err = fmt.Errorf("the file changed during the import: it had %d shards and now has %d", total, done)
+	}
+	if err != nil {
+		return i.errIncomplete(err)
+	}
+	fmt.Fprintf(i.Log, "imported %d shards: %d stored, %d already present or not needed\n", total, sum.Changed, sum.Unchanged)
+	return nil
+}
