@@ -198,7 +198,9 @@ func assertPin(t testing.TB, got, want api.Pin) {
 }
 
 func pinText(p api.Pin) string {
-	return fmt.Sprintf("%+v %v %v %v %+v", p, p.Timestamp.Unix(), p.ExpireAt.Unix(), p.MaxDepth, p.PinOptions)
+	sharding := p.Sharding
+	p.Sharding = nil // its address would be printed
+	return fmt.Sprintf("%+v %+v %v %v %v %+v", p, sharding, p.Timestamp.Unix(), p.ExpireAt.Unix(), p.MaxDepth, p.PinOptions)
 }
 
 func TestListingByPeer(t *testing.T) {
