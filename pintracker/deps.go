@@ -109,6 +109,9 @@ type Deps struct {
 	// Released is called before a pin that moved to other peers is unpinned. If nil, the pin is
 	// unpinned at once.
 	Released Released
+	// MeasureSharded returns the size of a depth-limited pin whose blocks are in shards. It is required if the
+	// pinset has sharded pins.
+	MeasureSharded func(context.Context, api.Pin) (api.Amount, error)
 	// Needed reports which of cids, all removed from the pinset, must stay pinned in the node for now
 	// because incomplete pins may link to them. If nil, none must.
 	Needed func(ctx context.Context, cids []cid.Cid) []bool

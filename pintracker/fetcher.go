@@ -245,6 +245,15 @@ func (f *fetcher) fetchBlocks(ctx context.Context, o *op) error {
 	if held := o.rec.Claims.Deepest(); held != "" && held.Covers(o.pin.Mode) { // it was reported as pinned, so no limit applies
 		return fetch(atDepth(o.pin, o.pin.Mode))
 	}
+	if o.rec.ExemptFromMaxSize() && !o.rec.Oversized(o.pin, claims) {
+		sourced.MaxSize = 0
+	}
+	if o.rec.Building() {
+		return f.build(ctx, o, sourced, holders, progress)
+	}
+	if o.rec.InShards() || o.rec.Converting {
+		return fetch(sourced)
+	}
 	if f.updater != nil && o.pin.PinUpdate.Defined() && o.pin.Mode == api.ModeRecursive && o.rec.Loss == "" {
 		losses := f.reconciler.lossCount()
 		was, complete, err := f.reconciler.basePinSize(o.pin.PinUpdate)
@@ -290,7 +299,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if err == nil && !cancelled {
 		f.pinner.add(o)
 	}
-	if err != nil && api.CodeOf(err) == api.CodeNoSpace {
+	if err != nil && api.CodeOf(err) == api.CodeNoSpace && !o.rec.Building() {
 		f.workers.pause(diskFullPause) // all other fetches would fail as well
 	}
 	f.workers.end(o.fetch)

@@ -75,6 +75,9 @@ func (r *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*
 		return nil, err
 	}
 	o := &op{cid: p.Cid, rec: next, queuedAt: rec.Since, pin: pin, fetch: f}
+	if next.Form != rec.Form { // the old record may list a shallow copy that the new form drops
+		o.queuedAt = now
+	}
 	r.ops[p.Cid] = o
 	return o, nil
 }
@@ -84,7 +87,7 @@ func (r *reconciler) begin(b *store.Batch, p store.Item, f *fetch, now int64) (*
 func (r *reconciler) basePinSize(c api.Cid) (was api.Amount, complete bool, err error) {
 	rec, known, err := r.store.Get(c.KeyString())
 	return api.Amount{Pins: 1, Blocks: rec.Blocks, Bytes: rec.Bytes},
-		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Blocks > 0, err
+		known && rec.Status == api.StatusPinned && rec.Mode == api.ModeRecursive && rec.Form == "" && rec.Blocks > 0, err
 }
 
 func (r *reconciler) lossCount() uint64 {

@@ -21,6 +21,9 @@ var _ scrub.Records = pinnedRecords{}
 
 // heldMode returns the mode to verify for a record, or "" if there is nothing to verify.
 func heldMode(rec record.Record) api.PinMode {
+	if rec.InShards() && (rec.Status == api.StatusPinned || rec.Status == api.StatusPinError && rec.Claims.Deepest() != "") {
+		return api.ModeDirect
+	}
 	switch rec.Status {
 	case api.StatusPinned:
 		return rec.Mode
@@ -59,7 +62,7 @@ func (p pinnedRecords) Lookup(key string) (pin api.Pin, since int64, ok bool, er
 		return api.Pin{Cid: api.NewCid(root), PinOptions: api.PinOptions{Mode: heldMode(rec)}}, rec.Since, err == nil, err
 	}
 	pin, wanted, err := p.desired(key)
-	return pin, rec.Since, err == nil && wanted && pin.Mode == rec.Mode, err
+	return pin.Stored(), rec.Since, err == nil && wanted && pin.Mode == rec.Mode && pin.Form() == rec.Form, err
 }
 
 // MarkLost queues a pin with missing blocks to be fetched again, and reports whether it did. It

@@ -171,7 +171,7 @@ func (r *reconciler) readPins(cids []cid.Cid) ([]api.Pin, error) {
 func (r *reconciler) converge(b *store.Batch, key string, pin api.Pin, wanted bool, rec record.Record, known bool, now int64) error {
 	if o := r.ops[key]; o != nil {
 		if !wanted || pin.Mode != o.pin.Mode || limitChanged(o.pin, pin) || r.classChanged(o, pin, now) || o.hasNewOrigins(pin) ||
-			r.needsShallowCopy(o, pin, now) {
+			pin.Form() != o.pin.Form() || r.needsShallowCopy(o, pin, now) {
 			o.cancelFetch()
 		}
 		return nil
@@ -205,7 +205,7 @@ func limitChanged(old, pin api.Pin) bool {
 // classChanged reports whether a fetch that has no worker yet now belongs in another queue, because
 // the pin's priority changed. r.mu must be held.
 func (r *reconciler) classChanged(o *op, pin api.Pin, now int64) bool {
-	if o.fetch == nil || o.fetch.inStage(stageWorking) {
+	if o.fetch == nil || o.fetch.inStage(stageWorking) || o.fetch.inStage(stageBuilding) {
 		return false
 	}
 	queued := record.Aborted(o.rec, now)

@@ -58,7 +58,7 @@ type laneUsage struct {
 
 func (s *laneUsage) count(f *fetch, n int) {
 	s.active[f.stage.Load()] += n
-	if f.newest && !f.inStage(stageWorking) {
+	if f.newest && !f.inStage(stageWorking) && !f.inStage(stageBuilding) {
 		s.newest += n
 	}
 }

@@ -26,6 +26,8 @@ type shallowCopies struct {
 	unpinner   *unpinner
 	current    func(context.Context) error // Deps.Current
 	unmeasured chan api.Pin
+
+	measureSharded func(context.Context, api.Pin) (api.Amount, error) // Deps.MeasureSharded
 }
 
 // atDepth returns pin in another mode, without a size limit.
@@ -44,6 +46,9 @@ func (s *shallowCopies) claimsFor(o *op) ([]api.Claim, error) {
 
 // complete fetches and pins the copies that are shallower than the pin of o.
 func (s *shallowCopies) complete(ctx context.Context, o *op, claims []api.Claim, fetch func(api.Pin) error) error {
+	if o.rec.InShards() {
+		return s.completeInShards(ctx, o, fetch)
+	}
 	floor := api.PinMode("")
 	for _, one := range o.rec.Claims.List() {
 		if one.Mode.Covers(o.pin.Mode) {
@@ -185,10 +190,11 @@ func (s *shallowCopies) recordSize(ctx context.Context, pin api.Pin) error {
 	awaits := func(rec record.Record) bool {
 		return slices.Contains(rec.Claims.Copies[:], api.ShallowCopy{Mode: pin.Mode, Complete: true})
 	}
-	if rec, _, err := r.store.Get(key); err != nil || !awaits(rec) {
+	before, _, err := r.store.Get(key)
+	if err != nil || !awaits(before) {
 		return err
 	}
-	size, intact, _ := s.measure(ctx, pin, func() {})
+	size, intact := s.sizeOf(ctx, pin, before)
 	if !intact {
 		r.onRepeated(key) // the scrubber finds and logs the cause
 		return nil

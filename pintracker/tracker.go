@@ -112,7 +112,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 	unpinner := &unpinner{reconciler: r, node: deps.Node, orphans: deps.Strays, released: deps.Released, mayUnpin: deps.MayUnpin,
 		needed: deps.Needed, outage: outage, wake: r.toUnpin}
 	shallow := &shallowCopies{reconciler: r, node: deps.Node, unpinner: unpinner, current: deps.Current,
-		unmeasured: make(chan api.Pin, maxUnmeasured)}
+		measureSharded: deps.MeasureSharded, unmeasured: make(chan api.Pin, maxUnmeasured)}
 	return &Tracker{
 		maxPinSize: cfg.PinMost, reconciler: r, scrubber: scrubber, workers: workers, pinner: pinner,
 		repoCheck: &repoCheck{pinned: pinned, node: deps.Node, scrubber: scrubber, logger: deps.Logger, verified: make(chan struct{})},

@@ -24,9 +24,10 @@ func (s stallError) Error() string {
 type stage uint32
 
 const (
-	stageProbing stage = iota // fetching the first block, which is the only one of most pins
-	stageWaiting              // has more blocks and waits for a worker
-	stageWorking              // has a worker
+	stageProbing  stage = iota // fetching the first block, which is the only one of most pins
+	stageWaiting               // has more blocks and waits for a worker
+	stageWorking               // has a worker
+	stageBuilding              // builds shards or waits for the holder that does; takes no slot and no worker
 	stageCount
 )
 
@@ -101,6 +102,7 @@ type workerPool struct {
 	limit        int           // minimum number of workers; all slot limits derive from it
 	fetchTimeout time.Duration // a fetch fails after this long without a block (Config.Patience)
 	parkings     atomic.Uint64 // how often a fetch has been parked
+	builders     chan struct{} // has an element for each fetch that is building shards
 
 	mu          sync.Mutex
 	running     map[*fetch]struct{}
@@ -130,7 +132,7 @@ func (c *classCounts) sum() (all, background int) {
 
 func newWorkerPool(limit int, timeout time.Duration) *workerPool {
 	return &workerPool{limit: limit, fetchTimeout: timeout, running: map[*fetch]struct{}{}, namespaces: map[string]namespaceUsage{},
-		scaler: autoscaler{current: limit, max: limit}}
+		scaler: autoscaler{current: limit, max: limit}, builders: make(chan struct{}, max(2, limit/8))}
 }
 
 // classLimit returns the maximum number of fetches of a class across all stages, so that retries

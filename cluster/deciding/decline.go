@@ -143,8 +143,11 @@ func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now p
 // limit is removed instead. Errors: no_space if no other peer has enough free space;
 // not_enough_peers.
 func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
+	ctx = copies.HoldersOnly(ctx)
 	if pin, _, err := c.deps.State.Get(req.Cid.Cid); err != nil || pin.Exceeded(req.Bytes) {
 		return cmp.Or(err, c.dropMaxSize(ctx, pin))
+	} else if pin.RootOnly() {
+		req.Bytes = 0 // that is the size of the content, which the peer did not try to store
 	}
 	var before []peer.ID // previous holders; nil unless the pin moved
 	view, _ := c.deps.Peers.View(req.Peer)
@@ -158,7 +161,7 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		if !exists || pin.IsEverywhere() || !pin.AllocatedTo(req.Peer) {
 			return nil, agreement.ErrNothingToDo
 		}
-		request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+		request := c.requestFor(pin)
 		unable := c.unablePeers(ctx, &request, req.Peer, attempts)
 		cmd, err := c.reallocate(ctx, pin, unable)
 		if err == nil {
@@ -248,7 +251,7 @@ func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
 	live := c.allLive(pin, unable)
 	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
-	for n := pin.ReplicationFactorMin - 1; n > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.sizes.get(pin.Cid).bytes > 0; n-- {
+	for n := pin.ReplicationFactorMin - 1; n > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.requestFor(pin).Bytes > 0; n-- {
 		cmd, err = c.replace(ctx, pin, c.Peers(unable), live, n)
 	}
 	return cmd, err
@@ -257,7 +260,7 @@ func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.I
 // noSpaceError returns a no_space error if no eligible non-holder has space for pin. It returns nil
 // if one has, or if the size is unknown.
 func (c *Decider) noSpaceError(pin api.Pin, unable map[peer.ID]bool) error {
-	req := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+	req := c.requestFor(pin)
 	candidates, _ := c.Look(nil)
 	free := uint64(0)
 	for _, candidate := range candidates {

@@ -35,7 +35,7 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 		return api.Explanation{}, err
 	}
 	peers := c.Peers(nil)
-	request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+	request := c.requestFor(pin)
 	if reported := largest(status); !pin.RootOnly() && reported.improves(pinSize{request.Bytes, request.More}) {
 		request.Bytes, request.More = reported.bytes, reported.partial
 	}

@@ -44,21 +44,25 @@ func (c *Decider) place(ctx context.Context, req allocator.Request) (decision al
 	return decision, err
 }
 
-// newRequest builds the allocator request for a pin.
+// newRequest builds the allocator request for a pin. o.Shard means that its holders store only the root.
 func (c *Decider) newRequest(id api.Cid, o api.PinOptions, have []peer.ID) allocator.Request {
 	known, depth := pinSize{}, o.Mode.MaxDepth() // sizes of depth-limited pins are not cached
 	switch {
+	case depth == 0, depth < 0 && o.Shard:
+		known.bytes = oneBlock
 	case depth < 0:
 		known = c.sizes.get(id)
-	case depth == 0: // a direct pin is one block
-		known.bytes = 1
 	}
-	return allocator.Request{
+	req := allocator.Request{
 		Cid: id.Cid, Bytes: known.bytes, More: known.partial, Levels: depth > 0,
 		Min: o.ReplicationFactorMin, Max: o.ReplicationFactorMax,
 		Prefer: o.UserAllocations, Require: o.Require, Avoid: o.Avoid, SpreadBy: o.SpreadBy,
 		Have: have, Doubted: c.deps.Peers.Doubted(id, have), Giving: c.rebalanceSource(id, have, o.ReplicationFactorMax),
 	}
+	if depth < 0 && o.Shard {
+		return c.onEmbeddedNodes(req)
+	}
+	return req
 }
 
 // rebalanceSource returns the holder whose replica a rebalance is moving to another holder, or "".
@@ -83,14 +87,14 @@ func (c *Decider) rebalanceSource(id api.Cid, have []peer.ID, limit int) peer.ID
 func (c *Decider) Consider() func(api.Pin) (allocator.Decision, error) {
 	peers := c.Peers(nil)
 	return func(pin api.Pin) (allocator.Decision, error) {
-		return peers.Place(c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations))
+		return peers.Place(c.requestFor(pin))
 	}
 }
 
 // Fewer computes the placement of a pin that may be over-replicated. status gives each holder's
 // progress, so that complete copies are kept.
 func (c *Decider) Fewer(pin api.Pin, status func(peer.ID) api.TrackerStatus) (allocator.Decision, error) {
-	return c.Peers(nil).Place(c.withStatuses(c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations), status))
+	return c.Peers(nil).Place(c.withStatuses(c.requestFor(pin), status))
 }
 
 // withStatuses adds the holders' statuses to req, and whether one that is not draining has a
@@ -128,7 +132,7 @@ type placer struct {
 
 // holderStatuses fetches the statuses of one pin from its holders.
 func (c *Decider) holderStatuses(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
-	info, err := c.deps.Statuses.Status(ctx, pin.Cid, false)
+	info, err := c.deps.Statuses.Status(copies.HoldersOnly(ctx), pin.Cid, false)
 	if err != nil {
 		return api.GlobalPinInfo{} // no peer is known to have it
 	}
@@ -145,7 +149,7 @@ func (c *Decider) batchHolderStatuses(batch []api.Pin) func(context.Context, api
 			one := len(pin.Allocations) == 1
 			group := slices.DeleteFunc(slices.Clone(batch),
 				func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
-			for _, info := range c.deps.Statuses.StatusOf(ctx, group, api.StatusQuery{}) {
+			for _, info := range c.deps.Statuses.StatusOf(copies.HoldersOnly(ctx), group, api.StatusQuery{}) {
 				known[info.Cid.KeyString()] = info
 			}
 		}
@@ -197,7 +201,7 @@ func (c *Decider) replaceWhole(ctx context.Context, pin api.Pin, lost map[peer.I
 
 func (c *Decider) replace(ctx context.Context, pin api.Pin, peers *allocator.Peers,
 	copied bool, minReplicas int) (agreement.Command, error) {
-	request := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+	request := c.requestFor(pin)
 	request.Min, request.Copied = minReplicas, copied
 	request.Status = func(peer.ID) api.TrackerStatus { return api.StatusUndefined }
 	decision, err := c.placeWithSize(ctx, peers, request)

@@ -14,7 +14,7 @@ import (
 // shallowOptions returns the options of pin with the depth and the replication of the claims that need
 // less than all of it. The maximum is 0 if there are none.
 func (c *Decider) shallowOptions(pin api.Pin) (api.PinOptions, error) {
-	if !pin.Claimed {
+	if !pin.Claimed || pin.RootOnly() { // a root fits wherever a shallow copy does
 		return api.PinOptions{}, nil
 	}
 	set, err := claims.Load(c.deps.State, pin.Cid, pin)

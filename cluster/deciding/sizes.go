@@ -78,7 +78,7 @@ func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req
 		return decision, err
 	}
 	id := api.NewCid(req.Cid)
-	info, failed := c.deps.Statuses.Status(ctx, id, false)
+	info, failed := c.deps.Statuses.Status(copies.HoldersOnly(ctx), id, false)
 	if failed != nil {
 		return decision, err
 	}

@@ -25,7 +25,7 @@ const replicationDelay = 2 * time.Second
 // finds a starting block in time. Otherwise the challenge starts at the root.
 func (p *Prover) newChallenge(ctx context.Context, pin api.Pin) api.Challenge {
 	in := api.Challenge{Cid: pin.Cid, Nonce: rand.Text()}
-	if !isUnlimited(pin) {
+	if !isUnlimited(pin.Stored()) {
 		return in
 	}
 	ctx, cancel := context.WithTimeout(ctx, descentTimeout)
@@ -93,6 +93,10 @@ const (
 // challenge sends a challenge to holders, verifies the answers and returns an outcome for each.
 func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 	holders []peer.ID) (out api.Proof, result []outcome, err error) {
+	entire := in.Mode == ""
+	if pin.RootOnly() {
+		pin, in.Mode = pin.Stored(), api.ModeDirect
+	}
 	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
 	result = make([]outcome, len(holders))
 	applied := make([]uint64, len(holders)) // each holder's log index before it answers
@@ -127,7 +131,7 @@ func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 					"peer", one.Peer, "cid", pin.Cid, "err", err)
 			}
 		}
-		if in.Mode == "" || result[i] == failed { // a proof of part of the pin does not clear a failure
+		if entire || result[i] == failed { // a proof of part of the pin does not clear a failure
 			p.failed.record(one.Peer, pin.Cid, result[i], out.Peers[i].Error)
 		}
 	}
@@ -216,7 +220,7 @@ func (p *Prover) claimsPinned(ctx context.Context, holder peer.ID, c api.Cid, mo
 		info, err = p.deps.Remote.Status(ctx, holder, c)
 		return err
 	})
-	return err == nil && info.Status == api.StatusPinned && info.Mode.Covers(mode)
+	return err == nil && info.Status == api.StatusPinned && stores(info, mode)
 }
 
 // requestRepair makes a peer verify a pin block by block.

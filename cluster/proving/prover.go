@@ -88,6 +88,9 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if !exists || !pin.AllocatedTo(p.deps.Self) {
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeNotFound, "this peer does not hold %s", in.Cid)
 	}
+	if inShards(pin) && in.Mode != api.ModeDirect { // the challenger is ahead of this peer or behind it
+		return api.ChallengeAnswer{}, api.Errorf(api.CodeConflict, "%s is sharded, so this peer holds only its root block; try again", in.Cid)
+	}
 	if !in.Mode.Covers(pin.Mode) {
 		pin.Mode = in.Mode
 	}
@@ -119,7 +122,7 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if err != nil {
 		return api.ChallengeAnswer{}, err
 	}
-	if in.From.Defined() { // totals are known only for the entire pin
+	if in.From.Defined() || status.Form != "" { // totals are known only for the entire pin
 		status.Blocks, status.Bytes = 0, 0
 	}
 	signed, err := proof.Sign(p.deps.Key, proof.Statement{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce,
@@ -137,11 +140,19 @@ func (p *Prover) statusOf(pin api.Pin) (status api.PinInfo, err error) {
 	}
 	if _, held := status.ShallowCopyOf(pin.Mode); held {
 		status.PinInfoShort = status.AtDepth(pin.Mode)
-	} else if status.Status == api.StatusPinned && !status.Mode.Covers(modeOf(pin)) {
+	} else if status.Status == api.StatusPinned && !stores(status, modeOf(pin)) {
 		status.Status = api.StatusPinQueued
 	}
 	return status, nil
 }
+
+// stores reports whether a peer that reports a pin as pinned has its blocks to the depth of mode.
+func stores(status api.PinInfo, mode api.PinMode) bool {
+	return status.Mode.Covers(mode) && (status.Form == "" || mode == api.ModeDirect)
+}
+
+// inShards reports whether the holders of pin have only its root block, whatever its claims are.
+func inShards(pin api.Pin) bool { return pin.RootOnly() && pin.Sharding.Complete() }
 
 func modeOf(pin api.Pin) api.PinMode { return cmp.Or(pin.Mode, api.ModeRecursive) }
 
@@ -164,7 +175,7 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 	}
 	holders := slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 	sent := api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}
-	if !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
+	if !inShards(pin) && !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
 		pin.Mode, sent.Mode = in.Mode, in.Mode
 	}
 	report, _, err := p.challenge(ctx, pin, sent, holders)

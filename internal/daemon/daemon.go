@@ -93,6 +93,7 @@ type Daemon struct {
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
 	declines      *capacity.Declines
+	buildShards   buildFunc
 	monitor       *monitor.Monitor
 	cluster       *cluster.Cluster
 	node          Node

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/readindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -167,19 +168,21 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	dir := filepath.Join(d.opts.Dir, "tracker")
 	orphans, _ := d.node.(pintracker.Strays)  // nil for an external node, whose pins may belong to others
 	updater, _ := d.node.(pintracker.Updater) // nil for an external node, which walks the complete DAG
+	roots := d.rootHolder()
 	d.tracker, err = pintracker.New(d.trackerConfig(), d.tracedFetches(pintracker.Deps{
 		Source:  d.state,
-		Node:    d.node,
+		Node:    roots,
 		Updater: updater,
 		Holders: func(pin api.Pin) []peer.AddrInfo {
 			others := d.monitor.ViewOf(func(id peer.ID) bool { return id != d.ID() && pin.AllocatedTo(id) })
 			return peering.Holders(others, d.ID(), pin)
 		},
 		FS:       d.seams.FS,
-		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
+		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(copies.HoldersOnly(ctx), pin) },
 		Held:     func() int64 { return d.node.Stats().FetchHeld },
 
 		NamespaceLanes: func() bool { return d.state.Version() >= api.IsolationSince },
+		MeasureSharded: roots.Measure,
 		MayUnpin:       d.checker.MayDelete,
 		Needed:         d.gc.Needed,
 		Strays:         orphans,

@@ -12,8 +12,10 @@ import (
 // reuseServer tells adds which blocks this peer has.
 func (d *Daemon) reuseServer() reuse.Server {
 	return reuse.Server{Node: d.node, Pinned: func(c cid.Cid) bool {
-		info, _, err := d.tracker.Status(c)
-		return err == nil && info.Status == api.StatusPinned
+		for info, err := range d.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{api.NewCid(c)}}) {
+			return err == nil && info.Status == api.StatusPinned && info.Form == ""
+		}
+		return false
 	}}
 }
 

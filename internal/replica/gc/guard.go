@@ -364,17 +364,17 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 
 // statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
 // complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
-// that keeps only its own pins.
+// that keeps only its own pins. A sharded pin counts too, because each shard is tracked itself.
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies.Reports {
 	infos := map[cid.Cid]copies.Reports{}
 	for _, pin := range pins {
-		if g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
+		if pin.Sharding.Complete() || g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
 	for _, query := range []api.StatusQuery{{Local: true}, {}} {
 		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return infos[pin.Cid.Cid].HasCopy() })
-		for _, info := range g.deps.Cluster.StatusOf(ctx, pins, query) {
+		for _, info := range g.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), pins, query) {
 			infos[info.Cid.Cid] = copies.In(info)
 		}
 	}

@@ -140,6 +140,8 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 		more := true
 		switch {
 		case err != nil:
+		case pin.RootOnly() && pin.Sharding.Complete(): // its shards keep the content
+			more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored())
 		case !pin.AllocatedTo(r.deps.Self):
 			if first || pin.Revision > r.since {
 				more, err = others.add(ctx, pin)

@@ -123,7 +123,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	}
 	pins = slices.CompactFunc(pins, func(a, b api.Pin) bool { return a.Cid == b.Cid })
 	infos := map[cid.Cid]api.GlobalPinInfo{}
-	for _, info := range s.deps.Cluster.StatusOf(ctx, pins, api.StatusQuery{}) {
+	for _, info := range s.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{}) {
 		infos[info.Cid.Cid] = info
 	}
 	full, err := nearlyFull(ctx, s.deps.Node)

@@ -96,7 +96,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 		e.stalled = true // no peer will complete it
 		return
 	}
-	searching, active := false, false
+	searching, active, builder := false, false, builderOf(pin, reports)
 	for _, holder := range reports.Holders() {
 		status, view := holder.PinInfoShort, j.views[holder.Peer]
 		if holder.State() == copies.Releasing {
@@ -108,6 +108,8 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 			if !j.lost[view.Report.Peer] {
 				unknown = status.PeerName + " does not answer"
 			}
+		case builder != "" && holder.Peer != builder: // it only waits
+		case builder != "" && status.ErrorCode == api.CodeNoSpace && status.Status != api.StatusPinning: // its shards need GC on other peers
 		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
@@ -127,6 +129,19 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	}
 	e.stalled, e.blocks = e.why == "", max(e.blocks, blocks)
 	e.empty, e.failed = searching && unknown == "" && e.blocks == 0, working != "" && !active
+}
+
+// builderOf returns the holder that builds the shards of a pin, or "".
+func builderOf(pin api.Pin, reports copies.Reports) string {
+	if !pin.RootOnly() {
+		return ""
+	}
+	for _, id := range pin.Allocations {
+		if holder := reports.Holder(id); holder.State() != copies.Unreachable && holder.State() != copies.Absent {
+			return holder.Peer
+		}
+	}
+	return ""
 }
 
 // stalledOn reports whether a pin has stalled on one holder. A first attempt, however slow or long

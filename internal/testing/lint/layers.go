@@ -65,6 +65,7 @@ var layers = []layer{
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
 	{pkg: "internal/shard/index", may: with(storage, "internal/shard/manifest"), why: whyComponent},
+	{pkg: "internal/shard/holder", may: []string{"pintracker", "internal/content/dag"}, why: "it adapts the node for the tracker"},
 	{pkg: "internal/shard/manifest", why: "the format is pure"},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},

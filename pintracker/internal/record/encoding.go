@@ -38,6 +38,8 @@ const (
 	fieldCompletedFor
 	fieldDistinct
 	fieldLimit
+	fieldForm
+	fieldConverting
 )
 
 // Encode appends the record to to as a protobuf message, omitting zero fields.
@@ -84,6 +86,8 @@ func (r *Record) Encode(to []byte) []byte {
 	text(fieldCompletedFor, r.Claims.completedFor)
 	number(fieldDistinct, protowire.EncodeBool(r.Distinct))
 	number(fieldLimit, uint64(r.Limit))
+	text(fieldForm, r.Form)
+	number(fieldConverting, protowire.EncodeBool(r.Converting))
 	return to
 }
 
@@ -200,6 +204,8 @@ func (r *Record) setNumber(field protowire.Number, v uint64) {
 		r.Claims.Shared = v != 0
 	case fieldLimit:
 		r.Limit = api.SizeLimit(v)
+	case fieldConverting:
+		r.Converting = v != 0
 	case fieldDistinct:
 		r.Distinct = v != 0
 	case fieldKeepsLane:
@@ -223,6 +229,8 @@ func (r *Record) setText(field protowire.Number, v []byte) {
 		r.Claims.decodeCopy(v)
 	case fieldCompletedFor:
 		r.Claims.completedFor = string(v)
+	case fieldForm:
+		r.Form = string(v)
 	case fieldLoss:
 		r.Loss = string(v)
 	case fieldReason:

@@ -40,7 +40,7 @@ func Interrupted(rec Record, now int64) Record {
 // Pinned returns the record after the node has pinned the CID in the given mode.
 func Pinned(rec Record, mode api.PinMode, now int64) Record {
 	rec.Status, rec.Since, rec.Mode = api.StatusPinned, now, mode
-	rec.Class, rec.Due = Idle, 0
+	rec.Class, rec.Due, rec.Converting = Idle, 0, false
 	rec.Attempts++
 	rec.Claims.Complete(mode, rec.Blocks, rec.Bytes)
 	rec.Code, rec.ErrText, rec.Reason, rec.Loss = "", "", "", ""

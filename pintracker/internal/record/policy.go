@@ -63,6 +63,9 @@ func (p *Policy) Converge(rec Record, known bool, pin api.Pin, wanted bool, now 
 	if rec.Status&(api.StatusUnpinQueued|api.StatusUnpinning|api.StatusUnpinError) != 0 {
 		rec.Claims.Lose(api.ModeDirect) // the node may have dropped its pin
 	}
+	if rec.Form != pin.Form() {
+		return p.inNewForm(rec, pin, now), true
+	}
 	if p.followClaims(&rec, pin) {
 		rec = p.queued(rec, pin, now)
 		if rec.Loss = old.Loss; rec.rank == rankOld { // the pin's timestamp may be that of an older claim
@@ -117,7 +120,7 @@ func (p *Policy) convergeUnwanted(rec Record, now int64) (Record, bool) {
 	}
 	// Unpin even if the record was never pinned: after a crash it may be behind the node.
 	rec.Status, rec.Since, rec.Class, rec.Due = api.StatusUnpinQueued, now, Unpin, now
-	rec.Attempts, rec.Code, rec.ErrText, rec.Loss, rec.rank = 0, "", "", "", rankOld
+	rec.Attempts, rec.Code, rec.ErrText, rec.Loss, rec.rank, rec.Converting = 0, "", "", "", rankOld, false
 	return rec, true
 }
 
@@ -139,7 +142,7 @@ func fixClockSkew(rec Record, now int64) Record {
 
 // queued returns a new queued record for pin, keeping only the progress and the claims of rec.
 func (p *Policy) queued(rec Record, pin api.Pin, now int64) Record {
-	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode,
+	rec = Record{Status: api.StatusPinQueued, Since: now, Mode: pin.Mode, Form: pin.Form(), Converting: rec.Converting,
 		Due: now, Blocks: rec.Blocks, Bytes: rec.Bytes, LastBlock: rec.LastBlock, Claims: rec.Claims}
 	rec.setPin(pin, partOf(pin, p.Self), p.lane(pin, rec.Claims.Shared), p.keepsLane(pin))
 	if time.Unix(0, now).Sub(pin.Timestamp) < p.YoungFor {

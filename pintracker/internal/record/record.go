@@ -38,6 +38,8 @@ type Record struct {
 	Lane        uint8  // sub-queue of the pin's group, used while Class is Fresh
 	KeepsLane   bool   // Lane is also used in the other classes that have lanes
 	Claims      Claims
+	Form        string // the pin's Form; unless it is empty, Blocks and Bytes describe content that is in shards
+	Converting  bool   // the pin was complete here in another form, and is not yet in this one
 
 	rank rank // selects Class until the first attempt
 }
@@ -145,7 +147,7 @@ func (r *Record) Kinds() (is [KindCount]bool) {
 
 // Info converts the record into a status for users.
 func (r *Record) Info(c api.Cid, self peer.ID) api.PinInfo {
-	info := api.PinInfo{Cid: c, Name: r.Name, Peer: self, Mode: r.Mode, PinInfoShort: api.PinInfoShort{
+	info := api.PinInfo{Cid: c, Name: r.Name, Peer: self, Mode: r.Mode, Form: r.Form, PinInfoShort: api.PinInfoShort{
 		Status: r.Status, Timestamp: time.Unix(0, r.Since).UTC(), Error: r.ErrorMessage(),
 		ErrorCode: r.Code, Reason: r.Reason, AttemptCount: int(r.Attempts), Blocks: r.Blocks, Bytes: r.Bytes,
 		PriorityPin: r.rank == rankYoung || r.rank == rankHigh, Shallow: r.Claims.List(), Shared: r.Claims.Shared,

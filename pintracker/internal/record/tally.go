@@ -45,6 +45,9 @@ func (r *Record) Tally() (out Tally) {
 	if r.Status == api.StatusPinned || r.Loss != "" {
 		at := KindCount + 3*int(part)
 		out[at], out[at+1], out[at+2] = 1, r.Blocks, r.Bytes
+		if r.Form != "" { // the shards count the content, including its root
+			out[at+1], out[at+2] = 0, 0
+		}
 	}
 	return out
 }
