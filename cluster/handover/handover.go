@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -148,10 +149,24 @@ func (h *Brought) keeps(ctx context.Context, pin api.NodePin) (bool, error) {
 		return false, err
 	case !exists, !ours.Mode.Covers(pin.Mode):
 		return false, nil
+	case ours.RootOnly():
+		return h.keepsInShards(ctx, ours), nil
 	case !ours.AllocatedTo(h.deps.Self):
 		return h.deps.Statuses.Released(ctx, ours), nil
 	}
 	return h.keepsHere(ctx, ours)
+}
+
+// keepsInShards reports whether every shard of a pin has its minimum of complete copies.
+func (h *Brought) keepsInShards(ctx context.Context, pin api.Pin) bool {
+	statuses, ok := h.deps.Statuses.(interface {
+		Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
+	})
+	if !ok || !pin.Sharding.Complete() {
+		return false
+	}
+	info, err := statuses.Status(ctx, pin.Cid, false)
+	return err == nil && info.Sharding != nil && info.Sharding.Degraded+info.Sharding.Unavailable == 0 && copies.Of(pin, info).MinimumReached()
 }
 
 // keepsHere reports whether a pin allocated to this peer is safe from GC without the node's own
@@ -162,7 +177,7 @@ func (h *Brought) keepsHere(ctx context.Context, pin api.Pin) (bool, error) {
 		return true, nil
 	}
 	status, err := h.deps.Here.LocalStatus(ctx, pin.Cid)
-	if err != nil || status.Status != api.StatusPinned || !status.Mode.Covers(pin.Mode) {
+	if err != nil || status.Status != api.StatusPinned || !status.Mode.Covers(pin.Mode) || status.Form != "" {
 		return false, err
 	}
 	kept, err := h.deps.Node.Kept(ctx, []cid.Cid{pin.Cid.Cid})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -48,9 +49,10 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, copyCheckTimeout)
 	defer cancel()
 	var atRisk []string
+	counted := owner.Set{}
 	died := false // the peer died during the check
 	check := func(pins []api.Pin) bool {
-		infos := c.deps.Statuses.StatusOf(ctx, pins, api.StatusQuery{})
+		infos := c.deps.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{})
 		if ctx.Err() != nil {
 			return false // the check timed out, so the statuses mean nothing
 		}
@@ -61,8 +63,8 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 				return false
 			}
 			searching := own.State() == copies.Fetching && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
-			if !searching && hasBestCopy(info, id, c.deps.State.Version()) {
-				atRisk = append(atRisk, info.Cid.String())
+			if !searching && !inShards(pins[i]) && hasBestCopy(info, id, c.deps.State.Version()) && counted.Add(pins[i]) {
+				atRisk = append(atRisk, owner.Of(c.deps.State, pins[i]).Cid.String())
 			}
 		}
 		return len(atRisk) == 0 // stop at the first batch that has a pin at risk
@@ -115,8 +117,8 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		break
 	}
 	var cids []string
-	pins, suffix := 0, ""
-	for pin, err := range c.deps.Statuses.LastCopies(ctx, []peer.ID{id}) {
+	pins, suffix, counted := 0, "", owner.Set{}
+	for pin, err := range c.deps.Statuses.LastCopies(copies.HoldersOnly(ctx), []peer.ID{id}) {
 		switch {
 		case err == nil:
 		case !errors.Is(context.Cause(ctx), context.DeadlineExceeded):
@@ -129,8 +131,11 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 			suffix = " or more"
 			break
 		}
+		if inShards(pin) || !counted.Add(pin) {
+			continue
+		}
 		if pins++; len(cids) < maxPinsInError {
-			cids = append(cids, pin.Cid.String())
+			cids = append(cids, owner.Of(c.deps.State, pin).Cid.String())
 		}
 	}
 	if pins == 0 {
@@ -144,6 +149,9 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		"or lose them with 'cluster-ctl peers rm --force'",
 		c.deps.Peers.Called(id), pins, suffix, strings.Join(cids, ", "))
 }
+
+// inShards reports whether the holders of pin have no block that its shards lack.
+func inShards(pin api.Pin) bool { return pin.RootOnly() && pin.Sharding.Complete() }
 
 // flappingPeer returns a peer other than id whose IPFS node has just stopped answering. Within
 // seconds it either recovers or counts as lost.

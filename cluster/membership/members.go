@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 // Remote calls the leader when it is another peer.
@@ -155,7 +156,7 @@ func (c *Members) checkReplicasWithoutSelf(ctx context.Context) error {
 			continue
 		}
 		if missing++; missing == 1 {
-			first = pin.Cid
+			first = owner.Of(c.deps.State, pin).Cid
 		}
 	}
 	if missing > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -124,8 +125,9 @@ func (p *Prover) Conditions() []api.Condition {
 	var out []api.Condition
 	for _, one := range p.failed.all {
 		subject := api.Doubt{Peer: one.peer, Cid: one.cid}.Subject()
-		out = append(out, alerts.Raise(api.Condition{Name: api.AlertUnproven, Subject: subject, Cids: api.NewCidList(one.cid), Detail: fmt.Sprintf(
-			"%s reports %s as pinned but failed a storage proof: %s", p.deps.Peers.Called(one.peer), one.cid, one.why)})...)
+		cids := api.NewCidList(owner.Cid(p.deps.State, one.cid))
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertUnproven, Subject: subject, Cids: cids, Detail: fmt.Sprintf(
+			"%s reports %s as pinned but failed a storage proof: %s", p.deps.Peers.Called(one.peer), owner.Describe(p.deps.State, one.cid), one.why)})...)
 	}
 	return out
 }

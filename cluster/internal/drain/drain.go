@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -77,11 +78,24 @@ func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 		d.Logger.Info("peer drain started or cancelled", "peer", req.Peer, "name", d.Peers.NameOf(req.Peer), "begun", req.Begin)
 	}
 	out, copiedAt := d.progress.status(req.Peer, d.Peers.Draining(req.Peer), d.State.Stats().Peers[req.Peer])
+	out.Problems = d.withOwners(out.Problems)
 	out.Done = out.Done && d.noEverywherePinSince(copiedAt)
 	if out.Draining && !slices.Contains(d.activePeers(), req.Peer) {
 		out.Problems = []api.DrainProblem{{Error: "waiting for maintenance to end; see 'cluster-ctl maintenance status'"}}
 	}
 	return out, nil
+}
+
+// withOwners returns problems with the user's pin in place of each shard.
+func (d *Drainer) withOwners(problems []api.DrainProblem) []api.DrainProblem {
+	problems = slices.Clone(problems)
+	for i, one := range problems {
+		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && pin.IsShard() {
+			root := owner.Of(d.State, pin)
+			problems[i] = api.DrainProblem{Cid: root.Cid, Name: root.Name, Error: fmt.Sprintf("shard %s: %s", one.Cid, one.Error)}
+		}
+	}
+	return problems
 }
 
 // activePeers returns the draining peers that no maintenance blocks.
@@ -125,7 +139,7 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
 	var examples []string
-	unplaceable := 0
+	unplaceable, counted := 0, owner.Set{}
 	for pin, err := range d.State.Select(ctx, api.PinFilter{Peer: id}) {
 		if err != nil {
 			return err
@@ -142,11 +156,11 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		if places >= pin.ReplicationFactorMin {
 			continue
 		}
-		if shallow, never := d.neverComplete(pin); never && places >= shallow.ReplicationFactorMin {
+		if shallow, never := d.neverComplete(pin); never && places >= shallow.ReplicationFactorMin || !counted.Add(pin) {
 			continue
 		}
 		if unplaceable++; len(examples) < relocate.MaxExamples {
-			examples = append(examples, fmt.Sprintf("%s (needs %d)", pin.Cid, pin.ReplicationFactorMin))
+			examples = append(examples, fmt.Sprintf("%s (needs %d)", owner.Of(d.State, pin).Cid, pin.ReplicationFactorMin))
 		}
 	}
 	if unplaceable == 0 {

@@ -18,6 +18,18 @@ type adaptation struct {
 // adaptPin applies new cluster defaults to a pin. If the pin is derived from claims (pin requests),
 // it changes each claim within its namespace's quota, since a change to the pin alone would be undone.
 func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, error) {
+	if pin.IsShard() { // it gets the options of its pin
+		return adaptation{next: pin}, nil
+	}
+	adapted, err := e.adaptOptions(order, pin)
+	if pin.Sharding != nil && adapted.next.IsEverywhere() { // shards on every peer would fit nowhere
+		return adaptation{next: pin}, err
+	}
+	adapted.next.Sharding = pin.Sharding
+	return adapted, err
+}
+
+func (e *Enforcer) adaptOptions(order api.PolicyOrder, pin api.Pin) (adaptation, error) {
 	if !pin.Claimed {
 		next, changes := order.Adapt(pin)
 		return adaptation{next: next, changes: changes}, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 const (
@@ -67,7 +68,8 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 				}
 				if len(decision.Unmet) > 0 {
 					if unmet.pins++; unmet.pins == 1 {
-						unmet.cid, unmet.first = pin.Cid, fmt.Sprintf("%s on %s", pin.Cid, s.Peers.Called(decision.Unmet[0]))
+						unmet.cid = owner.Of(s.State, pin).Cid
+						unmet.first = fmt.Sprintf("%s on %s", owner.Describe(s.State, pin.Cid), s.Peers.Called(decision.Unmet[0]))
 					}
 				}
 				if slices.ContainsFunc(decision.Misplaced, func(id peer.ID) bool { return resting[id] }) {

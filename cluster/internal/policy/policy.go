@@ -186,7 +186,7 @@ type preview struct {
 }
 
 func (pv *preview) add(pin api.Pin, adapted adaptation, consider func(api.Pin) (allocator.Decision, error)) {
-	if pin.IsFiles() { // a policy change leaves MFS roots alone
+	if pin.IsFiles() || pin.IsShard() { // a policy change leaves MFS roots alone, and shards follow their pin
 		return
 	}
 	next, changes := adapted.next, adapted.changes

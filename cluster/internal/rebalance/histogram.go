@@ -47,6 +47,7 @@ func (r *Rebalancer) readSizes(ctx context.Context, id peer.ID, order api.Rebala
 			return nil, err
 		}
 		switch {
+		case info.Form != "": // its bytes are in shards
 		case isLeaving(pin, id, order):
 			s.leaving += info.Bytes
 		case pin.IsEverywhere() || slices.Contains(pin.Allocations, id): // skip a pin that is no longer allocated here: the peer is about to unpin it
@@ -77,6 +78,9 @@ func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api
 		}
 		if giver, gives := order.Gives(pin.Cid, pin.Allocations); !exists || pin.IsEverywhere() || !gives || giver != from {
 			continue
+		}
+		if info.Form != "" || pin.RootOnly() { // moving a root frees nothing
+			info.Bytes = 0
 		}
 		leaving := isLeaving(pin, from, order)
 		if !leaving && (len(pin.Allocations) < pin.ReplicationFactorMax || info.Bytes < minSize || info.Bytes > toGo) {

@@ -167,6 +167,9 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
 			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
 	}
+	if gainsNothingByWaiting(pin, others, leaving) {
+		return Copied, ""
+	}
 	complete, refused, empty, blocks := false, true, true, uint64(0)
 	for _, short := range leaving {
 		refused = refused && short.Abandoned()
@@ -204,6 +207,9 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 // BytesToFetch returns the bytes that the holders added between before and after must fetch. If
 // size is 0 (unknown) and LimitBytes is set, it queries the old holders for the size.
 func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, size uint64) uint64 {
+	if after.RootOnly() {
+		return 0
+	}
 	added := uint64(0)
 	for _, id := range after.Allocations {
 		if !before.AllocatedTo(id) {
@@ -211,7 +217,7 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 		}
 	}
 	if added > 0 && size == 0 && r.LimitBytes {
-		for _, info := range r.Statuses.StatusOf(ctx, []api.Pin{before}, api.StatusQuery{Filter: api.StatusPinned}) {
+		for _, info := range r.Statuses.StatusOf(copies.HoldersOnly(ctx), []api.Pin{before}, api.StatusQuery{Filter: api.StatusPinned}) {
 			size = copies.In(info).Bytes
 		}
 	}
@@ -221,7 +227,10 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 // Account passes the size of a successfully moved pin to spend. With LimitBytes it does nothing,
 // because the bytes were counted before the move.
 func (r *Relocator) Account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
-	if moved == nil && !r.LimitBytes {
+	if moved != nil || r.LimitBytes {
+		return
+	}
+	if info.Sharding == nil || !(api.Pin{Sharding: &info.Sharding.Sharding}).RootOnly() {
 		spend(copies.In(info).Bytes)
 	}
 }

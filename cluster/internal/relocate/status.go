@@ -22,7 +22,7 @@ func (r *Relocator) Status(ctx context.Context, pin api.Pin) (api.GlobalPinInfo,
 		return api.GlobalPinInfo{}, err
 	}
 	r.NoteSize(updates[0])
-	return updates[0].Status, nil
+	return r.holdersStatus(ctx, updates[0])
 }
 
 // Progress follows the status of the pin of one move.
@@ -54,5 +54,5 @@ func (p Progress) Next(ctx context.Context, pin api.Pin) (api.GlobalPinInfo, err
 		return api.GlobalPinInfo{}, ErrChanged
 	}
 	p.relocator.NoteSize(updates[0])
-	return updates[0].Status, nil
+	return p.relocator.holdersStatus(ctx, updates[0])
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -43,7 +45,8 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 	l.err = nil
 	pins, examples, at := 0, []api.Cid(nil), map[peer.ID]bool{}
 	if len(of) > 0 {
-		for pin, err := range r.Statuses.LastCopies(ctx, of) {
+		counted := owner.Set{}
+		for pin, err := range r.Statuses.LastCopies(copies.HoldersOnly(ctx), of) {
 			if err != nil {
 				if ctx.Err() == nil {
 					r.Logger.Error("cannot count the pins whose last copy is on a lost peer", "err", err)
@@ -51,8 +54,13 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 				l.lost, l.nextCount, l.err = of, time.Now().Add(lastCopyInterval), err
 				return // keep the previous count
 			}
-			if pins++; len(examples) < relocate.MaxExamples {
-				examples = append(examples, pin.Cid)
+			if pin.RootOnly() && pin.Sharding.Complete() { // a shard has its root too
+				continue
+			}
+			if counted.Add(pin) {
+				if pins++; len(examples) < relocate.MaxExamples {
+					examples = append(examples, owner.Of(r.State, pin).Cid)
+				}
 			}
 			for _, id := range of {
 				at[id] = at[id] || r.Peers.MayHave(id, pin)

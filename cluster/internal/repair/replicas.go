@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 const (
@@ -193,9 +194,9 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
 			if errors.Is(err, api.ErrNotEnoughPeers) {
-				short.add(task.Pin.Cid, alerts.CauseOf(err).Detail)
+				r.noteShort(short, task.Pin, alerts.CauseOf(err).Detail)
 			} else if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
-				short.add(pin.Cid, fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
+				r.noteShort(short, pin, fmt.Sprintf("pin %s needs at least %d peers, but only %d are available", pin.Cid, pin.ReplicationFactorMin, held))
 			}
 			return err
 		},
@@ -203,6 +204,15 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 			r.shortages.set(why, short)
 			done(failed)
 		}}
+}
+
+// noteShort adds a pin to short, or the user's pin if it is a shard.
+func (r *replicaSource) noteShort(short *shortage, pin api.Pin, why string) {
+	root := owner.Of(r.State, pin).Cid
+	if root != pin.Cid {
+		why = fmt.Sprintf("a shard of %s: %s", root, why)
+	}
+	short.add(root, why)
 }
 
 // replace reallocates the pins of lost peers (INV-REPLICAS). A pin that is complete on no live peer
@@ -332,9 +342,11 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 			pins, of = append(pins, tasks[i].Pin), append(of, &tasks[i])
 		}
 	}
-	for i, info := range r.Statuses.StatusOf(ctx, pins, api.StatusQuery{}) {
+	for i, info := range r.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{}) {
 		reports := copies.In(info)
-		of[i].Bytes = reports.Bytes
+		if !of[i].Pin.RootOnly() {
+			of[i].Bytes = reports.Bytes
+		}
 		of[i].Copied = slices.ContainsFunc(of[i].Pin.Allocations, func(id peer.ID) bool {
 			_, away := lost[id]
 			return !away && reports.Holder(id).Keeps(of[i].Pin)

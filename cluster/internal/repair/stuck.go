@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -61,8 +62,9 @@ const stuckShare = "(stuck)"
 
 // stuckPin is a pin that no holder had or could fetch at its last poll.
 type stuckPin struct {
-	requested int64 // Unix seconds
-	tenant    bool  // only a tenant can change that
+	requested int64   // Unix seconds
+	tenant    bool    // only a tenant can change that
+	root      api.Cid // of the user's pin, if this is its shard
 }
 
 // judgeStuck records whether a pin is stuck, and stops watching it when no holder has trouble with it.
@@ -71,7 +73,10 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, polls *watch.Subscript
 	r.Relocator.NoteSize(u)
 	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
 	is := failing && summary.Stuck(r.Relocator.Wall().Add(-time.Since(u.Asked)))
-	pin := stuckPin{u.Pin.Timestamp.Unix(), is && tenantfault.Pin(r.State, u.Status)}
+	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status)}
+	if root := owner.Of(r.State, u.Pin).Cid; root != c {
+		pin.root = root
+	}
 	if delete(stuck, c); !failing || (pin.tenant || !is) && polls.Len() > maxFailing {
 		polls.Remove(c)
 	} else if is {
@@ -104,9 +109,15 @@ func (p *stuckPins) conditions(subject string) []api.Condition {
 // countStuck counts the stuck pins that are old enough: the cluster's and the tenants'.
 func countStuck(stuck map[api.Cid]stuckPin, now time.Time) (own, tenants stuckPins) {
 	latest := now.Add(-stuckAge).Unix()
+	roots := map[api.Cid]bool{}
 	for c, pin := range stuck {
 		switch {
 		case pin.requested > latest:
+		case pin.root.Defined():
+			if _, itself := stuck[pin.root]; !itself && !roots[pin.root] {
+				roots[pin.root] = true
+				own.add(pin.root)
+			}
 		case pin.tenant:
 			tenants.add(c)
 		default:

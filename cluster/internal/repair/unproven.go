@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 const unprovenParallel = 8
@@ -133,7 +134,7 @@ func (r *Repairer) UnprovenStatus() (pins uint64, text []string) {
 			continue
 		}
 		if pins++; len(text) < relocate.MaxExamples {
-			text = append(text, fmt.Sprintf("%s has failed storage proofs for %s since %s; %s", r.Peers.Called(doubt.Peer), pin.Cid,
+			text = append(text, fmt.Sprintf("%s has failed storage proofs for %s since %s; %s", r.Peers.Called(doubt.Peer), owner.Describe(r.State, pin.Cid),
 				doubt.Since.UTC().Format(time.RFC3339), r.remedy(pin, wait)))
 		}
 	}

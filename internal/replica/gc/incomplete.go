@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 // Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin and 100 per root.
@@ -183,6 +184,9 @@ func (in *incomplete) explain(outcome string) error {
 	}
 	if oldest == nil {
 		return api.Errorf(api.CodeUnavailable, "%s because the pinset changed too fast; run the GC again", outcome)
+	}
+	if pinset, ok := in.pinset.(owner.Pinset); ok {
+		example = owner.Cid(pinset, api.NewCid(example)).Cid
 	}
 	which := "pin " + example.String()
 	if oldest.why != "" {

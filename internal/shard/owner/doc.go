@@ -1,0 +1,2 @@
+// Package owner finds the user's pin to which a shard belongs, for messages and alerts.
+package owner
