@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
@@ -47,6 +48,7 @@ func (n *Node) withMembers(ctx context.Context, store bool) context.Context {
 	case store:
 		return peerread.WithSession(ctx, n.config.Elsewhere())
 	}
+	ctx = readahead.WithLocal(ctx)
 	return peerread.WithoutStoring(ctx, n.transientRead(ctx, n.config.Elsewhere()))
 }
 

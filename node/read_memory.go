@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 )
 
@@ -33,6 +34,7 @@ func (s meteredBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err != nil {
 		return nil, err
 	}
+	readahead.NoteLocal(ctx, b)
 	return b, dag.CountRead(ctx, b)
 }
 

@@ -123,7 +123,7 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 		return nil, err
 	}
 	ctx = r.deps.Cache.Begin(ctx)
-	lifetime, cancel := context.WithCancel(ctx)
+	lifetime, cancel := context.WithCancel(readahead.WithLocal(ctx))
 	metered, free := dag.MeterReads(lifetime, dag.KeepsFiles)
 	count := func(b blocks.Block) error { return dag.CountRead(metered, b) }
 	release := func() { cancel(); free(); leave() }
@@ -131,6 +131,7 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 		return r.readAhead.Wrap(lifetime, peerread.CacheOf(ctx).Wrap(r.deps.Peers()))
 	})
 	req := &request{store: &store{deps: &r.deps, remote: remote, count: count}, paths: []string{string(path)}, release: release}
+	req.noteLocal = func(b blocks.Block) { readahead.NoteLocal(lifetime, b) }
 	if err := req.resolve(ctx); err != nil {
 		release()
 		return nil, err

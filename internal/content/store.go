@@ -30,7 +30,8 @@ type store struct {
 	count  func(blocks.Block) error // charges a block to the memory of the request
 	only   cid.Cid                  // if defined, the one block that the caller may read
 
-	nodeAway atomic.Bool // the local node was unavailable, so it is not asked again
+	noteLocal func(blocks.Block) // may be nil
+	nodeAway  atomic.Bool        // the local node was unavailable, so it is not asked again
 }
 
 // result is the outcome of reading one block.
@@ -47,6 +48,8 @@ func (s *store) read(ctx context.Context, ids ...cid.Cid) []result {
 	for i, id := range ids {
 		if results[i] = s.readLocal(ctx, id); results[i].block == nil && results[i].err == nil {
 			missing = append(missing, id)
+		} else if results[i].err == nil && s.noteLocal != nil {
+			s.noteLocal(results[i].block)
 		}
 		s.charge(&results[i])
 	}

@@ -41,7 +41,7 @@ type Budget struct{ used atomic.Int64 }
 // Wrap returns a Reading that also requests the siblings that follow the wanted blocks. They are
 // kept until they are wanted or ctx ends, which it must when the read is over.
 func (b *Budget) Wrap(ctx context.Context, source contract.Reading) contract.Reading {
-	r := &reader{source: source, budget: b, ahead: map[cid.Cid]*slot{}}
+	r := &reader{source: source, budget: b, local: localOf(ctx), ahead: map[cid.Cid]*slot{}}
 	r.start = func(batch map[cid.Cid]*slot, ids []cid.Cid, of *parent) { go r.prefetch(ctx, batch, ids, of) }
 	context.AfterFunc(ctx, r.close)
 	return r.read
@@ -51,6 +51,7 @@ func (b *Budget) Wrap(ctx context.Context, source contract.Reading) contract.Rea
 type reader struct {
 	source contract.Reading
 	budget *Budget
+	local  *local                                                   // may be nil
 	start  func(batch map[cid.Cid]*slot, ids []cid.Cid, of *parent) // runs prefetch in the background
 
 	mu      sync.Mutex
@@ -109,6 +110,7 @@ func (r *reader) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Bl
 func (r *reader) begin(wanted []cid.Cid) *parent {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.local.handTo(r)
 	of := r.parents.advance(wanted)
 	r.extend(of)
 	return of
@@ -222,6 +224,10 @@ func (r *reader) prefetch(ctx context.Context, batch map[cid.Cid]*slot, ids []ci
 func (r *reader) fill(s *slot, b blocks.Block) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if s != nil && r.ahead != nil && r.ahead[b.Cid()] != s { // skipped
+		close(s.done)
+		return true
+	}
 	if s == nil || !r.reserve(len(b.RawData())-s.reserved) {
 		return false
 	}
