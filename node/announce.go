@@ -33,7 +33,7 @@ func (n *Node) Announcing(ctx context.Context) *contract.Announcing {
 func (o *openNode) announce(pins []api.Pin, what Provide) error {
 	var roots []multihash.Multihash
 	for _, p := range pins {
-		if announce.Allowed(p.Cid.Cid) && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
+		if announce.Allowed(p.Cid.Cid) && !p.IsShard() && (p.Mode.MaxDepth() > 0 || what != ProvideAll) {
 			roots = append(roots, p.Cid.Hash())
 		}
 	}
@@ -46,7 +46,7 @@ func (o *openNode) announce(pins []api.Pin, what Provide) error {
 // noteRoots records the roots of new pins, in case their announcement does not reach the network.
 func (p *peerManager) noteRoots(pins []api.Pin) {
 	for i := range pins {
-		if c := pins[i].Cid.Cid; p.config.Public && announce.Allowed(c) {
+		if c := pins[i].Cid.Cid; p.config.Public && announce.Allowed(c) && !pins[i].IsShard() {
 			p.unannounced.Add(c.Hash())
 		}
 	}

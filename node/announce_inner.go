@@ -28,7 +28,7 @@ func (n *Node) findInner(ctx context.Context, pins []api.Pin) map[cid.Cid][]mult
 	defer done()
 	found := map[cid.Cid][]multihash.Multihash{}
 	for _, p := range pins {
-		if p.Mode.MaxDepth() >= 0 {
+		if p.Mode.MaxDepth() >= 0 || p.IsShard() {
 			continue
 		}
 		if inner := announce.Inner(ctx, o.core.Blockstore, p.Cid.Cid); len(inner) > 0 {

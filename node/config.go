@@ -176,6 +176,8 @@ type Config struct {
 	Elsewhere func() contract.Reading
 	// Relay, if set, supplies further blocks for bitswap to serve. Nothing else in the node sees them.
 	Relay RelaySource
+	// Sharded, if set, reports whether a CID is the root of a sharded pin.
+	Sharded func(cid.Cid) bool
 	// Wanted, if set, is called once per GC run. The function it returns lists the pins whose local
 	// blocks GC must keep. The first listing does not block writers; later ones do, and may omit pins
 	// that have not changed since the first.
@@ -334,6 +336,12 @@ func (c *Config) forwardMemberCallbacks(target *atomic.Pointer[Config]) {
 				return config.FetchStateOf(ctx, node, of)
 			}
 			return api.FetchState{}, errClosing
+		}
+	}
+	if c.Sharded != nil {
+		c.Sharded = func(root cid.Cid) bool {
+			config := target.Load()
+			return config != nil && config.Sharded(root)
 		}
 	}
 	if c.Relay != nil {

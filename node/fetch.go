@@ -99,6 +99,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 	f := &fetch{node: n, open: o, walk: w, root: c, mode: pin.Mode, holders: holders, progress: progress, permit: more,
 		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize, recent: time.Since(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
+	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
@@ -156,6 +157,7 @@ type fetch struct {
 	root        cid.Cid
 	mode        api.PinMode
 	recent      bool   // see receiverAge
+	sharded     bool   // see fetchFromShards
 	sizeLimit   uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
 	maxSize     uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
 	holders     []peer.AddrInfo
@@ -193,7 +195,7 @@ func (f *fetch) run(ctx context.Context) error {
 	f.needOrigins = sync.OnceFunc(func() { close(lacking) })
 	defer f.node.peers.dialOrigins(ctx, f.open, f.holders, lacking)()
 	f.node.peers.connect(ctx, f.open, f.holders)
-	if !f.atRoot() {
+	if !f.atRoot() || f.sharded {
 		f.findReceiver(ctx)
 	} else if err := f.fetchRoot(ctx); err != nil || len(f.missing) == 0 {
 		return err

@@ -25,6 +25,9 @@ const memberRetryInterval = time.Minute
 // bitswap. It returns errNextRound if it should be called again.
 func (f *fetch) round(ctx context.Context, first bool) error {
 	f.awaitRoom(ctx)
+	if err := f.fetchFromShards(ctx); err != nil || len(f.missing) == 0 {
+		return err
+	}
 	if !f.atRoot() || !first { // skip the members if rootBatcher has just requested the root from them
 		if err := f.fetchFromMembers(ctx); err != nil || len(f.missing) == 0 {
 			return err

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/kuborpc"
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/node/internal/gateway"
 	"github.com/holdfast-ipfs/holdfast/node/internal/webui"
 )
@@ -120,7 +121,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 	}
 	ctx, end := o.store.Watch(ctx, n.config.StallTimeout)
 	defer end()
-	if ctx, err = meterCommand(n.withMembers(ctx, !storesNothing[call.Name]), call); err != nil {
+	if ctx, err = meterCommand(n.withMembers(ctx, n.storesBlocks(call.Name, call.Args)), call); err != nil {
 		rpcError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		return
 	}
@@ -169,6 +170,7 @@ func (n *Node) Gateway(elsewhere func() gateway.Reading) http.Handler {
 			defer end()
 			ctx = n.withMembers(watched, false)
 		} else if elsewhere != nil {
+			ctx = readahead.WithLocal(ctx)
 			read = n.transientRead(ctx, elsewhere())
 		}
 		gateway.Serve(o.gateway, read, w, r.WithContext(ctx))

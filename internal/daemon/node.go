@@ -85,6 +85,7 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Nearby:             func() []peer.ID { return sources().NearbyNodes() },
 		Elsewhere:          func() contract.Reading { return readSessions(sources())() },
 		Relay:              d.shardIndex,
+		Sharded:            d.isShardedRoot,
 		Receivers:          d.receivingNodes,
 		FetchStateOf:       fetchStates(sources),
 		FetchRate:          uint64(c.FetchBytes),

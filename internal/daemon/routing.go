@@ -18,7 +18,7 @@ func (d *Daemon) routingAPI() http.Handler {
 	}
 	handler := sync.OnceValue(func() http.Handler {
 		owned := func(_ context.Context, name string) ([]byte, error) { return d.nameDirectory().SignedRecord(name) }
-		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied,
+		deps := routing.Deps{Pinset: d.state, Reports: d.monitor, Node: d.node, Denied: d.denied, Above: d.shardedRootsAbove,
 			Records: []routing.RecordSource{owned}, Gateways: c.GatewayAddresses(), Restrictions: c.Restrictions()}
 		if embedded, ok := d.node.(*node.Node); ok {
 			deps.Records = append(deps.Records, embedded.StoredNameRecord)

@@ -33,3 +33,18 @@ func (d *Daemon) holdersOfBlock(c api.Cid) []peer.ID {
 	}
 	return d.shardIndex.Holders(c.Cid)
 }
+
+func (d *Daemon) isShardedRoot(c cid.Cid) bool {
+	pin, _, _ := d.state.Get(c) // a missing pin is not sharded
+	return pin.RootOnly()
+}
+
+// shardedRootsAbove returns those of this peer's sharded pins that contain a block.
+func (d *Daemon) shardedRootsAbove(c cid.Cid) (roots []cid.Cid) {
+	for _, layout := range d.shardIndex.Layouts(c) {
+		if pin, found, _ := d.state.PinOfLayout(layout); found { // the result is only a hint
+			roots = append(roots, pin.Cid.Cid)
+		}
+	}
+	return roots
+}

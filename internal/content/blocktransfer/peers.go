@@ -25,7 +25,7 @@ type Peers struct {
 	// ByNode maps the ID of an IPFS node to the cluster peer that runs it, or to "" if that peer is
 	// unknown or unavailable.
 	ByNode func(peer.ID) peer.ID
-	// Holders, if set, returns the peers to which a CID is allocated, or nil if it is not pinned.
+	// Holders, if set, returns the peers to which a CID or its shard is allocated, or nil if they are unknown.
 	Holders func(api.Cid) []peer.ID
 	// Zone is this peer's zone. Unless it is the zero value, View must return the members' reports.
 	Zone Zone
@@ -65,7 +65,11 @@ type session struct {
 	mu      sync.Mutex
 	source  peer.ID   // the peer that had the last blocks, if any
 	holders []peer.ID // of the last pinned CID that was searched for, usually the root of the read
+	earlier []peer.ID // former sources, to which a read of shards often returns
 }
+
+// maxEarlier limits session.earlier.
+const maxEarlier = 3
 
 func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	return func(yield func(blocks.Block, error) bool) {
@@ -110,10 +114,11 @@ func (r *session) holdersFor(c cid.Cid) []peer.ID {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(allocated) > 0 {
+	if len(allocated) > 0 && !slices.Equal(allocated, r.holders) {
 		r.holders = allocated
+		return allocated
 	}
-	return r.holders
+	return slices.Concat(r.holders, r.earlier)
 }
 
 func (r *session) last() peer.ID {
@@ -125,6 +130,9 @@ func (r *session) last() peer.ID {
 func (r *session) remember(source peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.source != "" && !slices.Contains(r.earlier, r.source) {
+		r.earlier = append(r.earlier[max(0, len(r.earlier)+1-maxEarlier):], r.source)
+	}
 	r.source = source
 }
 

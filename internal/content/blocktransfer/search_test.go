@@ -108,3 +108,28 @@ func TestZoneOf(t *testing.T) {
 		}
 	}
 }
+
+func TestSessionReturnsToAnEarlierSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := block("a"), block("b")
+		w := &fakePeers{has: map[peer.ID][]blocks.Block{"one": {a}, "two": {b}, "other": {}}}
+		reading := w.client().NewSession()
+		for i, next := range []blocks.Block{a, b, a, b} {
+			clear(w.asked)
+			if _, err := read(t, reading, next); err != nil || i >= 2 && len(w.asked) != 2 {
+				t.Errorf("read %d: %v, asked %v", i, err, w.asked)
+			}
+		}
+	})
+}
+
+func TestFromHolders(t *testing.T) {
+	a := block("a")
+	w := &fakePeers{has: map[peer.ID][]blocks.Block{"empty": {}, "holder": {a}, "other": {a}}}
+	if _, err := w.client().FromHolders(t.Context(), a.Cid(), []peer.ID{"empty", "holder"}); err != nil {
+		t.Error(err)
+	}
+	if _, err := w.client().FromHolders(t.Context(), a.Cid(), []peer.ID{"empty"}); err == nil {
+		t.Error("a peer that is not a holder was asked")
+	}
+}

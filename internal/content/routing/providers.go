@@ -63,11 +63,14 @@ func (r *router) nodesFor(c cid.Cid) ([]peer.AddrInfo, error) {
 	return sample(nodes, len(nodes)), nil
 }
 
-// holders returns the peers to which either version of c is allocated.
+// holders returns the peers to which either version of c, or a pin above it, is allocated.
 func (r *router) holders(c cid.Cid) ([]peer.ID, error) {
 	versions := []cid.Cid{c}
 	if other, exists := cidform.Other(c); exists {
 		versions = append(versions, other)
+	}
+	if r.Above != nil {
+		versions = append(versions, r.Above(c)...)
 	}
 	var holders []peer.ID
 	for _, version := range versions {

@@ -137,6 +137,7 @@ func TestLookups(t *testing.T) {
 		"pinned in both versions":     {ofRoot, "b c d gateway", func(c *fakeCluster) { c.pins[rootV1] = []peer.ID{"c", "d"} }},
 		"pinned everywhere":           {ofRoot, "a b c d gateway", func(c *fakeCluster) { c.pins[root] = nil }},
 		"inner block":                 {ofInner, "a b c d gateway", nil},
+		"block of a sharded pin":      {ofInner, "b c gateway", func(c *fakeCluster) { c.deps.Above = func(cid.Cid) []cid.Cid { return []cid.Cid{root} } }},
 		"only HTTP":                   {ofRoot + "?filter-protocols=" + protocolHTTP, "gateway", nil},
 		"only bitswap":                {ofRoot + "?filter-protocols=" + protocolBitswap, "b c", nil},
 		"holder down":                 {ofRoot, "c gateway", func(c *fakeCluster) { c.views[1].State = api.PeerDown }},

@@ -156,6 +156,15 @@ func (x *Index) Size(c cid.Cid) (size int, found bool) {
 	return size, len(places) > 0
 }
 
+// Layouts returns loaded layouts that have a block.
+func (x *Index) Layouts(c cid.Cid) (layouts []string) {
+	_, places := x.find(c)
+	for _, p := range places {
+		layouts = append(layouts, p.layout)
+	}
+	return slices.Compact(layouts)
+}
+
 // Holders returns the current holders of loaded shards that have a block.
 func (x *Index) Holders(c cid.Cid) (holders []peer.ID) {
 	_, places := x.find(c)

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/node/contract"
+)
+
+// fetchFromShards fetches content whose blocks are on other members than its holders. It leaves those that it
+// does not find in f.missing.
+func (f *fetch) fetchFromShards(ctx context.Context) error {
+	if !f.sharded {
+		return nil
+	}
+	return f.memberSession(ctx, searchingFetcher(f.node.config.Elsewhere()), nil)
+}
+
+// searchingFetcher ends a request at the first block that no member has.
+type searchingFetcher contract.Reading
+
+func (read searchingFetcher) GetBlocks(ctx context.Context, wanted []cid.Cid) (<-chan blocks.Block, error) {
+	out := make(chan blocks.Block)
+	go func() {
+		defer close(out)
+		for b, err := range read(ctx, wanted) {
+			if err != nil {
+				return
+			}
+			select {
+			case out <- b:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return out, nil
+}
+
+// storesBlocks reports whether an RPC command stores the blocks that it reads from members. refs does not
+// for a sharded pin, which may be larger than the repository.
+func (n *Node) storesBlocks(command string, args []string) bool {
+	if command != "refs" || n.config.Sharded == nil {
+		return !storesNothing[command]
+	}
+	return !slices.ContainsFunc(args, func(arg string) bool {
+		root, _, _ := strings.Cut(strings.TrimPrefix(arg, "/ipfs/"), "/")
+		c, err := cid.Decode(root)
+		return err == nil && n.config.Sharded(c)
+	})
+}
