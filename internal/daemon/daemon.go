@@ -93,7 +93,6 @@ type Daemon struct {
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
 	declines      *capacity.Declines
-	buildShards   buildFunc
 	monitor       *monitor.Monitor
 	cluster       *cluster.Cluster
 	node          Node

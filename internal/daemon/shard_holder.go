@@ -9,8 +9,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/holder"
 )
 
-type buildFunc = holder.FetchFunc
-
 // rootHolder returns the node as the tracker uses it. The parts that it calls are built after the tracker.
 func (d *Daemon) rootHolder() *holder.Node {
 	return &holder.Node{
@@ -20,7 +18,7 @@ func (d *Daemon) rootHolder() *holder.Node {
 		NoteGarbage: d.noteGarbage,
 		Build: func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
 			more func(context.Context) error) error {
-			return d.buildShards(ctx, pin, holders, progress, more)
+			return d.shardBuilder().Fetch(ctx, pin, holders, progress, more)
 		},
 		LoadIndex: func(ctx context.Context, layout string, progress func()) error {
 			return d.shardIndex.Load(ctx, layout, progress)

@@ -152,6 +152,7 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Essential("uploads", d.uploads.Run))
 	g.Go(d.readCacheSweeper())
 	g.Go(worker.Loop("shard-index", d.shardIndex.Run).After(d.node.Ready()))
+	g.Go(worker.Loop("shard-conversions", d.shardBuilder().Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)
 	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
 }
