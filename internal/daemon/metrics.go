@@ -49,7 +49,7 @@ func (d *Daemon) snapshot() telemetry.Snapshot {
 		Commit:  d.opts.Version.Commit,
 		Raft:    raftMetrics(d.log),
 		Pinset: &telemetry.Pinset{
-			Pins:       pins.Pins,
+			Pins:       pins.Pins - min(pins.Pins, d.state.ShardCount()),
 			Everywhere: pins.Everywhere,
 			Local:      pins.Everywhere + pins.Peers[d.ID()],
 			DiskBytes:  d.state.DiskBytes(),
