@@ -206,6 +206,12 @@ func (e *encoder) pin(p api.Pin) {
 		e.unsigned(p.Revision)
 	}
 	e.namespace(p.Namespace)
+	e.sharding(&p)
+	e.buf = append(e.buf, '}')
+}
+
+// sharding writes the members that only sharded pins and shards have.
+func (e *encoder) sharding(p *api.Pin) {
 	if p.Sharding != nil {
 		e.raw(`,"sharding":`)
 		e.value(p.Sharding)
@@ -214,7 +220,6 @@ func (e *encoder) pin(p api.Pin) {
 		e.raw(`,"shard_of":`)
 		e.text(p.ShardOf)
 	}
-	e.buf = append(e.buf, '}')
 }
 
 // namespace writes the "namespace" member of a JSON object, unless name is empty.

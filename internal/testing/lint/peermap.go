@@ -10,7 +10,7 @@ var peerMapUsers = []string{
 	// The rules for counting copies, and the checks of them.
 	"api/pinsvc.go", "api/status.go", "internal/replica/copies", "internal/testing", "test",
 	// Collecting statuses, and narrowing them to a namespace.
-	"cluster/asking/claim_status.go", "cluster/asking/merge.go", "cluster/asking/scrub_recover.go",
+	"cluster/asking/claim_status.go", "cluster/asking/merge.go", "cluster/asking/scrub_recover.go", "cluster/asking/shards.go",
 	"cluster/asking/search_claims.go", "cluster/asking/status.go", "cluster/asking/statusall.go", "cluster/asking/views.go",
 	"cluster/asking/watcher.go", "cluster/peers/unproven.go", "internal/http/tenancy/explain.go", "internal/replica/watch",
 	// Presentation.
