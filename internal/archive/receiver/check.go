@@ -38,7 +38,11 @@ func (r Receiver) check(ctx context.Context, body []byte) (states []api.RestoreS
 	}
 	for i, info := range r.Cluster.StatusOf(ctx, pinned, api.StatusQuery{}) { // without a filter, it returns one for each pin
 		summary := copies.Of(pinned[i], info)
-		states = append(states, api.RestoreState{Cid: info.Cid, Mode: summary.Pin.Mode, Holders: summary.Pin.Allocations,
+		holders := summary.Pin.Allocations
+		if pinned[i].RootOnly() { // its blocks do not go to them
+			holders = nil
+		}
+		states = append(states, api.RestoreState{Cid: info.Cid, Mode: summary.Pin.Mode, Holders: holders,
 			Copies: summary.Complete, Needed: summary.Needed(), Pending: summary.Fetching + summary.Waiting})
 	}
 	return states, nil

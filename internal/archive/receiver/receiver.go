@@ -48,6 +48,7 @@ type Importer interface {
 // Adder sends blocks to peers.
 type Adder interface {
 	Store(context.Context, api.Placement, api.PinOptions, iter.Seq2[api.Block, error], func(holders []peer.ID) error) error
+	StoreLayout(context.Context, api.PinOptions, iter.Seq2[api.Block, error], func(layout string) error) error
 }
 
 // Receiver serves the requests of a restore. All its fields are required.
@@ -95,6 +96,14 @@ func (r Receiver) content(ctx context.Context, body io.Reader) (result api.Resto
 	if err != nil {
 		return result, err
 	}
+	if request.Single {
+		return r.single(ctx, request)
+	}
+	return r.whole(ctx, request)
+}
+
+// whole stores all blocks of a request on each of its holders.
+func (r Receiver) whole(ctx context.Context, request wire.Request) (result api.RestoreResult, _ error) {
 	placement, err := r.Place(ctx, request.RestorePlacement)
 	if err != nil {
 		return result, err

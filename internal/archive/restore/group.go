@@ -25,6 +25,7 @@ type item struct {
 	lines   importer.Lines
 	options api.PinOptions // satisfy all claims, as far as placement and depth go
 	isTree  bool           // it is the MFS of a peer
+	sharded bool           // it is sharded in the snapshot
 	extent  archive.Extent
 	problem *api.Error // why it will not become complete
 	awaited uint64     // its pins and claims that were stored with their content
@@ -53,6 +54,7 @@ func itemsOf(batch *importer.Lines) (items []*item, others *importer.Lines, _ er
 			options, _ = api.MergeClaims([]api.Claim{{Options: it.options}, {Options: options}})
 		}
 		it.isTree = it.isTree || api.Pin{PinOptions: optionsOf(record)}.IsFiles()
+		it.sharded = it.sharded || record.Pin.Sharding != nil
 		options.Name, options.Metadata = "", nil
 		it.options = options
 		it.lines.AddText(line.Text)
@@ -96,9 +98,10 @@ func (r *run) groups(ctx context.Context, items []*item, states map[api.Cid]api.
 					Message: "it is on the denylist of the cluster or of the snapshot; to restore it, remove any rule with 'cluster-ctl deny rm', and use --cid"})
 				continue
 			}
+			next.header.Intact = next.header.Single && next.header.Exists && !it.extent.Missing.Defined() && it.extent.Largest <= wire.MaxBlockBytes
 			key := fmt.Sprintf("%t %+v", next.complete, next.header)
 			g := open[key]
-			if g != nil && (len(g.items) == groupPins || !g.complete && g.bytes+it.extent.Bytes > groupBytes) {
+			if g != nil && (g.header.Single || len(g.items) == groupPins || !g.complete && g.bytes+it.extent.Bytes > groupBytes) {
 				if !yield(g, nil) {
 					return
 				}
@@ -130,7 +133,10 @@ func (r *run) groupFor(it *item, state api.RestoreState) *group {
 	if o.Mode.MaxDepth() > 0 {
 		placement.Mode = o.Mode
 	}
-	return &group{header: wire.Header{RestorePlacement: placement, Exists: state.Mode != "", Verify: hasCopy}}
+	// An existing pin without holders is sharded or on every peer.
+	maybeSharded := it.sharded || state.Mode != "" && len(state.Holders) == 0 && o.ReplicationFactorMin != api.Everywhere
+	return &group{header: wire.Header{RestorePlacement: placement, Exists: state.Mode != "", Verify: hasCopy,
+		Single: maybeSharded && o.Mode.MaxDepth() < 0}}
 }
 
 func (g *group) lines() *importer.Lines {

@@ -84,7 +84,9 @@ func (r *run) sendContent(ctx context.Context, g *group) (api.RestoreResult, err
 		// The peer verifies every block. Only if it refuses a request is it worth finding the corrupt ones here.
 		for {
 			last = attempt{run: r, group: g, verify: last.group != nil || g.bytes > maxUnverified}
-			if result, err := last.send(ctx); last.verify || api.CodeOf(err) != api.CodeInvalid {
+			if result, err := last.send(ctx); g.header.Intact && last.damage != nil {
+				g.header.Intact = false
+			} else if last.verify || api.CodeOf(err) != api.CodeInvalid {
 				return result, err
 			}
 		}
@@ -173,7 +175,9 @@ func (a *attempt) write(ctx context.Context, to io.Writer, stall *time.Timer) er
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case isDamage(err):
-			a.damage = cmp.Or(a.damage, err)
+			if a.damage = cmp.Or(a.damage, err); a.group.header.Intact { // INV-FORM
+				return err
+			}
 			continue
 		case err != nil: // the target has made its own retries
 			a.stop(err)

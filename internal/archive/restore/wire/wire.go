@@ -31,6 +31,10 @@ type Header struct {
 	Exists bool `json:"exists,omitempty"`
 	// Verify means that holders report the pins as complete, and must check that before they get the blocks.
 	Verify bool `json:"verify,omitempty"`
+	// Single means that the pins are of one CID and its entire DAG, so the blocks may go into shards.
+	Single bool `json:"single,omitempty"`
+	// Intact means that the request has every block of that DAG, so they may replace the shards that it has.
+	Intact bool `json:"intact,omitempty"`
 }
 
 // Writer writes a request. After an error, every call fails.
