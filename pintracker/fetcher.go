@@ -299,7 +299,7 @@ func (f *fetcher) fetch(ctx, fctx context.Context, o *op) error {
 	if err == nil && !cancelled {
 		f.pinner.add(o)
 	}
-	if err != nil && api.CodeOf(err) == api.CodeNoSpace && !o.rec.Building() {
+	if err != nil && api.CodeOf(err) == api.CodeNoSpace {
 		f.workers.pause(diskFullPause) // all other fetches would fail as well
 	}
 	f.workers.end(o.fetch)

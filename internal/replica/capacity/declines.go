@@ -73,7 +73,7 @@ func cannotHold(info api.PinInfoShort) bool {
 // Note queues a failed pin for reallocation if it does not fit on this peer. It never blocks: if
 // the queue is full, the request follows the pin's next failed attempt or the periodic check.
 func (d *Declines) Note(info api.PinInfo) {
-	if !cannotHold(info.PinInfoShort) || info.Form == string(api.ShardsBuilding) { // another builder would find no more space
+	if !cannotHold(info.PinInfoShort) {
 		return
 	}
 	select {

@@ -109,7 +109,8 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 				unknown = status.PeerName + " does not answer"
 			}
 		case builder != "" && holder.Peer != builder: // it only waits
-		case builder != "" && status.ErrorCode == api.CodeNoSpace && status.Status != api.StatusPinning: // its shards need GC on other peers
+		case builder != "" && status.Reason == api.ReasonDiskFull && holder.State() == copies.Failed && j.allUp >= fairAttempt:
+			// Its shards may fit only after GC on other peers.
 		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName
 			active = active || status.Status != api.StatusPinError
