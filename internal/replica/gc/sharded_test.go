@@ -1,0 +1,46 @@
+package gc
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+func TestWhatEachFormKeeps(t *testing.T) {
+	whole := []string{"a", "b"}
+	for form, want := range map[api.ShardingState][]string{
+		api.ShardsBuilding: whole, api.ShardsSplitting: whole, api.ShardsJoining: whole, api.ShardsStored: {"root of a"},
+	} {
+		t.Run(string(form), func(t *testing.T) {
+			w := newWorld(t)
+			for name, holder := range map[string]peer.ID{"a": self(), "b": other()} {
+				w.pin(name, holder)
+				w.whole[name] = true
+				pin, _, _ := w.pinset.Get(cidOf(name).Cid)
+				to := &api.Sharding{State: form, Layout: strings.Repeat(name, 26), ShardSize: api.MinShardSize, Shards: 1, Blocks: 2, Bytes: 3}
+				w.apply(state.PinCommand{At: time.Now(), Expect: pin.Revision, Pin: pin, Sharding: &state.ShardingChange{To: to}}.Encode())
+			}
+			w.expect(w.list(), want...)
+		})
+	}
+}
+
+func TestOnlyTheBuilderDelaysGC(t *testing.T) {
+	pin := api.Pin{Allocations: []peer.ID{self(), other()}, Sharding: &api.Sharding{State: api.ShardsBuilding}}
+	for reason, stalled := range map[api.PinReason]bool{api.ReasonNoProviders: true, api.ReasonDiskFull: true, api.ReasonInternal: false} {
+		info := api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
+			self().String():  {Status: api.StatusPinError, Reason: reason, AttemptCount: 1, Timestamp: time.Now(), NextAttempt: new(time.Now())},
+			other().String(): {Status: api.StatusPinning},
+		}}
+		var e entry
+		if (&stallChecker{allUp: time.Hour}).update(&e, pin, copies.In(info)); e.stalled != stalled {
+			t.Errorf("%s: stalled is %v: %s", reason, e.stalled, e.why)
+		}
+	}
+}
