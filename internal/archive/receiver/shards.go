@@ -7,28 +7,29 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore/wire"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
+
+// copiesForEverywhere is the replication of the shards of a pin on every peer.
+const copiesForEverywhere = 2
 
 // single stores the content of one CID in the form that its pin has, or else in that of the snapshot.
 func (r Receiver) single(ctx context.Context, request wire.Request) (api.RestoreResult, error) {
-	records, err := recordsOfOneCid(request.Pins)
+	lines, err := linesOfOneCid(request.Pins)
 	if err == nil {
 		err = r.Cluster.Barrier(ctx)
 	}
 	var stored [1]api.Pin
 	if err == nil {
-		err = r.Pinset.GetMany([]cid.Cid{records[0].Pin.Cid.Cid}, stored[:])
+		err = r.Pinset.GetMany([]cid.Cid{lines[0].Record.Pin.Cid.Cid}, stored[:])
 	}
 	if err != nil {
 		return api.RestoreResult{}, err
 	}
-	current, saved := stored[0], api.Pin{PinOptions: request.PinOptions(), Sharding: records[0].Pin.Sharding}
+	current, saved := stored[0], api.Pin{PinOptions: request.PinOptions(), Sharding: lines[0].Record.Pin.Sharding}
 	switch {
 	case current.RootOnly() && request.Intact:
-		return r.sharded(ctx, request, records, current)
+		return r.sharded(ctx, request, lines, current)
 	case current.RootOnly(): // its shards may have what the request lacks (INV-FORM)
 		for _, err := range request.Blocks() {
 			if err != nil {
@@ -37,30 +38,30 @@ func (r Receiver) single(ctx context.Context, request wire.Request) (api.Restore
 		}
 		return r.records(ctx, request.Pins)
 	case saved.RootOnly() && (current.Revision == 0 || current.Mode.MaxDepth() >= 0):
-		return r.sharded(ctx, request, records, saved)
+		return r.sharded(ctx, request, lines, saved)
 	}
 	return r.whole(ctx, request)
 }
 
-func recordsOfOneCid(text []byte) (records []backup.Record, _ error) {
+func linesOfOneCid(text []byte) (lines []importer.Line, _ error) {
 	invalid := api.Errorf(api.CodeInvalid, "the request must have the pins of exactly one CID; use 'cluster-ctl backup restore'")
-	for record, err := range importer.LinesOf(text).All() {
-		if records = append(records, record); err != nil || !record.Pin.Cid.Defined() || record.Pin.Cid != records[0].Pin.Cid {
+	for line, err := range importer.LinesOf(text).Split() {
+		if lines = append(lines, line); err != nil || !line.Record.Pin.Cid.Defined() || line.Record.Pin.Cid != lines[0].Record.Pin.Cid {
 			return nil, invalid
 		}
 	}
-	if len(records) == 0 {
+	if len(lines) == 0 {
 		return nil, invalid
 	}
-	return records, nil
+	return lines, nil
 }
 
-// sharded writes the blocks into new shards like those of a pin, and imports the records with that layout. A
+// sharded writes the blocks into new shards like those of a pin, and imports the lines with that layout. A
 // holder then traverses the DAG as for any pin by CID, and fetches what the shards lack.
-func (r Receiver) sharded(ctx context.Context, request wire.Request, records []backup.Record, like api.Pin) (result api.RestoreResult, err error) {
+func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []importer.Line, like api.Pin) (result api.RestoreResult, err error) {
 	options := like.PinOptions
 	if options.ReplicationFactorMax < 1 {
-		options.ReplicationFactorMax = max(1, writeack.Wanted(options))
+		options.ReplicationFactorMax = copiesForEverywhere
 	}
 	options.ReplicationFactorMin, options.ShardSize = 1, like.Sharding.ShardSize // the cluster may be smaller than the original
 	err = r.Adder.StoreLayout(ctx, options, request.Blocks(), func(layout string) (err error) {
@@ -69,9 +70,9 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, records []b
 			sharding.State = api.ShardsStored
 		}
 		var pins importer.Lines
-		for _, record := range records {
-			record.Pin.Sharding = sharding
-			if err := pins.AddRecord(record); err != nil {
+		for _, line := range lines {
+			line.Record.Pin.Sharding = sharding
+			if err := pins.AddRecord(line.Record); err != nil {
 				return err
 			}
 		}
