@@ -55,11 +55,9 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 	if err != nil {
 		return nil, err
 	}
-	denied, err := openDenylists(c.GatewayDenylists, repository, o.Logger.With("part", "denylists"))
-	if err != nil {
+	if err := d.openNodeDenylists(repository); err != nil {
 		return nil, err
 	}
-	d.denied = denied.With(denyrules.NewChecker(d.state))
 	network := c.Network()
 	return node.New(node.Config{
 		Dir:             repository,
@@ -106,6 +104,14 @@ func (d *Daemon) openEmbeddedNode(sources func() blocktransfer.Peers) (Node, err
 		Denied:             d.denied,
 		MaxConnections:     d.fds.IPFS,
 	}, o.Logger.With("part", "node"))
+}
+
+func (d *Daemon) openNodeDenylists(repository string) error {
+	denied, err := openDenylists(d.opts.Config.GatewayDenylists, repository, d.opts.Logger.With("part", "denylists"))
+	if err == nil {
+		d.denied = denied.With(denyrules.NewChecker(d.state))
+	}
+	return err
 }
 
 func admittedNodes(c config.Config) ([]peer.ID, error) {
