@@ -2,56 +2,47 @@ package pintracker
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
-// maxBuilding limits the fetches that build shards or wait for a build.
+// maxBuilding limits the fetches of one namespace that build shards or wait for a build.
 const maxBuilding = 4096
 
 // build runs the fetch of a pin whose shards are being built. It ends only after other pins, the shards, have
 // been fetched, so it must hold none of their slots and workers.
 func (f *fetcher) build(ctx context.Context, o *op, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64)) error {
-	if !f.workers.setBuilding(o.fetch) {
-		return api.Errorf(api.CodeUnavailable, "%d other pins are waiting for their shards on this peer; this one is retried later", maxBuilding)
+	waiting, running := f.workers.building.Lease(o.fetch.namespace), f.workers.builders.Lease(o.fetch.namespace)
+	defer waiting.Close()
+	defer running.Close()
+	if waiting.Grow(1) != nil {
+		return api.Errorf(api.CodeUnavailable, "too many other pins are waiting for their shards on this peer; this one is retried later")
 	}
+	f.workers.setBuilding(o.fetch)
 	f.wake.wake()
-	var admitted atomic.Bool
-	defer func() {
-		if admitted.Load() {
-			<-f.workers.builders
-		}
-	}()
+	admitted := false // a build may start again within one fetch
 	return f.node.Fetch(ctx, pin, holders, progress, func(ctx context.Context) error {
-		for !admitted.Load() {
-			select {
-			case f.workers.builders <- struct{}{}:
-				admitted.Store(true)
-			case <-time.After(parkAfter / 3):
-				o.fetch.progress(0, 0)
-			case <-ctx.Done():
+		for !admitted && running.Grow(1) != nil {
+			if o.fetch.progress(0, 0); !backoff.Sleep(ctx, time.Second) {
 				return ctx.Err()
 			}
 		}
+		admitted = true
 		return nil
 	})
 }
 
-// setBuilding moves f to stageBuilding, and reports whether there was room.
-func (w *workerPool) setBuilding(f *fetch) bool {
+// setBuilding moves f to stageBuilding.
+func (w *workerPool) setBuilding(f *fetch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if all, _ := w.active[stageBuilding].sum(); all >= maxBuilding {
-		return false
-	}
 	w.setState(f, stageBuilding, false)
 	w.dispatch() // a shallow copy may have had a worker
-	return true
 }
 
 // completeInShards is complete for a pin whose shards have every block. A depth-limited copy may be larger

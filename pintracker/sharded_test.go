@@ -111,8 +111,14 @@ func TestBuildsLeaveTheWorkersToTheirShards(t *testing.T) {
 		r.source.pin(nthCid(builds), api.ModeRecursive, "", self)
 		settle()
 		r.want(nthCid(builds), api.StatusPinned)
-		if waiting := len(r.all(api.StatusQuery{Filter: api.StatusPinning})); running.Load() != 2 || waiting != builds {
+		if waiting := len(r.all(api.StatusQuery{Filter: api.StatusPinning})); running.Load() != 4 || waiting != builds {
 			t.Errorf("%d of %d builds run", running.Load(), waiting)
+		}
+		other := pinIn(builds+1, api.ShardsBuilding)
+		other.Namespace = "other"
+		r.source.set(other)
+		if time.Sleep(10 * time.Second); running.Load() != 5 {
+			t.Error("the build of another namespace waits")
 		}
 		for n := range builds {
 			r.source.set(pinIn(n, api.ShardsStored))

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -102,7 +103,8 @@ type workerPool struct {
 	limit        int           // minimum number of workers; all slot limits derive from it
 	fetchTimeout time.Duration // a fetch fails after this long without a block (Config.Patience)
 	parkings     atomic.Uint64 // how often a fetch has been parked
-	builders     chan struct{} // has an element for each fetch that is building shards
+	building     *share.Pool   // a slot for each fetch in stageBuilding
+	builders     *share.Pool   // a slot for each of those that writes shards
 
 	mu          sync.Mutex
 	running     map[*fetch]struct{}
@@ -132,7 +134,8 @@ func (c *classCounts) sum() (all, background int) {
 
 func newWorkerPool(limit int, timeout time.Duration) *workerPool {
 	return &workerPool{limit: limit, fetchTimeout: timeout, running: map[*fetch]struct{}{}, namespaces: map[string]namespaceUsage{},
-		scaler: autoscaler{current: limit, max: limit}, builders: make(chan struct{}, max(2, limit/8))}
+		scaler:   autoscaler{current: limit, max: limit},
+		building: share.NewSlots("unfinished builds", maxBuilding), builders: share.NewSlots("builds", int64(max(4, limit/8)))}
 }
 
 // classLimit returns the maximum number of fetches of a class across all stages, so that retries
