@@ -77,7 +77,8 @@ func (l *Leader) place(ctx context.Context, req ops.PlaceShardRequest) (ops.Shar
 	}
 }
 
-// choose returns the largest shard that gets as many suitable holders as the smallest would.
+// choose returns the holders of a shard, and a size that leaves most of their space free. Small peers thus fill
+// evenly, and concurrent writes still fit.
 func choose(candidates []allocator.Candidate, spreadBy []string, req ops.PlaceShardRequest) (ops.ShardPlacement, error) {
 	placeholder, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum([]byte(rand.Text()))
 	if err != nil {
@@ -85,21 +86,16 @@ func choose(candidates []allocator.Candidate, spreadBy []string, req ops.PlaceSh
 	}
 	peers, request := allocator.NewPeers(candidates, spreadBy), requestFor(placeholder, req.Options)
 	request.Probe, request.Affinity = true, leastLoaded(candidates, req)
-	placeBytes := func(bytes uint64) (allocator.Decision, error) {
-		request.Bytes = bytes + min(bytes/8, smallestShard) // with its manifest
-		return peers.Place(request)
-	}
 	smallest := min(smallestShard, req.Options.ShardLimit())
-	best, err := placeBytes(smallest)
-	if err != nil {
-		return ops.ShardPlacement{}, err
-	}
-	for bytes := min(req.Options.ShardLimit(), 1<<40); bytes > smallest; bytes /= 2 {
-		if d, err := placeBytes(bytes); err == nil && len(d.Allocations) >= len(best.Allocations) && len(d.Unmet) <= len(best.Unmet) {
-			return ops.ShardPlacement{Peers: d.Allocations, Bytes: bytes}, nil
+	request.Bytes = smallest + smallest/8 // with its manifest
+	decision, err := peers.Place(request)
+	bytes := req.Options.ShardLimit()
+	for _, c := range candidates {
+		if slices.Contains(decision.Allocations, c.ID) {
+			bytes = min(bytes, c.Left()/4, cmp.Or(c.Most-c.Most/8, bytes))
 		}
 	}
-	return ops.ShardPlacement{Peers: best.Allocations, Bytes: smallest}, nil
+	return ops.ShardPlacement{Peers: decision.Allocations, Bytes: max(bytes, smallest)}, err
 }
 
 func requestFor(c cid.Cid, o api.PinOptions) allocator.Request {
