@@ -297,7 +297,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations = pin.Allocations
 			continue
 		}
-		if !waits || s.plan.params.Local {
+		if !waits || s.plan.params.Local && !pin.RootOnly() {
 			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+
 					"restarted or disconnected before the pin was made; add the content again", roots[len(roots)-1].Cid)
@@ -305,11 +305,8 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations, root.Copies = pin.Allocations, len(stored)
 			continue
 		}
-		write := writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()}
-		if pin.RootOnly() { // whole copies are not kept, so only its shards count
-			write = writeack.Write{Pin: pin}
-		}
-		result, err := writeack.Await(ctx, cluster, write)
+		result, err := writeack.Await(ctx, cluster,
+			writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
 		if errors.Is(err, writeack.ErrUnpinned) {
 			return err
 		}

@@ -67,6 +67,15 @@ func (m *meter) add(ctx context.Context, c cid.Cid, data []byte) error {
 	return m.receive(at, c, data)
 }
 
+// has reports whether the block of c has been counted.
+func (m *meter) has(c cid.Cid) bool {
+	if m == nil {
+		return false
+	}
+	at, known := m.index[keyOf(c)]
+	return known && m.nodes[at].received
+}
+
 // node returns the position of c in nodes, adding it if it is new. An identity CID's block counts
 // as received.
 func (m *meter) node(c cid.Cid) (uint32, error) {

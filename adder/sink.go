@@ -75,6 +75,9 @@ func (s *sink) put(ctx context.Context, c cid.Cid, data []byte) error {
 	if s.plan.params.OnlyHash {
 		return ctx.Err()
 	}
+	if s.shards != nil && s.meter.has(c) { // another shard would store it again, uncharged
+		return nil
+	}
 	if err := s.meter.add(ctx, c, data); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -28,21 +29,31 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 		}
 		asked = base.Sharding.Request(asked)
 	}
-	r := sharding.Request{Current: current, Built: req.Shards, Uploaded: len(req.Allocations) > 0 && asked.Mode.MaxDepth() < 0,
-		Owner:  sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
-		Status: sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) })}
-	if asked.Shard {
-		r.ShardSize = asked.ShardLimit()
-	}
+	r := sharding.Request{Current: current, Built: req.Shards, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
+		Owner:    sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
+		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
+		Replaces: func() bool { return c.replacesLayout(ctx, req, current) }}
 	var change *state.ShardingChange
 	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
-	if req.Revision == 0 && next.Mode.MaxDepth() < 0 {
+	if asked.Shard && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
 		if change = r.Change(); change != nil {
 			after.Sharding = change.To
 		}
 	}
 	next.Shard = after.RootOnly()
 	return change, nil
+}
+
+// replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
+// must have as many holders as a write to the pin waits for.
+func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
+	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
+		if err != nil || len(shard.Allocations) < writeack.Wanted(current.PinOptions) {
+			return false
+		}
+	}
+	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
+	return err == nil && (info.Sharding == nil || info.Sharding.Survives < 0)
 }
 
 // shardWarning says why a pin that was asked to be sharded is not, or returns "".

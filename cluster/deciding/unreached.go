@@ -33,6 +33,9 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 		return api.PinResult{}, changedError(req.Cid)
 	}
 	info, movable := c.holderStatuses(ctx, pin), req.Written == 0
+	if pin.RootOnly() { // its copies are those of its shards
+		info, _ = c.deps.Statuses.Status(ctx, pin.Cid, false) // an error confirms none
+	}
 	failed := map[peer.ID]bool{}
 	for _, id := range slices.Concat(req.Failed, pin.Allocations) {
 		failed[id] = true
@@ -41,6 +44,7 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 		movable = movable && foundNothing(copies.In(info).Holder(id).PinInfoShort)
 	}
 	if movable {
+		pin.Shard = pin.RootOnly()
 		decision, err := c.Peers(failed).Place(c.newRequest(req.Cid, pin.PinOptions, nil))
 		if err == nil && len(decision.Allocations) > 0 && len(decision.Unmet) == 0 {
 			req.Allocations = decision.Allocations

@@ -59,7 +59,7 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 			pin.Cid, api.Bytes(pin.Sharding.ShardSize))
 	}
 	status := sync.OnceValue(func() api.GlobalPinInfo { return l.statusOf(ctx, pin).Info() })
-	if change := (Request{Current: pin, Status: status, Owner: owner, ShardSize: options.ShardLimit()}).Change(); change != nil {
+	if change := (Request{Current: pin, Holders: status, Owner: owner, ShardSize: options.ShardLimit()}).Change(); change != nil {
 		return l.withSharding(pin, change.To), nil
 	}
 	if isWhole(pin) {
@@ -74,7 +74,11 @@ func (l *Leader) toWhole(pin api.Pin, owner bool) (agreement.Command, error) {
 		return nil, nil
 	case !owner:
 		return nil, errShared(pin.Cid)
-	case pin.Sharding.Shards == 0: // nothing relies on an unfinished layout
+	case pin.Sharding.Shards == 0:
+		if shards, err := l.shardsOf(pin.Sharding.Layout); err != nil || pin.RootOnly() && len(shards) > 0 {
+			return nil, cmp.Or[error](err, api.Errorf(api.CodeConflict,
+				"the shards of %s are still being built, and may have the only copy of their blocks; wait until it is pinned, or unpin it", pin.Cid))
+		}
 		return l.withSharding(pin, nil), nil
 	case pin.RootOnly() && !pin.IsEverywhere(): // its holders were not chosen for their space
 		candidates, _ := l.Pins.Look(nil)

@@ -14,10 +14,18 @@ import (
 // minTenantShardSize keeps a tenant from multiplying the entries of the pinset, which no quota counts.
 const minTenantShardSize = 16 << 20
 
+// MinSize returns the smallest shard size that a caller may choose.
+func MinSize(by api.Caller) uint64 {
+	if by.In() == api.DefaultNamespace || by.May(api.ScopeAdmin) {
+		return api.MinShardSize
+	}
+	return minTenantShardSize
+}
+
 // CheckSize refuses a shard size that the caller may not choose.
 func CheckSize(by api.Caller, options api.PinOptions) error {
-	if options.Shard && options.ShardLimit() < minTenantShardSize && by.In() != api.DefaultNamespace && !by.May(api.ScopeAdmin) {
-		return api.Errorf(api.CodeForbidden, "only administrators can choose a shard-size below %s", api.Bytes(minTenantShardSize))
+	if options.Shard && options.ShardLimit() < MinSize(by) {
+		return api.Errorf(api.CodeForbidden, "only administrators can choose a shard-size below %s", api.Bytes(MinSize(by)))
 	}
 	return nil
 }
@@ -28,44 +36,41 @@ func Owns(by api.Caller, claims []api.Claim) bool {
 	return by.May(api.ScopeAdmin) || !slices.ContainsFunc(claims, func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != by.In() })
 }
 
-// Request is what a write means for the form of a pin.
+// Request is a write that asks for shards.
 type Request struct {
 	Current api.Pin                  // its Revision is 0 if the pin is new
-	Status  func() api.GlobalPinInfo // of Current
+	Holders func() api.GlobalPinInfo // the reports of its own holders
 	Owner   bool                     // see Owns
 
-	ShardSize uint64        // not 0 if the write asks for shards
-	Built     *api.Sharding // the shards into which an add has written all blocks
-	Uploaded  bool          // an add has written whole copies
+	ShardSize uint64
+	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
+	// Replaces reports whether Built may take the place of the pin's finished layout: that is not readable, and
+	// the add has made as many copies as the pin needs.
+	Replaces func() bool
 }
 
-// Change returns the new form of the pin, or nil if it stays. No change gives up the only complete form, nor
-// the blocks of an add unless the cluster has them already (INV-FORM).
+// Change returns the new form of the pin, or nil if it stays. No change gives up a form that may be complete for
+// one that is not (INV-FORM). An add whose shards are not taken waits for the copies of the existing form.
 func (r Request) Change() *state.ShardingChange {
-	var to *api.Sharding
-	switch {
-	case r.Built != nil:
-		to = r.afterShardedAdd()
-	case r.ShardSize > 0:
-		to = r.afterRequest()
-	case r.Uploaded && r.Current.RootOnly():
-		to = r.afterWholeAdd()
+	change := state.ShardingChange{}
+	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Replaces()) {
+		change.To, change.Leased = r.afterAdd(), true
+	} else {
+		change.To = r.afterRequest()
 	}
-	if to == nil {
+	if change.To == nil {
 		return nil
 	}
-	return &state.ShardingChange{To: to, Leased: r.Built != nil}
+	return &change
 }
 
-func (r Request) afterShardedAdd() *api.Sharding {
+func (r Request) afterAdd() *api.Sharding {
 	switch {
-	case r.Current.RootOnly() && r.readable():
-		return nil
 	case r.Current.RootOnly(), r.hasNoWholeCopy():
 		return inState(*r.Built, api.ShardsStored)
 	case r.maySplit():
 		return inState(*r.Built, api.ShardsSplitting)
-	case copies.In(r.Status()).HasCopy():
+	case copies.In(r.Holders()).HasCopy():
 		return nil
 	}
 	return inState(*r.Built, api.ShardsJoining)
@@ -86,31 +91,15 @@ func (r Request) afterRequest() *api.Sharding {
 	return nil
 }
 
-func (r Request) afterWholeAdd() *api.Sharding {
-	if r.readable() {
-		return nil
-	}
-	return inState(*newLayout(r.Current.Sharding.ShardSize), api.ShardsSplitting)
-}
-
 func (r Request) maySplit() bool { return r.Owner && !r.Current.IsFiles() }
-
-// readable reports whether the shards have a complete copy of every block now.
-func (r Request) readable() bool {
-	if !r.Current.Sharding.Complete() {
-		return false
-	}
-	shards := r.Status().Sharding
-	return shards != nil && shards.Survives >= 0
-}
 
 // hasNoWholeCopy reports whether no holder has the entire DAG or is about to: none was asked to, or it does not fit.
 func (r Request) hasNoWholeCopy() bool {
 	if r.Current.Revision == 0 || r.Current.Mode.MaxDepth() >= 0 {
 		return true
 	}
-	reports := copies.In(r.Status())
-	return reports.Possible() == 0 &&
+	reports := copies.In(r.Holders())
+	return reports.Possible() == 0 && (r.Owner || reports.Fetching+reports.Waiting == 0) &&
 		reports.Any(func(h copies.Holder) bool { return h.Reason == api.ReasonTooLarge || h.Reason == api.ReasonDiskFull })
 }
 

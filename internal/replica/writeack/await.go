@@ -128,7 +128,7 @@ func newWait(cluster Cluster, write Write) *wait {
 		w.allocator, w.required = allocator, required(write.Pin.PinOptions)
 	}
 	for _, id := range write.Stored {
-		if write.Pin.AllocatedTo(id) { // a peer that is not a holder may delete the blocks at its next GC
+		if write.Pin.AllocatedTo(id) && !write.Pin.RootOnly() { // any other peer may delete the blocks at its next GC
 			w.stored[id.String()] = true
 		}
 	}

@@ -74,7 +74,7 @@ var layers = []layer{
 	{pkg: "cluster/peers", may: []string{"state"}, why: whyUseCase},
 	{pkg: "cluster/asking", may: with(useCase, "cluster/internal/claims", "internal/pinset/denyrules"), why: whyUseCase},
 	{pkg: "cluster/collecting", may: useCase, why: whyUseCase},
-	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "cluster/internal/sharding",
+	{pkg: "cluster/deciding", may: with(useCase, "cluster/internal/claims", "cluster/internal/sharding", "internal/replica/writeack",
 		"internal/pinset/denyrules", "internal/observe/tracing/span"), why: whyUseCase},
 	{pkg: "cluster/files", may: with(useCase, "internal/replica/replace"), why: whyUseCase},
 	{pkg: "cluster/handover", may: useCase, why: whyUseCase},
@@ -219,7 +219,8 @@ type confinement struct {
 
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
-	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow", "internal/apps/naming"}, why: "the IPFS node is behind interfaces"},
+	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow", "internal/apps/naming",
+		"internal/shard/build"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",
