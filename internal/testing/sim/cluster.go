@@ -20,6 +20,8 @@ type Options struct {
 	Configure      func(*config.Config)    // adjusts each peer's settings; may be nil
 	TuneConsensus  func(*consensus.Config) // adjusts each peer's consensus settings; may be nil
 	NodeStartDelay time.Duration           // startup time of each IPFS node
+	WriteDelay     time.Duration           // time that an IPFS node takes to store a fetched block or a batch
+	LeaseLinger    time.Duration           // how long a finished write delays GC; 0 means the default
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
 	// TuneTracker adjusts each peer's tracker settings. It may be nil.
 	TuneTracker func(*pintracker.Config)

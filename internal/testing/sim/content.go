@@ -48,17 +48,19 @@ const originContent = 200
 // origin is an IPFS node outside the cluster that serves all content. Every pin lists it as an origin.
 type origin struct {
 	*fake.Node
+	disk   *fake.Disk
 	cancel context.CancelFunc
 	done   chan struct{}
 }
 
 func startOrigin(nodes *fake.World, id peer.ID) (*origin, error) {
-	node, err := fake.New(fake.Config{World: nodes, Disk: fake.NewDisk(id)})
+	disk := fake.NewDisk(id)
+	node, err := fake.New(fake.Config{World: nodes, Disk: disk})
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	o := &origin{Node: node, cancel: cancel, done: make(chan struct{})}
+	o := &origin{Node: node, disk: disk, cancel: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(o.done)
 		_ = node.Run(ctx) // cannot fail: no other node uses its disk

@@ -100,13 +100,18 @@ func (k *checker) unsettled() error {
 	if err != nil {
 		return err
 	}
-	for _, pin := range pins {
+	shards, err := settledShards(members[0].proc.Load().daemon.Pinset())
+	if err != nil {
+		return err
+	}
+	stored := slices.Concat(pins, shards)
+	for _, pin := range stored {
 		if err := checkReplicas(pin, members); err != nil {
 			return err
 		}
 	}
 	for _, p := range members {
-		if err := p.checkPinned(pins); err != nil {
+		if err := p.checkPinned(stored); err != nil {
 			return err
 		}
 	}

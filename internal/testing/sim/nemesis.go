@@ -135,10 +135,7 @@ type nemesis struct {
 // run injects the given number of faults, some of them overlapping.
 func (n *nemesis) run(steps int) {
 	for range steps {
-		m := faults[n.rng.IntN(len(faults))]
-		n.world.logger.Info("nemesis: " + m.name)
-		n.world.noteEvent(fmt.Sprintf("%s: %s", time.Now().Format("15:04:05.000"), m.name))
-		n.undo = append(n.undo, m.do(n))
+		n.inject(faults[n.rng.IntN(len(faults))])
 		time.Sleep(time.Duration(n.rng.Int64N(int64(12 * time.Second))))
 		if n.rng.IntN(4) > 0 {
 			n.undoAll()
@@ -149,6 +146,12 @@ func (n *nemesis) run(steps int) {
 		}
 	}
 	n.undoAll()
+}
+
+func (n *nemesis) inject(f fault) {
+	n.world.logger.Info("nemesis: " + f.name)
+	n.world.noteEvent(fmt.Sprintf("%s: %s", time.Now().Format("15:04:05.000"), f.name))
+	n.undo = append(n.undo, f.do(n))
 }
 
 // undoAll ends all active faults.

@@ -31,11 +31,12 @@ type Peer struct {
 	datadir.Identity
 	Name           string
 	address        raft.ServerAddress
-	number         int        // from 0
-	removed        bool       // no longer a member
-	commandVersion uint32     // highest supported command version; 0 means the current one
-	IPFS           peer.ID    // identity of its IPFS node
-	Disk           *fake.Disk // of its IPFS node
+	number         int         // from 0
+	removed        bool        // no longer a member
+	lost           atomic.Bool // never starts again
+	commandVersion uint32      // highest supported command version; 0 means the current one
+	IPFS           peer.ID     // identity of its IPFS node
+	Disk           *fake.Disk  // of its IPFS node
 
 	world              *world
 	config             config.Config
@@ -163,7 +164,11 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		},
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
 			node, err := fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
+				LeaseLinger: p.world.options.LeaseLinger,
 				Fault: func(op fake.Op) error {
+					if op.Name == "put" || op.Name == "write" {
+						time.Sleep(p.world.options.WriteDelay)
+					}
 					if proc.crashed() {
 						return errCrashed
 					}

@@ -16,12 +16,17 @@ import (
 type report struct {
 	t      testing.TB
 	seed   uint64
+	mu     sync.Mutex
 	events []string // faults and membership changes so far
 	log    tail
 }
 
 // noteEvent records something that was done to the cluster.
-func (r *report) noteEvent(event string) { r.events = append(r.events, event) }
+func (r *report) noteEvent(event string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.events = append(r.events, event)
+}
 
 // fail reports a violated invariant.
 func (r *report) fail(invariant, format string, args ...any) {

@@ -145,14 +145,16 @@ func (w *world) Start(peers ...*Peer) {
 		w.Begin(p)
 	}
 	for _, p := range peers {
-		w.await(p)
+		if !p.lost.Load() {
+			w.await(p)
+		}
 	}
 }
 
-// Begin starts a peer, unless it is running, without waiting for it.
+// Begin starts a peer, unless it is running or lost, without waiting for it.
 func (w *world) Begin(p *Peer) {
 	w.t.Helper()
-	if p.proc.Load() == nil {
+	if p.proc.Load() == nil && !p.lost.Load() {
 		w.must(p.start())
 	}
 }

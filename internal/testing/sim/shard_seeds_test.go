@@ -1,0 +1,302 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/consensus"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// shardsAdding stands for a sharded add in progress, which has no pin yet.
+const shardsAdding api.ShardingState = "adding"
+
+// shardPhases is the work that faults must interrupt.
+var shardPhases = [...]api.ShardingState{shardsAdding, api.ShardsBuilding, api.ShardsSplitting, api.ShardsJoining}
+
+// TestShardSeeds adds, pins, converts and unpins sharded content under random faults and GC. It checks INV-FORM and
+// INV-SWEPT. SIM_SEED is the first seed and SIM_RUNS the number of seeds.
+func TestShardSeeds(t *testing.T) {
+	first, runs := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", 3)
+	var hits [len(shardPhases)]atomic.Uint64
+	var collected atomic.Uint64
+	t.Cleanup(func() {
+		if t.Logf("GC removed %d blocks during adds, builds and conversions", collected.Load()); collected.Load() < runs/10 {
+			t.Error("GC removed too few blocks")
+		}
+		for i, phase := range shardPhases {
+			if t.Logf("%d faults while %s", hits[i].Load(), phase); hits[i].Load() < runs/10 {
+				t.Errorf("too few faults while %s", phase)
+			}
+		}
+	})
+	for seed := first; seed < first+runs; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			o := Options{Peers: 4, Seed: seed, WriteDelay: time.Duration(1+seed%5) * 300 * time.Millisecond}
+			o.LeaseLinger = 100 * time.Millisecond // with the default, the constant writes would keep GC from running
+			o.TuneConsensus = func(cfg *consensus.Config) {
+				cfg.HeartbeatTimeout, cfg.CommitTimeout = 2*time.Second, 500*time.Millisecond // heartbeats would be most of the cost
+				if seed%4 == 0 {
+					smallSnapshots(cfg)
+				}
+			}
+			simulate(t, o, func(c *Cluster) {
+				r := &shardRun{Cluster: c, nemesis: &nemesis{world: c.world, rng: c.newRand()}, hits: hits[:], collected: &collected}
+				switch seed % 3 {
+				case 0:
+					r.run(1, fault{"crash a worker", r.crashWorker})
+				case 1:
+					r.run(2, fault{"lose a worker", r.loseWorker})
+				case 2:
+					r.run(1+int(seed%2), fault{"drain a worker", r.drainWorker})
+				}
+			})
+		})
+	}
+}
+
+// shardRun is one seed of TestShardSeeds.
+type shardRun struct {
+	*Cluster
+	nemesis   *nemesis
+	users     []*shardClient
+	hits      []atomic.Uint64 // faults during each of shardPhases
+	collected *atomic.Uint64  // blocks that GC removed during any of them
+	worker    *Peer           // a peer that adds, builds or fetches a whole copy
+	leaving   *Peer           // the lost or drained peer, or nil
+}
+
+// run has clients ask for at least minimum copies. One of the faults is special.
+func (r *shardRun) run(minimum int, special fault) {
+	r.createNamespace(api.Namespace{Name: shardNamespaces[1]})
+	for _, files := range [][]string{{"abcde"}, {"fgf", "hif", "fgf"}, {"jklmj"}} {
+		r.users = append(r.users, &shardClient{world: r.world, data: newDataset(r.report, files...), rng: r.newRand(), minimum: minimum})
+	}
+	stopGC := r.repeat(len(r.Peers()), 10*time.Second, r.collectAndCheck)
+	defer stopGC()
+	first := r.users[r.nemesis.rng.IntN(len(r.users))]
+	if first.add(api.DefaultNamespace, first.options(true)); len(first.claims) == 0 {
+		r.t.Fatal("a sharded add failed without any fault")
+	}
+	stopUsers := r.repeat(len(r.users), 6*time.Second, func(i int) { r.users[i].step() })
+	defer stopUsers()
+	r.injectFaults(special)
+	r.Heal()
+	r.Start()
+	stopUsers()
+	r.finishWork()
+	stopGC()
+	if !r.t.Failed() {
+		r.checkKept()
+		r.checkSwept()
+	}
+}
+
+// repeat runs n loops that call do with their number after random pauses.
+func (r *shardRun) repeat(n int, maxPause time.Duration, do func(int)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var loops sync.WaitGroup
+	for i := range n {
+		rng := r.newRand()
+		loops.Go(func() {
+			for backoff.Sleep(ctx, time.Duration(rng.Int64N(int64(maxPause)))) {
+				do(i)
+			}
+		})
+	}
+	return func() { cancel(); loops.Wait() }
+}
+
+func (r *shardRun) collectAndCheck(peer int) {
+	var removed atomic.Uint64
+	_ = r.Use(r.Peers()[peer], time.Minute, func(ctx context.Context, via *cluster.Cluster) error { // it may be deferred, or the peer down
+		return via.CollectGarbage(ctx, func(api.RepoGCKey) { removed.Add(1) })
+	})
+	if slices.ContainsFunc(r.users, func(user *shardClient) bool { _, worker := user.work(); return worker != nil }) {
+		r.collected.Add(removed.Load())
+	}
+	r.checkPromises()
+}
+
+// checkPromises is called after all that can remove a block: a GC or a crash.
+func (r *shardRun) checkPromises() {
+	for _, user := range r.users {
+		user.checkPromise()
+	}
+}
+
+func (r *shardRun) injectFaults(special fault) {
+	const steps = 6
+	// These two could take more copies or peers than the pins can spare.
+	general := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool { return f.name == "corrupt blocks" || f.name == "drain a peer" })
+	aimed := []fault{
+		{"crash a worker", r.crashWorker},
+		{"isolate a worker", func(n *nemesis) func() { return n.isolate(r.worker) }},
+		{"crash the leader", func(n *nemesis) func() { return n.crash(n.leaderOrAny()) }},
+	}
+	n, rng := r.nemesis, r.nemesis.rng
+	specialStep, interrupted := rng.IntN(steps), false
+	for step := range steps {
+		from := [][]fault{general, aimed}[rng.IntN(2)]
+		if step == specialStep {
+			from = []fault{special}
+		}
+		time.Sleep(time.Duration(rng.Int64N(int64(8 * time.Second))))
+		interrupted = r.awaitWork() || interrupted
+		n.inject(from[rng.IntN(len(from))])
+		r.checkPromises()
+		if time.Sleep(time.Duration(rng.Int64N(int64(12 * time.Second)))); rng.IntN(12) == 0 {
+			time.Sleep(90 * time.Second) // long enough for repair
+		}
+		if rng.IntN(4) > 0 {
+			n.undoAll()
+		}
+	}
+	if n.undoAll(); !interrupted {
+		r.t.Error("no fault came during a build or a conversion")
+	}
+}
+
+// awaitWork waits a while for work on shards. It counts the work as hit, and sets worker.
+func (r *shardRun) awaitWork() (found bool) {
+	r.worker = r.nemesis.randomPeer()
+	for range 20 {
+		for _, i := range r.nemesis.rng.Perm(len(r.users)) {
+			if phase, worker := r.users[i].work(); worker != nil && worker.up() {
+				r.worker = worker
+				r.hits[slices.Index(shardPhases[:], phase)].Add(1)
+				r.noteEvent(fmt.Sprintf("%s is %s %.14s", worker.Name, phase, r.users[i].data.root))
+				return true
+			}
+		}
+		time.Sleep(time.Second)
+	}
+	return false
+}
+
+func (r *shardRun) crashWorker(n *nemesis) func() { return n.crash(r.worker) }
+
+func (r *shardRun) loseWorker(n *nemesis) func() {
+	r.leaving = r.worker
+	r.leaving.lost.Store(true)
+	return n.crash(r.leaving)
+}
+
+func (r *shardRun) drainWorker(*nemesis) func() {
+	r.leaving = r.worker
+	_ = r.drain() // finishWork asks again
+	return func() {}
+}
+
+func (r *shardRun) drain() error {
+	return r.requestDrain(api.DrainRequest{Peer: r.leaving.ID, Begin: true}, nil)
+}
+
+// finishWork waits until builds, conversions and moves have ended, and removes the peer that leaves.
+func (r *shardRun) finishWork() {
+	defer r.describeOnFailure()
+	for _, user := range r.users {
+		if len(user.claims) == 0 {
+			user.unpinAll() // a failed add may have left a pin without its blocks
+		}
+	}
+	if p := r.leaving; p != nil {
+		if !p.lost.Load() {
+			r.until("the drain to begin", r.drain)
+			r.awaitDrained(p)
+		}
+		r.remove(p)
+		p.lost.Store(true)
+	}
+	r.poll("builds and conversions to end", func(pinset *state.Pinset) error {
+		_, err := settledShards(pinset)
+		return err
+	})
+	r.AwaitSettled()
+}
+
+// poll waits until a member's pinset passes a check.
+func (r *shardRun) poll(what string, check func(*state.Pinset) error) {
+	r.until(what, func() error {
+		time.Sleep(time.Second)
+		return r.withPinset(r.members()[0], check)
+	})
+}
+
+func (r *shardRun) describeOnFailure() {
+	if !r.t.Failed() {
+		return
+	}
+	for _, user := range r.users {
+		if pin := user.stored(); pin.Revision != 0 {
+			_ = r.use(r.members()[0], requestTimeout, func(ctx context.Context, proc *process) error {
+				for _, info := range proc.daemon.Cluster().StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{}) {
+					r.t.Logf("%s, %d to %d copies: %+v, %+v", pin.Cid, pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Sharding, info.Sharding)
+					for _, id := range pin.Allocations {
+						r.t.Log(r.ByID(id).Name, info.PeerMap[id.String()].Status, info.PeerMap[id.String()].Error)
+					}
+				}
+				return nil
+			})
+		}
+	}
+}
+
+// checkKept checks that each pin has its form and, after GC, its replicas.
+func (r *shardRun) checkKept() {
+	for _, p := range r.members() {
+		r.until("a GC", func() error { return r.collect(p) })
+	}
+	for _, user := range r.users {
+		if len(user.claims) == 0 {
+			continue
+		}
+		pin := user.stored()
+		if pin.Revision == 0 {
+			r.fail("INV-ACK", "%s is not pinned", user.data.root)
+		}
+		if user.form != "" && pin.RootOnly() != (user.form == ops.ToShards) {
+			r.fail("INV-FORM", "%s was converted to %s, and has the shards %+v", pin.Cid, user.form, pin.Sharding)
+		}
+		if err := user.data.checkCopies(r.members(), pin.ReplicationFactorMin); err != nil {
+			r.fail("INV-FORM", "in the end, %v", err)
+		}
+	}
+}
+
+// checkSwept unpins everything. No lease, shard or block may remain.
+func (r *shardRun) checkSwept() {
+	for _, user := range r.users {
+		user.unpinAll()
+	}
+	r.poll("the sweep", func(pinset *state.Pinset) error {
+		for lease, err := range pinset.Records(state.ShardLeaseKind, "") {
+			return errors.Join(err, violated("INV-SWEPT", "layout %s has a lease", lease.Name))
+		}
+		for layout, err := range pinset.ShardLayouts() {
+			return errors.Join(err, violated("INV-SWEPT", "layout %s has shards", layout))
+		}
+		return nil
+	})
+	r.AwaitSettled()
+	for _, p := range r.members() {
+		r.until("a GC", func() error { return r.collect(p) })
+	}
+	r.must(r.use(r.Leader(), requestTimeout, func(ctx context.Context, proc *process) error {
+		stat, err := proc.daemon.Cluster().RepoStat(ctx)
+		if stat.RepoSize > 0 {
+			r.fail("INV-SWEPT", "%d blocks of %d bytes remain", stat.NumObjects, stat.RepoSize)
+		}
+		return err
+	}))
+}
