@@ -138,6 +138,11 @@ func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin
 		}
 		shard := api.Pin{Cid: req.Cid, Type: api.TypeShard, ShardOf: req.Layout, MaxDepth: -1,
 			PinOptions: inherit(api.PinOptions{Mode: api.ModeRecursive, ShardSize: req.Options.ShardSize}, req.Options)}
+		if root, exists, err := l.State.PinOfLayout(req.Layout); err != nil {
+			return nil, err
+		} else if exists { // its options may have changed since the build began, and been passed down already
+			shard.PinOptions = inherit(shard.PinOptions, root.PinOptions)
+		}
 		for _, id := range req.Holders {
 			if _, member, _ := l.State.Member(id); member {
 				shard.Allocations = append(shard.Allocations, id)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/consensus"
@@ -63,6 +65,24 @@ func TestShardSeeds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A builder that another has overtaken may still pin a shard, with the options that the pin had when it began.
+func TestLateShardGetsCurrentOptions(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		user := &shardClient{world: c.world, data: newDataset(c.report, "abc"), rng: c.newRand(), minimum: 2}
+		user.add(api.DefaultNamespace, user.options(true))
+		pin := user.stored()
+		late := ops.PinShardRequest{Cid: Cid(0), Layout: pin.Sharding.Layout, Options: replicas(1, 1), Holders: []peer.ID{c.Leader().ID}}
+		c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
+			shard, err := ops.PinShard.Call(api.WithCaller(ctx, api.Caller{}), via.Operations(), late)
+			if err == nil && shard.ReplicationFactorMin != pin.ReplicationFactorMin {
+				c.fail("INV-REPLICAS", "the shard asks for %d copies, and its pin for %d", shard.ReplicationFactorMin, pin.ReplicationFactorMin)
+			}
+			return err
+		}))
+		user.unpinAll()
+	})
 }
 
 // shardRun is one seed of TestShardSeeds.
