@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/build"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node"
@@ -36,8 +37,9 @@ func (d *Daemon) shardBuilder() *build.Builder {
 			live, _ := blocktransfer.Candidates("", d.members(), d.monitor.View())
 			return live
 		},
-		Stream: stream,
-		Store:  d.adder.StoreShards,
+		Sources: func(pin api.Pin) []peer.AddrInfo { return peering.Holders(d.monitor.View(), d.ID(), pin) },
+		Stream:  stream,
+		Store:   d.adder.StoreShards,
 		Report: func(ctx context.Context, report ops.BuildReport) error {
 			_, err := ops.ReportBuild.Call(caller.Self(ctx), d.cluster.Operations(), report)
 			return err

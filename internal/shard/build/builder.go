@@ -41,6 +41,8 @@ type Builder struct {
 	Index  Index
 	// Live lists the members that are not known to be lost.
 	Live func() []peer.ID
+	// Sources returns the IPFS nodes of a pin's other holders and origins.
+	Sources func(api.Pin) []peer.AddrInfo
 	// Stream reads blocks from anywhere without storing them.
 	Stream   func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
 	Store    func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
@@ -85,7 +87,6 @@ func (b *Builder) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 		}
 		switch builder := b.builderOf(current); builder {
 		case b.Self:
-			current.Origins = pin.Origins
 			if err := b.build(ctx, current, holders, progress, more); err != nil && !errors.Is(err, errSuperseded) {
 				return err
 			}

@@ -86,7 +86,7 @@ func (b *Builder) split(ctx context.Context, pin api.Pin) {
 	defer cancel(nil)
 	stall := time.AfterFunc(splitPatience, func() { cancel(errors.New("no reachable peer has the rest of the content")) })
 	defer stall.Stop()
-	err := b.build(attempt, pin, nil, func(uint64, uint64) { stall.Reset(splitPatience) }, nil)
+	err := b.build(attempt, pin, b.Sources(pin), func(uint64, uint64) { stall.Reset(splitPatience) }, nil)
 	if err == nil || errors.Is(err, errSuperseded) || ctx.Err() != nil {
 		return
 	}
