@@ -19,7 +19,7 @@ paths:
       description: 'Scope: `add`.'
       operationId: postAdd
       parameters:
-        - description: 'accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has the header `X-Stream-End`'
+        - description: 'accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard` or the header `X-Stream-End`'
           in: query
           name: partial
           schema:
@@ -96,11 +96,6 @@ paths:
             type: boolean
         - description: not supported; must be false
           in: query
-          name: shard
-          schema:
-            type: boolean
-        - description: not supported; must be false
-          in: query
           name: nocopy
           schema:
             type: boolean
@@ -128,6 +123,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       requestBody:
         content:
           multipart/form-data:
@@ -751,6 +747,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /pins/{cid}
                   - method: POST
@@ -776,7 +773,6 @@ paths:
                       - only-hash
                       - recursive
                       - hidden
-                      - shard
                       - nocopy
                       - name
                       - mode
@@ -797,6 +793,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /add
                   - method: POST
@@ -821,6 +818,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /pins/ipfs/{path...}
                   - method: POST
@@ -845,6 +843,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /pins/ipns/{path...}
                   - method: POST
@@ -869,6 +868,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /pins/ipld/{path...}
                   - method: POST
@@ -1339,6 +1339,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /follows/ipns/{follow}
                   - method: GET
@@ -1472,6 +1473,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /upload-urls
                   - method: POST
@@ -1514,6 +1516,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /uploads
                   - method: HEAD
@@ -1605,6 +1608,12 @@ paths:
                   - method: GET
                     parameters: []
                     path: /backup/status
+                  - method: POST
+                    parameters:
+                      - to
+                      - shard-size
+                      - namespace
+                    path: /pins/{cid}/convert
                   - method: GET
                     parameters:
                       - name
@@ -1633,6 +1642,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /sync/check
                   - method: POST
@@ -1661,6 +1671,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /sync/versions
                   - method: POST
@@ -1684,6 +1695,7 @@ paths:
                       - avoid
                       - spread-by
                       - max-size
+                      - shard
                       - namespace
                     path: /sync/versions/{cid}
                   - method: POST
@@ -3271,6 +3283,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "200":
           content:
@@ -3353,7 +3366,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
+      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update`, `shard` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
   /follows/ipns/{follow}/check:
     post:
       description: 'Scope: `pin`.'
@@ -6629,6 +6642,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "200":
           content:
@@ -6700,6 +6714,102 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: Pins a CID or updates its pin. Success means that a quorum has stored the pin; the blocks are fetched afterwards.
+  /pins/{cid}/convert:
+    post:
+      description: 'Scope: `pin`.'
+      operationId: postPinsCidConvert
+      parameters:
+        - in: path
+          name: cid
+          required: true
+          schema:
+            type: string
+        - description: '`shards` or `whole` (required)'
+          in: query
+          name: to
+          schema:
+            type: string
+        - description: 'the bytes in each shard; default: `128MiB`'
+          in: query
+          name: shard-size
+          schema:
+            type: string
+        - description: 'the namespace to act in, for administrators; default: that of the token, or `default`'
+          in: query
+          name: namespace
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              example:
+                allocations: []
+                cid: bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq
+                expire_at: "0001-01-01T00:00:00Z"
+                max_depth: -1
+                metadata: null
+                mode: recursive
+                name: ""
+                origins: null
+                pin_update: null
+                reference: null
+                replication_factor_max: 2
+                replication_factor_min: 1
+                shard_size: 0
+                sharding:
+                  layout: KX3Q7TZ2MV5HNB4WJD6YRPL2CA
+                  shard_size: 1.34217728e+08
+                  state: splitting
+                timestamp: "2026-11-02T09:30:00Z"
+                type: pin
+                user_allocations: null
+              schema:
+                $ref: '#/components/schemas/Pin'
+          description: success
+        "404":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
+        "412":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: conflict
+        "501":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unsupported
+        "503":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: no_leader
+        "504":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: unknown_outcome
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards or into whole copies. The old form stays until the new one is complete.
   /pins/{cid}/explain:
     get:
       description: 'Scope: `read`.'
@@ -7146,6 +7256,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "200":
           content:
@@ -8559,6 +8670,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "200":
           content:
@@ -8838,6 +8950,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       requestBody:
         content:
           application/octet-stream:
@@ -8939,6 +9052,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "204":
           description: success, no content
@@ -9486,6 +9600,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "200":
           content:
@@ -9755,6 +9870,7 @@ paths:
         - $ref: '#/components/parameters/pin-avoid'
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
+        - $ref: '#/components/parameters/pin-shard'
       responses:
         "201":
           description: success, no content
@@ -10740,8 +10856,14 @@ components:
       name: require
       schema:
         type: string
+    pin-shard:
+      description: divide the blocks into shards, each with its own replicas, so that the content need not fit on one peer; `false` changes nothing
+      in: query
+      name: shard
+      schema:
+        type: boolean
     pin-shard-size:
-      description: accepted for compatibility with IPFS Cluster; has no effect
+      description: 'with `shard`, the bytes in each shard, also with a unit; default: `128MiB`'
       in: query
       name: shard-size
       schema:
@@ -11378,6 +11500,9 @@ components:
           items:
             type: string
           type: array
+        shard:
+          description: divide the blocks among the peers; applies to one request, and the pin then has sharding
+          type: boolean
         shard_size:
           minimum: 0
           type: integer
@@ -11931,6 +12056,9 @@ components:
           additionalProperties:
             $ref: '#/components/schemas/PinInfoShort'
           type: object
+        sharding:
+          $ref: '#/components/schemas/ShardStatus'
+          description: the state of the pin's shards; absent if it has none
       required:
         - cid
         - name
@@ -12752,9 +12880,18 @@ components:
           description: log index of the last change; 0 if the pin was never stored
           minimum: 0
           type: integer
+        shard:
+          description: divide the blocks among the peers; applies to one request, and the pin then has sharding
+          type: boolean
+        shard_of:
+          description: the layout to which a pin of type shard-pin belongs; absent for other pins
+          type: string
         shard_size:
           minimum: 0
           type: integer
+        sharding:
+          $ref: '#/components/schemas/Sharding'
+          description: absent unless the content is in shards, or is being moved into or out of them
         spread_by:
           description: tags across whose values the replicas are spread
           items:
@@ -12919,6 +13056,9 @@ components:
           items:
             type: string
           type: array
+        shard:
+          description: divide the blocks among the peers; applies to one request, and the pin then has sharding
+          type: boolean
         shard_size:
           minimum: 0
           type: integer
@@ -13616,6 +13756,96 @@ components:
         - read
         - pins_lost
       type: object
+    ShardStatus:
+      properties:
+        blocks:
+          description: blocks of the content
+          minimum: 0
+          type: integer
+        bytes:
+          description: size of the content
+          minimum: 0
+          type: integer
+        degraded:
+          description: readable shards with fewer complete copies than their minimum
+          minimum: 0
+          type: integer
+        found:
+          description: shards in the pinset
+          minimum: 0
+          type: integer
+        layout:
+          description: random ID of the set of shards
+          type: string
+        peers:
+          description: peers that hold shards
+          type: integer
+        problem:
+          description: why the last attempt at splitting failed
+          type: string
+        shard_size:
+          description: bytes at which a shard is full
+          minimum: 0
+          type: integer
+        shards:
+          description: number of shards; this and the next two are 0 until all exist
+          minimum: 0
+          type: integer
+        state:
+          type: string
+        survives:
+          description: how many more peers can fail, whichever they are, without making a block unreadable. It is -1 if the cluster has no complete copy of some block
+          type: integer
+        unavailable:
+          description: shards without a complete copy on a peer that answers
+          minimum: 0
+          type: integer
+        worst:
+          description: some of the unavailable shards, or else of the degraded ones
+          items:
+            type: string
+          type: array
+      required:
+        - state
+        - layout
+        - shard_size
+        - found
+        - survives
+        - degraded
+        - unavailable
+        - peers
+      type: object
+    Sharding:
+      properties:
+        blocks:
+          description: blocks of the content
+          minimum: 0
+          type: integer
+        bytes:
+          description: size of the content
+          minimum: 0
+          type: integer
+        layout:
+          description: random ID of the set of shards
+          type: string
+        problem:
+          description: why the last attempt at splitting failed
+          type: string
+        shard_size:
+          description: bytes at which a shard is full
+          minimum: 0
+          type: integer
+        shards:
+          description: number of shards; this and the next two are 0 until all exist
+          minimum: 0
+          type: integer
+        state:
+          type: string
+      required:
+        - state
+        - layout
+        - shard_size
+      type: object
     SizedPin:
       properties:
         allocations:
@@ -13699,9 +13929,18 @@ components:
           description: log index of the last change; 0 if the pin was never stored
           minimum: 0
           type: integer
+        shard:
+          description: divide the blocks among the peers; applies to one request, and the pin then has sharding
+          type: boolean
+        shard_of:
+          description: the layout to which a pin of type shard-pin belongs; absent for other pins
+          type: string
         shard_size:
           minimum: 0
           type: integer
+        sharding:
+          $ref: '#/components/schemas/Sharding'
+          description: absent unless the content is in shards, or is being moved into or out of them
         spread_by:
           description: tags across whose values the replicas are spread
           items:

@@ -36,6 +36,7 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, 
 	if err == nil && !exists {
 		err = missing
 	}
+	view.Allocations = append([]peer.ID{}, view.Allocations...) // never null in JSON
 	return view, err
 }
 

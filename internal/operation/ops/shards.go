@@ -35,7 +35,7 @@ var Convert = operation.Op[ConvertRequest, api.Pin]{
 	},
 	Validate: validateConvert, Example: "to=shards",
 	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeConflict, api.CodeNotEnoughPeers, api.CodeUnsupported),
-	Sample: api.Pin{Cid: deniedSample, Type: api.TypeData, MaxDepth: -1, Timestamp: trashSampleTime,
+	Sample: api.Pin{Cid: deniedSample, Type: api.TypeData, MaxDepth: -1, Timestamp: trashSampleTime, Allocations: []peer.ID{},
 		PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2, Mode: api.ModeRecursive},
 		Sharding:   &api.Sharding{State: api.ShardsSplitting, Layout: "KX3Q7TZ2MV5HNB4WJD6YRPL2CA", ShardSize: api.DefaultShardSize}},
 }
