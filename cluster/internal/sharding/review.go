@@ -109,7 +109,11 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
 		return inState(*newLayout(now.ShardSize), api.ShardsBuilding), refused, err
 	}
-	if now.Complete() || now.Shards == 0 {
+	if !now.Complete() && now.Shards == 0 {
+		lost, err := l.lostShard(ctx, pin)
+		return inState(*newLayout(now.ShardSize), now.State), lost, err
+	}
+	if now.Complete() {
 		return nil, false, nil
 	}
 	var whole copies.Summary
@@ -120,6 +124,21 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		return shard.For(inherit(shard.Pin.PinOptions, pin.PinOptions)).MayReplace(whole)
 	})
 	return inState(now, api.ShardsStored), ready && found >= now.Shards && ctx.Err() == nil, err
+}
+
+// lostShard reports whether a failed build has a shard whose manifest none of its holders can find, as after a
+// power failure just when it was pinned. No attempt could resume from that layout, and nothing relies on it yet.
+func (l *Leader) lostShard(ctx context.Context, pin api.Pin) (lost bool, err error) {
+	failed := func(h copies.Holder) bool { return h.State() == copies.Failed }
+	if pin.Sharding.Problem == "" && (!pin.RootOnly() || !l.statusOf(ctx, pin).Any(failed)) {
+		return false, nil
+	}
+	_, _, err = l.everyShard(ctx, pin.Sharding.Layout, func(shard copies.Summary) bool {
+		empty := shard.Count(func(h copies.Holder) bool { return failed(h) && h.Reason == api.ReasonOfSilence(0) })
+		lost = empty >= max(len(shard.Pin.Allocations), 1)
+		return !lost
+	})
+	return lost, err
 }
 
 // everyShard reports whether the copies of each shard of a layout are ok, and if so how many shards there are.

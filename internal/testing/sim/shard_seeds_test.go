@@ -85,6 +85,32 @@ func TestLateShardGetsCurrentOptions(t *testing.T) {
 	})
 }
 
+// A shard is pinned before its holders have synced it, so a power failure can take its only copy.
+func TestBuildSurvivesLostShard(t *testing.T) {
+	for _, phase := range []api.ShardingState{api.ShardsBuilding, api.ShardsSplitting} {
+		t.Run(string(phase), func(t *testing.T) {
+			simulate(t, Options{Peers: 3, WriteDelay: time.Second}, func(c *Cluster) {
+				user := &shardClient{world: c.world, data: newDataset(c.report, "abcde"), rng: c.newRand(), minimum: 1}
+				if phase == api.ShardsSplitting {
+					user.add(api.DefaultNamespace, user.options(false))
+				}
+				user.publish()
+				user.pin(api.DefaultNamespace, user.options(true))
+				lost := ops.PinShardRequest{Cid: Cid(originContent), Layout: user.stored().Sharding.Layout, Holders: []peer.ID{c.Leader().ID}}
+				c.must(c.Use(c.Leader(), requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
+					_, err := ops.PinShard.Call(api.WithCaller(ctx, api.Caller{}), via.Operations(), lost)
+					return err
+				}))
+				for _, p := range c.Peers() {
+					p.Crash(0)
+				}
+				c.Start()
+				(&shardRun{Cluster: c, users: []*shardClient{user}}).finishWork()
+			})
+		})
+	}
+}
+
 // shardRun is one seed of TestShardSeeds.
 type shardRun struct {
 	*Cluster
