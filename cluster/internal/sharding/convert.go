@@ -5,6 +5,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
