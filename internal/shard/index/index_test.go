@@ -209,3 +209,15 @@ func TestDamageRebuilds(t *testing.T) {
 	w.round(x, true)
 	w.wantHolders(x, "x", "a")
 }
+
+func TestShardsThatAreImportedAfterTheirPin(t *testing.T) {
+	w := newWorld(t)
+	x := w.start()
+	w.pin("l", api.ShardsStored, "self")
+	w.pins[0].Sharding.Shards = 2
+	for _, holder := range []peer.ID{"a", "b"} {
+		w.shard("l", holder, string(holder))
+		w.round(x, false)
+		w.wantHolders(x, string(holder), holder)
+	}
+}

@@ -51,7 +51,7 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	var incomplete []string
+	var incomplete []api.Sharding
 	for pin, err := range x.deps.Pinset.ShardedPins() {
 		if err != nil {
 			return pins, err
@@ -60,7 +60,7 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 			continue
 		}
 		if pin.Sharding.Complete() && !unwanted[pin.Sharding.Layout].complete {
-			incomplete = append(incomplete, pin.Sharding.Layout)
+			incomplete = append(incomplete, *pin.Sharding)
 		}
 		delete(unwanted, pin.Sharding.Layout)
 	}
@@ -93,8 +93,14 @@ func (x *Index) known(stored bool) (map[string]layoutState, error) {
 	return known, err
 }
 
-func (x *Index) complete(ctx context.Context, layout string) error {
-	state, err := x.load(ctx, layout, nil)
+func (x *Index) complete(ctx context.Context, of api.Sharding) error {
+	found := uint64(0) // an import adds the shards after their pin
+	for _, err := range x.deps.Pinset.Shards(of.Layout) {
+		if found++; err != nil {
+			return err
+		}
+	}
+	state, err := x.load(ctx, of.Layout, nil)
 	if api.CodeOf(err) == api.CodeUnavailable {
 		return worker.Expected(err) // the pin's status reports it
 	} else if err != nil {
@@ -102,7 +108,7 @@ func (x *Index) complete(ctx context.Context, layout string) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	state.complete = true
+	state.complete = found >= of.Shards
 	return nil
 }
 
