@@ -26,17 +26,23 @@ func (r *Rescue) saveMissing(ctx context.Context, saved string) error {
 		return err
 	}
 	defer file.Close()
-	missing := 0
+	missing, layouts := 0, map[string]layoutState{}
 	err = r.export(missingName(saved), func(each func(backup.Record) error) error {
 		keepIfMissing := func(record backup.Record) error {
-			if has, err := r.has(record); has || err != nil {
+			has, err := r.has(record)
+			if saved := record.Pin.Sharding; has && err == nil && saved != nil {
+				var now layoutState
+				now, err = r.layoutState(saved.Layout, layouts)
+				has = !now.lacksShards
+			}
+			if has || err != nil {
 				return errors.Join(err, ctx.Err())
 			}
 			missing++
 			return each(record)
 		}
 		keepShard := func(shard backup.Entry) error { // an import takes it only together with its pin
-			if _, pinned, err := r.pinset.PinOfLayout(shard.Pin.ShardOf); pinned || err != nil {
+			if now, err := r.layoutState(shard.Pin.ShardOf, layouts); now.pinned && !now.lacksShards || err != nil {
 				return err
 			}
 			return each(shard.Record())
@@ -87,4 +93,22 @@ func (r *Rescue) has(record backup.Record) (bool, error) {
 	}
 	claims, err := r.pinset.ClaimsOf(cmp.Or(record.Pin.Namespace, api.DefaultNamespace), record.Pin.Cid.Cid)
 	return slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.ID.Key == key }), err
+}
+
+// layoutState is what the current pinset has of a layout.
+type layoutState struct{ pinned, lacksShards bool }
+
+func (r *Rescue) layoutState(layout string, cache map[string]layoutState) (layoutState, error) {
+	if known, ok := cache[layout]; ok {
+		return known, nil
+	}
+	found := uint64(0)
+	for _, err := range r.pinset.Shards(layout) {
+		if found++; err != nil {
+			return layoutState{}, err
+		}
+	}
+	pin, pinned, err := r.pinset.PinOfLayout(layout)
+	cache[layout] = layoutState{pinned, pinned && found < pin.Sharding.Shards}
+	return cache[layout], err
 }

@@ -44,6 +44,7 @@ type Pinset interface {
 	APIToken(id string) (api.StoredToken, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	PinOfLayout(id string) (api.Pin, bool, error)
+	Shards(layout string) iter.Seq2[api.Pin, error]
 	Record(state.RecordKey) (state.Record, error)
 	Records(kind, namespace string) iter.Seq2[state.Record, error]
 	Webhooks(namespace string) iter.Seq2[api.StoredWebhook, error]

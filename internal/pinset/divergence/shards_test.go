@@ -1,6 +1,7 @@
 package divergence
 
 import (
+	"iter"
 	"strings"
 	"testing"
 	"time"
@@ -25,11 +26,15 @@ func shardedPin(layout string) [][]byte {
 }
 
 func TestMissingPinIsSavedWithItsShards(t *testing.T) {
-	_, texts := replace(t, (*Rescue).BeforeRestore, logOf(t, append(shardedPin("KEPT"), shardedPin("LOST")...)...), logOf(t, shardedPin("KEPT")...))
-	missing := texts[missingPrefix]
-	if strings.Count(missing, "\n") != 2 || !strings.Contains(missing, `"layout":"LOST"`) || !strings.Contains(missing, `"shard_of":"LOST"`) {
-		t.Errorf("want one pin and its shard, without the lease:\n%s", missing)
+	for _, left := range [][][]byte{nil, shardedPin("LOST")[2:]} { // nothing, or only the root
+		_, texts := replace(t, (*Rescue).BeforeRestore, logOf(t, append(shardedPin("KEPT"), shardedPin("LOST")...)...), logOf(t, append(shardedPin("KEPT"), left...)...))
+		missing := texts[missingPrefix]
+		if strings.Count(missing, "\n") != 2 || !strings.Contains(missing, `"layout":"LOST"`) || !strings.Contains(missing, `"shard_of":"LOST"`) {
+			t.Errorf("want one pin and its shard, without the lease:\n%s", missing)
+		}
 	}
 }
 
 func (*fake) PinOfLayout(string) (api.Pin, bool, error) { return api.Pin{}, false, nil }
+
+func (*fake) Shards(string) iter.Seq2[api.Pin, error] { return func(func(api.Pin, error) bool) {} }
