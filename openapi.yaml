@@ -13758,6 +13758,9 @@ components:
       type: object
     ShardStatus:
       properties:
+        base:
+          description: layout of the pin that this one updates, which stays until all shards exist
+          type: string
         blocks:
           description: blocks of the content
           minimum: 0
@@ -13817,6 +13820,9 @@ components:
       type: object
     Sharding:
       properties:
+        base:
+          description: layout of the pin that this one updates, which stays until all shards exist
+          type: string
         blocks:
           description: blocks of the content
           minimum: 0

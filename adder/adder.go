@@ -311,7 +311,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			return err
 		}
 		if err != nil {
-			return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but has too few replicas: %w; add the content again", root.Cid, err)
+			return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but has too few replicas: %w; %s", root.Cid, err, retryAdvice(pin))
 		}
 		root.Allocations, root.Copies = result.Allocations, result.Copies
 	}

@@ -43,6 +43,14 @@ func errSeveralRoots() error {
 	return api.Errorf(api.CodeInvalid, "a sharded add takes one file or directory; nothing was pinned: add each separately, or use wrap-with-directory")
 }
 
+// retryAdvice says how to give a pin the copies that an add has waited for in vain.
+func retryAdvice(pin api.Pin) string {
+	if pin.RootOnly() {
+		return "add the content again with --shard and at least the replication that it had"
+	}
+	return "add the content again"
+}
+
 func (a *Adder) checkSharding() error {
 	if _, waits := a.deps.Cluster.(writeack.Cluster); !waits || a.deps.Operations == nil {
 		return api.Errorf(api.CodeUnsupported, "sharded adds are not supported")

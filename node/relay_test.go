@@ -131,7 +131,7 @@ func TestRelayWithSilentHolder(t *testing.T) {
 func TestStreamStoresNothing(t *testing.T) {
 	ctx, member, origin := testContext(t), start(t, testConfig(t)), start(t, testConfig(t))
 	config := testConfig(t)
-	config.Elsewhere, config.Admit, config.FetchRate = readingFrom(member), []peer.ID{origin.ID()}, 512<<10
+	config.Elsewhere, config.Admit, config.FetchRate = readingFrom(member), []peer.ID{origin.ID()}, 128<<10
 	n := start(t, config)
 	origin.Peer([]peer.AddrInfo{{ID: n.ID()}}) // admits n, but cannot dial it
 	var wanted []cid.Cid

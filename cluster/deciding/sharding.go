@@ -1,6 +1,7 @@
 package deciding
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -21,13 +22,15 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 	if set.Pin.Sharding == nil && !req.Options.Shard && !req.Options.PinUpdate.Defined() {
 		return nil, nil
 	}
-	asked, current := req.Options, set.Pin
-	if asked.PinUpdate.Defined() && current.Revision == 0 && len(req.Allocations) == 0 { // a new version is about as large
+	asked, current, baseLayout := req.Options, set.Pin, ""
+	if asked.PinUpdate.Defined() && current.Revision == 0 && len(req.Allocations) == 0 && req.Shards == nil { // a new version is about as large
 		base, _, err := c.updateBase(req.By.In(), asked.PinUpdate)
 		if err != nil {
 			return nil, err
 		}
-		asked = base.Sharding.Request(asked)
+		if asked = base.Sharding.Request(asked); base.Sharding != nil {
+			baseLayout = base.Sharding.Layout
+		}
 	}
 	r := sharding.Request{Current: current, Built: req.Shards, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
 		Owner:    sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
@@ -37,6 +40,7 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
 	if asked.Shard && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
 		if change = r.Change(); change != nil {
+			change.To.Base = cmp.Or(baseLayout, change.To.Base)
 			after.Sharding = change.To
 		}
 	}
@@ -47,13 +51,14 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 // replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
 func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
+	wanted := writeack.Wanted(current.PinOptions)
 	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
-		if err != nil || len(shard.Allocations) < writeack.Wanted(current.PinOptions) {
+		if err != nil || len(shard.Allocations) < wanted {
 			return false
 		}
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
-	return err == nil && (info.Sharding == nil || info.Sharding.Survives < 0)
+	return err == nil && (info.Sharding == nil || info.Sharding.Survives+1 < wanted)
 }
 
 // shardWarning says why a pin that was asked to be sharded is not, or returns "".

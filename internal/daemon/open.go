@@ -26,7 +26,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/readindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -178,7 +177,7 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 			return peering.Holders(others, d.ID(), pin)
 		},
 		FS:       d.seams.FS,
-		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(copies.HoldersOnly(ctx), pin) },
+		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
 		Held:     func() int64 { return d.node.Stats().FetchHeld },
 
 		NamespaceLanes: func() bool { return d.state.Version() >= api.IsolationSince },

@@ -3073,6 +3073,7 @@ type Sharding struct {
 	Blocks        uint64                 `protobuf:"varint,5,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	Bytes         uint64                 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Problem       []byte                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
+	Base          []byte                 `protobuf:"bytes,8,opt,name=base,proto3" json:"base,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3152,6 +3153,13 @@ func (x *Sharding) GetBytes() uint64 {
 func (x *Sharding) GetProblem() []byte {
 	if x != nil {
 		return x.Problem
+	}
+	return nil
+}
+
+func (x *Sharding) GetBase() []byte {
+	if x != nil {
+		return x.Base
 	}
 	return nil
 }
@@ -6857,7 +6865,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\xa4\x02\n" +
+	"_timestamp\"\xb8\x02\n" +
 	"\bSharding\x124\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1e.holdfast.state.Sharding.StateR\x05state\x12\x16\n" +
 	"\x06layout\x18\x02 \x01(\fR\x06layout\x12\x1d\n" +
@@ -6866,7 +6874,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06shards\x18\x04 \x01(\x04R\x06shards\x12\x16\n" +
 	"\x06blocks\x18\x05 \x01(\x04R\x06blocks\x12\x14\n" +
 	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\x12\x18\n" +
-	"\aproblem\x18\a \x01(\fR\aproblem\"K\n" +
+	"\aproblem\x18\a \x01(\fR\aproblem\x12\x12\n" +
+	"\x04base\x18\b \x01(\fR\x04base\"K\n" +
 	"\x05State\x12\v\n" +
 	"\aINVALID\x10\x00\x12\f\n" +
 	"\bBUILDING\x10\x01\x12\r\n" +

@@ -44,8 +44,8 @@ type Request struct {
 
 	ShardSize uint64
 	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
-	// Replaces reports whether Built may take the place of the pin's finished layout: that is not readable, and
-	// the add has made as many copies as the pin needs.
+	// Replaces reports whether Built may take the place of the pin's finished layout: that has fewer copies than a
+	// write waits for, and the add has made enough.
 	Replaces func() bool
 }
 

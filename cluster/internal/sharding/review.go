@@ -34,7 +34,7 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 			if err != nil {
 				return nil, err
 			}
-			next.Shards, next.Blocks, next.Bytes = uint64(len(shards)), report.Blocks, report.Bytes
+			next.Shards, next.Blocks, next.Bytes, next.Base = uint64(len(shards)), report.Blocks, report.Bytes, ""
 		}
 		if next == *pin.Sharding {
 			return nil, nil

@@ -3,6 +3,7 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,6 +106,17 @@ func (l *Leader) sweep(ctx context.Context) (failed error) {
 			return err
 		} else if !used {
 			unused = append(unused, layout)
+		}
+	}
+	if len(unused) == 0 {
+		return nil
+	}
+	for pin, err := range l.State.ShardedPins() { // GC cannot find the base of an unfinished update from its root
+		if err != nil {
+			return err
+		}
+		if base := pin.Sharding.Base; base != "" {
+			unused = slices.DeleteFunc(unused, func(layout string) bool { return layout == base })
 		}
 	}
 	for _, layout := range unused {

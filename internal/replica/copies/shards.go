@@ -125,7 +125,7 @@ func (s *Shards) limit() (allowed int, lack api.PinInfoShort) {
 	switch {
 	case s.Missing() > 0:
 		return 0, api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonIncomplete, Error: fmt.Sprintf(
-			"the pinset lacks %d of its %d shards; add the content again or restore it from a backup", s.Missing(), s.status.Shards)}
+			"the pinset lacks %d of its %d shards; add the content again with --shard, or restore it from a backup", s.Missing(), s.status.Shards)}
 	case s.status.Found == 0:
 		return math.MaxInt, lack
 	}

@@ -188,6 +188,9 @@ func (h *hasher) sharding(pin *statepb.Pin) {
 			h.number(n)
 		}
 		h.bytes(s.Problem)
+		if len(s.Base) > 0 {
+			h.bytes(s.Base)
+		}
 	}
 }
 

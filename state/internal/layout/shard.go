@@ -29,7 +29,7 @@ func ShardingToProto(s *api.Sharding) *statepb.Sharding {
 		return nil
 	}
 	return &statepb.Sharding{State: statepb.Sharding_State(max(0, slices.Index(shardingStates, s.State))), Layout: []byte(s.Layout),
-		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: []byte(s.Problem)}
+		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: []byte(s.Problem), Base: []byte(s.Base)}
 }
 
 func shardingFromProto(s *statepb.Sharding) *api.Sharding {
@@ -37,7 +37,7 @@ func shardingFromProto(s *statepb.Sharding) *api.Sharding {
 		return nil
 	}
 	return &api.Sharding{State: shardingState(s), Layout: string(s.Layout),
-		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: string(s.Problem)}
+		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: string(s.Problem), Base: string(s.Base)}
 }
 
 // shardingState returns "" for an unknown state.
