@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -89,6 +90,10 @@ func choose(candidates []allocator.Candidate, spreadBy []string, req ops.PlaceSh
 	smallest := min(smallestShard, req.Options.ShardLimit())
 	request.Bytes = smallest + smallest/8 // with its manifest
 	decision, err := peers.Place(request)
+	if err != nil && slices.ContainsFunc(candidates, func(c allocator.Candidate) bool { return c.Used > 0 && !c.HasRoom(&request) }) {
+		err = api.Errorf(api.CodeNoSpace, "a shard needs %s with at least %s free; free space ('cluster-ctl ipfs gc'), or add peers",
+			english.Plural(request.Min, "usable peer", ""), api.Bytes(request.Room()))
+	}
 	bytes := req.Options.ShardLimit()
 	for _, c := range candidates {
 		if slices.Contains(decision.Allocations, c.ID) {
