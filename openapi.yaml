@@ -13759,7 +13759,7 @@ components:
     ShardStatus:
       properties:
         base:
-          description: layout of the pin that this one updates, which stays until all shards exist
+          description: an earlier layout with some of the blocks, which stays until all shards exist
           type: string
         blocks:
           description: blocks of the content
@@ -13821,7 +13821,7 @@ components:
     Sharding:
       properties:
         base:
-          description: layout of the pin that this one updates, which stays until all shards exist
+          description: an earlier layout with some of the blocks, which stays until all shards exist
           type: string
         blocks:
           description: blocks of the content

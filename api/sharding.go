@@ -33,7 +33,7 @@ type Sharding struct {
 	Blocks    uint64        `json:"blocks,omitempty"`  // blocks of the content
 	Bytes     uint64        `json:"bytes,omitempty"`   // size of the content
 	Problem   string        `json:"problem,omitempty"` // why the last attempt at splitting failed
-	Base      string        `json:"base,omitempty"`    // layout of the pin that this one updates, which stays until all shards exist
+	Base      string        `json:"base,omitempty"`    // an earlier layout with some of the blocks, which stays until all shards exist
 }
 
 // Complete reports whether the shards have every block. s may be nil.

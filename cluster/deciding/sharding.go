@@ -61,10 +61,17 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 	return err == nil && (info.Sharding == nil || info.Sharding.Survives+1 < wanted)
 }
 
-// shardWarning says why a pin that was asked to be sharded is not, or returns "".
+// shardWarning says how the form of a pin differs from what a request asked for, or returns "".
 func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
-	if !asked.Shard || pin.Sharding != nil && pin.Sharding.State != api.ShardsJoining {
-		return ""
+	switch whole := pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining; {
+	case whole && asked.Shard:
+		return fmt.Sprintf("%s stays in whole copies. An administrator can shard it with 'cluster-ctl pin convert'.", pin.Cid)
+	case whole:
+	case pin.IsEverywhere():
+		return fmt.Sprintf("%s is sharded, so only its root goes on every peer, and its shards keep their replication. "+
+			"'cluster-ctl pin convert --to whole' makes whole copies.", pin.Cid)
+	case asked.Shard && asked.ShardSize != 0 && asked.ShardSize != pin.Sharding.ShardSize:
+		return fmt.Sprintf("%s keeps its shards of %s.", pin.Cid, api.Bytes(pin.Sharding.ShardSize))
 	}
-	return fmt.Sprintf("%s stays in whole copies. An administrator can shard it with 'cluster-ctl pin convert'.", pin.Cid)
+	return ""
 }

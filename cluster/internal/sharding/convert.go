@@ -78,7 +78,7 @@ func (l *Leader) toWhole(pin api.Pin, owner bool) (agreement.Command, error) {
 	case !owner:
 		return nil, errShared(pin.Cid)
 	case pin.Sharding.Shards == 0:
-		if shards, err := l.shardsOf(pin.Sharding.Layout); err != nil || pin.RootOnly() && len(shards) > 0 {
+		if some, err := l.hasShards(pin.Sharding.Layout); err != nil || pin.RootOnly() && (some || pin.Sharding.Base != "") {
 			return nil, cmp.Or[error](err, api.Errorf(api.CodeConflict,
 				"the shards of %s are still being built, and may have the only copy of their blocks; wait until it is pinned, or unpin it", pin.Cid))
 		}

@@ -108,6 +108,13 @@ func (l *Leader) statusOf(ctx context.Context, pin api.Pin) copies.Summary {
 	return copies.Summary{Pin: pin}
 }
 
+func (l *Leader) hasShards(layout string) (bool, error) {
+	for _, err := range l.State.Shards(layout) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
 // shardsOf lists the CIDs of a layout, so that no iterator of the pinset is open while the caller waits.
 func (l *Leader) shardsOf(layout string) (ids []api.Cid, _ error) {
 	for shard, err := range l.State.Shards(layout) {

@@ -75,7 +75,16 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 // align gives a shard the options of its pin. The holders stay, and repair adds, moves or removes copies.
 func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 	shard, exists, err := l.State.Get(id.Cid)
-	if options := inherit(shard.PinOptions, root.PinOptions); exists && !options.Same(shard.PinOptions) {
+	options := inherit(shard.PinOptions, root.PinOptions)
+	if err == nil && root.IsEverywhere() { // the claims that name a number of replicas still get it
+		var claims []api.Claim
+		claims, err = l.State.ClaimsOn(root.Cid.Cid)
+		for _, claim := range claims {
+			options.ReplicationFactorMin = max(options.ReplicationFactorMin, claim.Options.ReplicationFactorMin)
+			options.ReplicationFactorMax = max(options.ReplicationFactorMax, claim.Options.ReplicationFactorMax)
+		}
+	}
+	if err == nil && exists && !options.Same(shard.PinOptions) {
 		_, err = l.Pins.Pin(ctx, api.PinRequest{Cid: id, Options: options, Allocations: shard.Allocations, Revision: shard.Revision, Reallocate: true})
 	}
 	return err
@@ -106,31 +115,41 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		}
 		return nil, ready, err
 	}
-	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
+	if some, err := l.hasShards(now.Layout); !some {
+		return nil, false, err
+	}
+	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused || now.Complete() {
 		return inState(*newLayout(now.ShardSize), api.ShardsBuilding), refused, err
 	}
-	if !now.Complete() && now.Shards == 0 {
-		lost, err := l.lostShard(ctx, pin)
-		return inState(*newLayout(now.ShardSize), now.State), lost, err
+	if ready, err := l.shardsReady(ctx, pin); err != nil || ready {
+		return inState(now, api.ShardsStored), ready, err
 	}
-	if now.Complete() {
-		return nil, false, nil
-	}
-	var whole copies.Summary
-	if now.State == api.ShardsSplitting {
-		whole = l.statusOf(ctx, pin)
-	}
-	ready, found, err := l.everyShard(ctx, now.Layout, func(shard copies.Summary) bool {
-		return shard.For(inherit(shard.Pin.PinOptions, pin.PinOptions)).MayReplace(whole)
-	})
-	return inState(now, api.ShardsStored), ready && found >= now.Shards && ctx.Err() == nil, err
+	to = inState(*newLayout(now.ShardSize), now.State)
+	to.Base = cmp.Or(now.Base, now.Layout) // the other shards may have the only copy of their blocks
+	ready, err = l.lostShard(ctx, pin)
+	return to, ready, err
 }
 
-// lostShard reports whether a failed build has a shard whose manifest none of its holders can find, as after a
-// power failure just when it was pinned. No attempt could resume from that layout, and nothing relies on it yet.
+// shardsReady reports whether a pin needs nothing but its shards.
+func (l *Leader) shardsReady(ctx context.Context, pin api.Pin) (bool, error) {
+	if pin.Sharding.Shards == 0 {
+		return false, nil
+	}
+	var whole copies.Summary
+	if !pin.RootOnly() {
+		whole = l.statusOf(ctx, pin)
+	}
+	ready, found, err := l.everyShard(ctx, pin.Sharding.Layout, func(shard copies.Summary) bool {
+		return shard.For(inherit(shard.Pin.PinOptions, pin.PinOptions)).MayReplace(whole)
+	})
+	return ready && found >= pin.Sharding.Shards && ctx.Err() == nil, err
+}
+
+// lostShard reports whether a build that has stopped has a shard whose manifest none of its holders can find, as
+// after a restart and a GC just before it was pinned. That layout can never be complete.
 func (l *Leader) lostShard(ctx context.Context, pin api.Pin) (lost bool, err error) {
 	failed := func(h copies.Holder) bool { return h.State() == copies.Failed }
-	if pin.Sharding.Problem == "" && (!pin.RootOnly() || !l.statusOf(ctx, pin).Any(failed)) {
+	if pin.Sharding.Shards == 0 && pin.Sharding.Problem == "" && (!pin.RootOnly() || !l.statusOf(ctx, pin).Any(failed)) {
 		return false, nil
 	}
 	_, _, err = l.everyShard(ctx, pin.Sharding.Layout, func(shard copies.Summary) bool {
@@ -179,12 +198,6 @@ func (l *Leader) refusedForSize(ctx context.Context, pin api.Pin) (bool, error) 
 			return false, err
 		}
 	}
-	for _, err := range l.State.Shards(pin.Sharding.Layout) {
-		if err != nil {
-			return false, err
-		}
-		status := l.statusOf(ctx, pin)
-		return status.Oversized() && status.AllGaveUp(), nil
-	}
-	return false, nil
+	status := l.statusOf(ctx, pin)
+	return status.Oversized() && status.AllGaveUp(), nil
 }

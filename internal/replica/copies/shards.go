@@ -100,6 +100,9 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	}
 	info.Sharding, info.PeerMap = &status, maps.Clone(info.PeerMap)
 	allowed, lack := s.limit()
+	if everywhere := len(info.Allocations) == 0; everywhere && allowed > 0 && s.weakest.MinimumReached() {
+		allowed = math.MaxInt // only its root is asked to be on every peer
+	}
 	lost := allowed == 0 && lack.Status == api.StatusPinError
 	stored, complete := status.State == api.ShardsStored, 0
 	for _, holder := range own.Holders() {

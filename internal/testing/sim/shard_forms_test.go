@@ -119,6 +119,11 @@ func TestShardsFollowTheirPin(t *testing.T) {
 		d.expectCopies(3)
 		d.pinIn("other", replicas(2, 2))
 		d.expectCopies(2)
+		d.pinIn(api.DefaultNamespace, replicas(api.Everywhere, api.Everywhere))
+		c.AwaitSettled()
+		d.expectCopies(2)
+		d.pinIn("other", replicas(3, 3))
+		d.expectCopies(3)
 
 		d.unpinRoot()
 		d.on(d.Leader(), func(ctx context.Context, via *cluster.Cluster) error {

@@ -45,7 +45,7 @@ func settledLayout(pinset *state.Pinset, layout string) (shards []api.Pin, _ err
 			return nil, err
 		case !pinned && lease.Revision == 0:
 			return nil, violated("INV-SWEPT", "shard %s has neither a pin nor a lease", shard.Cid)
-		case pinned && (shard.ReplicationFactorMin != pin.ReplicationFactorMin || shard.ReplicationFactorMax != pin.ReplicationFactorMax):
+		case pinned && !pin.IsEverywhere() && (shard.ReplicationFactorMin != pin.ReplicationFactorMin || shard.ReplicationFactorMax != pin.ReplicationFactorMax):
 			return nil, violated("INV-REPLICAS", "shard %s has other replication factors than its pin %s", shard.Cid, pin.Cid)
 		}
 		shards = append(shards, shard)
