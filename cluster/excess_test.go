@@ -97,3 +97,30 @@ func TestExcessAfterFailedProof(t *testing.T) {
 		}
 	})
 }
+
+// A peer may be lost for less time than passes between two looks for excess replicas.
+func TestExcessAfterABriefLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pins = 5
+		f := newFetchWorld(t, 3, time.Hour, nil)
+		for i := range pins {
+			f.have(i, factors(1, 1), 1)
+		}
+		replicas := func() (n int) {
+			for i := range pins {
+				n += len(f.get(testCid(i)).Allocations)
+			}
+			return n
+		}
+		defer f.lead()()
+		for round := range 10 {
+			for f.down(1); replicas() == pins; {
+				time.Sleep(time.Millisecond)
+			}
+			f.setState(1, api.PeerUp)
+			if time.Sleep(3*time.Minute + 137*time.Millisecond); replicas() != pins {
+				t.Fatalf("round %d: %d pins have %d replicas", round, pins, replicas())
+			}
+		}
+	})
+}

@@ -43,13 +43,38 @@ type excessSource struct {
 	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
 }
 
+// replacedPeers collects the lost peers that repair has replaced, because one may return before excessSource
+// has seen it lost.
+type replacedPeers struct {
+	mu  sync.Mutex
+	ids []peer.ID
+}
+
+func (r *replacedPeers) add(id peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.ids, id) {
+		r.ids = append(r.ids, id)
+	}
+}
+
+// take returns the collected peers together with others, each once, and forgets them.
+func (r *replacedPeers) take(others []peer.ID) []peer.ID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	ids := append(r.ids, others...)
+	r.ids = nil
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // Due returns the over-replicated pins.
 func (e *excessSource) Due() *mover.Work {
 	drained, lost := e.Peers.Drained(), e.lostHolders()
 	if slices.ContainsFunc(e.draining, func(id peer.ID) bool { return !slices.Contains(drained, id) }) {
 		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
 	}
-	for _, id := range e.lost {
+	for _, id := range e.replaced.take(e.lost) {
 		if !slices.Contains(lost, id) {
 			e.scans, e.nextRound = append(e.scans, api.PinFilter{Peer: id}), time.Time{}
 		}

@@ -59,6 +59,7 @@ type Repairer struct {
 	LostTotals, ShortTotals, UnprovenTotals, ExcessTotals mover.Totals
 
 	lostPeers  atomic.Pointer[[]peer.ID]
+	replaced   replacedPeers
 	shortages  shortages
 	lastCopies lastCopies
 	stuckAlert atomic.Pointer[[]api.Condition] // the alert about pins that no holder can fetch; nil if there are none

@@ -193,6 +193,11 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 		AtOnce: repairParallel, Totals: totals,
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
+			for id, loss := range lost {
+				if !loss.since.IsZero() { // a removed peer does not return
+					r.replaced.add(id)
+				}
+			}
 			if errors.Is(err, api.ErrNotEnoughPeers) {
 				r.noteShort(short, task.Pin, alerts.CauseOf(err).Detail)
 			} else if held := lost.held(pin); err == nil && held < pin.ReplicationFactorMin {
