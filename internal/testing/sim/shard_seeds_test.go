@@ -85,7 +85,7 @@ func TestLateShardGetsCurrentOptions(t *testing.T) {
 	})
 }
 
-// A shard is pinned before its holders have synced it, so a power failure can take its only copy.
+// A holder that restarts just before a shard is pinned may collect its only copy.
 func TestBuildSurvivesLostShard(t *testing.T) {
 	for _, phase := range []api.ShardingState{api.ShardsBuilding, api.ShardsSplitting} {
 		t.Run(string(phase), func(t *testing.T) {
@@ -335,14 +335,16 @@ func (r *shardRun) checkSwept() {
 		return nil
 	})
 	r.AwaitSettled()
-	for _, p := range r.members() {
-		r.until("a GC", func() error { return r.collect(p) })
-	}
-	r.must(r.use(r.Leader(), requestTimeout, func(ctx context.Context, proc *process) error {
-		stat, err := proc.daemon.Cluster().RepoStat(ctx)
-		if stat.RepoSize > 0 {
-			r.fail("INV-SWEPT", "%d blocks of %d bytes remain", stat.NumObjects, stat.RepoSize)
+	r.until("empty disks", func() error { // a cancelled fetch keeps its blocks until the tracker's unpin, which may be postponed
+		for _, p := range r.members() {
+			r.until("a GC", func() error { return r.collect(p) })
 		}
-		return err
-	}))
+		return r.use(r.Leader(), requestTimeout, func(ctx context.Context, proc *process) error {
+			stat, err := proc.daemon.Cluster().RepoStat(ctx)
+			if stat.RepoSize > 0 {
+				return violated("INV-SWEPT", "%d blocks of %d bytes remain", stat.NumObjects, stat.RepoSize)
+			}
+			return err
+		})
+	})
 }
