@@ -41,7 +41,7 @@ var (
 			"GET /audit, GET /namespaces, GET /namespaces/{name}, GET /namespaces/{name}/usage, GET /usage/namespaces",
 		"pin": "POST /pins/{cid}, POST /pins/ipfs/{path...}, POST /pins/ipns/{path...}, POST /pins/ipld/{path...}, " +
 			"POST /trash/restore, POST /orbitdb/{manifest}, POST /follows/ipns/{follow}, POST /follows/ipns/{follow}/check, " +
-			"POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
+			"POST /pins/{cid}/convert, POST /pins/{cid}/recover, POST /pins/{cid}/sync, POST /pins/recover, POST /pins/sync",
 		"unpin": "DELETE /pins/{cid}, DELETE /pins/ipfs/{path...}, DELETE /pins/ipns/{path...}, DELETE /pins/ipld/{path...}, " +
 			"DELETE /orbitdb/{manifest}, DELETE /follows/ipns/{follow}, " +
 			"POST /unpins/{token}, POST /sync/retire",
@@ -252,6 +252,7 @@ func (f *accessFixture) tableProbes(base string, routes []string, access map[str
 	fill := strings.NewReplacer("{cid}", f.target, "ipns/{path...}", "ipns/"+absentPeer, "{path...}", f.target+"/f", "{requestid}", f.requestID,
 		"{follow}", "site.test", "{manifest}", f.target, "{key}", "scratch", "{label}", "scratch", "{webhook}", "0123456789abcdef",
 		"{peer}", absentPeer, "{name}", "scratch", "{id}", "0123456789abcdef", "{token}", "x", "{secret}", "x", "/changes", "/changes?since=0",
+		"/convert", "/convert?to=whole",
 		"/ipfs/gc", "/ipfs/gc?local=invalid") // a GC takes ten seconds
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
