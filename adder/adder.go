@@ -160,7 +160,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	store := a.store
-	if params.Shard && !params.OnlyHash {
+	if params.InShards() && !params.OnlyHash {
 		store = a.storeSharded // each shard has its own protection
 	} else if !params.OnlyHash {
 		release, err := a.deps.Lease(ctx)

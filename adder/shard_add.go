@@ -26,7 +26,7 @@ const (
 // checkShardedAdd refuses the parameters with which shards would not belong to exactly one complete pin.
 func checkShardedAdd(params *api.AddParams) error {
 	switch {
-	case !params.Shard || params.OnlyHash:
+	case !params.InShards() || params.OnlyHash:
 		return nil
 	case params.NoPin:
 		return api.Errorf(api.CodeInvalid, "shards exist only as parts of a pin; omit shard or no-pin")

@@ -66,9 +66,10 @@ type Import struct {
 	Claim *Claim `codec:",omitempty"`
 	// KeepExisting leaves a pin or claim that exists as it is, unless the line needs more of its DAG.
 	KeepExisting bool `codec:",omitempty"`
-	// Sharding and ShardOf are those of the exported Pin. Only administrators may set them.
+	// Sharding, ShardOf and Stripe are those of the exported Pin. Only administrators may set them.
 	Sharding *Sharding `codec:",omitempty"`
 	ShardOf  string    `codec:",omitempty"`
+	Stripe   *Stripe   `codec:",omitempty"`
 }
 
 // bulkJSON is the JSON form of a BulkLine. It also accepts a pin as listings print it, ignoring the

@@ -46,6 +46,7 @@ type PinOptions struct {
 	SpreadBy             []string              `json:"spread_by,omitempty"` // tags across whose values the replicas are spread
 	MaxSize              Bytes                 `json:"max_size,omitempty"`  // size limit in bytes, above which the pin fails; 0 means no limit
 	Shard                bool                  `json:"shard,omitempty"`     // divide the blocks among the peers; applies to one request, and the pin then has sharding
+	Erasure              Erasure               `json:"erasure,omitempty"`   // like shard, but with parity instead of replicas, such as 4+2
 }
 
 // Priority determines the order in which peers fetch queued pins.
@@ -129,9 +130,9 @@ var Options = []*Option{
 	}, func(o *PinOptions) *int { return &o.ReplicationFactorMax }, equalValues),
 
 	newOption(Option{Key: "shard_size", Update: Kept,
-		Params: []Param{{Name: "shard-size", Kind: Count, Means: "with `shard`, the bytes in each shard, also with a unit; default: `128MiB`",
+		Params: []Param{{Name: "shard-size", Kind: Count, Means: "with `shard` or `erasure`, the bytes in each shard, also with a unit; default: `128MiB`",
 			Example: "1048576",
-			Flag:    "shard-size", Default: "128MiB", Help: "with --shard, the `BYTES` in each shard",
+			Flag:    "shard-size", Default: "128MiB", Help: "with --shard or --erasure, the `BYTES` in each shard",
 			Read: func(o *PinOptions, in Given) (err error) {
 				if o.ShardSize, err = strconv.ParseUint(in.Text, 10, 64); err != nil {
 					o.ShardSize, err = syntax.Size(in.Text)
@@ -319,6 +320,19 @@ var Options = []*Option{
 		Check: checkShard,
 		Write: func(_ *PinOptions, q url.Values) { q.Set("shard", "true") },
 	}, func(o *PinOptions) *bool { return &o.Shard }, equalValues),
+
+	newOption(Option{Key: "erasure", Update: OfRequest, Since: ErasureSince,
+		Params: []Param{{Name: "erasure", Kind: Words,
+			Means:   "`K+M`: store stripes of K data and M parity shards on different peers, which survive M failures; implies `shard`",
+			Example: "4+2",
+			Flag:    "erasure", Help: "store `K+M` data and parity shards instead of replicas; 4+2 survives two failures in 1.5 times the size",
+			Read: func(o *PinOptions, in Given) (err error) {
+				o.Erasure, err = ParseErasure(in.Text)
+				return err
+			}}},
+		Check: checkErasure,
+		Write: func(o *PinOptions, q url.Values) { q.Set("erasure", string(o.Erasure)) },
+	}, func(o *PinOptions) *Erasure { return &o.Erasure }, equalValues),
 }
 
 // ParseOrigins parses multiaddrs, each of which must end in /p2p/<id>.

@@ -233,7 +233,7 @@ const (
 // AsksNew reports whether o sets an option that log command version 1 lacks. It is a cheap test to
 // run before Since, which walks the Options table and forces a heap copy of o.
 func (o *PinOptions) AsksNew() bool {
-	return o.Priority != "" || o.Protect || o.MaxSize > 0 || o.Shard || o.Places()
+	return o.Priority != "" || o.Protect || o.MaxSize > 0 || o.InShards() || o.Places()
 }
 
 // Places reports whether o has placement constraints.

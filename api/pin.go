@@ -59,6 +59,8 @@ type Pin struct {
 	Sharding *Sharding `json:"sharding,omitempty"`
 	// ShardOf is the layout to which a pin of type shard-pin belongs; absent for other pins.
 	ShardOf string `json:"shard_of,omitempty"`
+	// Stripe is absent unless the pin is a shard of an erasure-coded layout.
+	Stripe *Stripe `json:"stripe,omitempty"`
 }
 
 // UnmarshalJSON overrides the method promoted from PinOptions, which would ignore the other fields.
@@ -78,6 +80,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 		Namespace   string             `json:"namespace"`
 		Sharding    *Sharding          `json:"sharding"`
 		ShardOf     string             `json:"shard_of"`
+		Stripe      *Stripe            `json:"stripe"`
 		// These shadow the fields of PinOptions to accept more formats.
 		ReplicationFactorMin syntax.JSONInteger `json:"replication_factor_min"`
 		ReplicationFactorMax syntax.JSONInteger `json:"replication_factor_max"`
@@ -107,7 +110,7 @@ func (p *Pin) UnmarshalJSON(data []byte) error {
 	}
 	*p = Pin{PinOptions: options, Cid: read.Cid, Type: read.Type, Allocations: holders,
 		Reference: read.Reference, Timestamp: time.Time(read.Timestamp), Revision: read.Revision, Namespace: read.Namespace,
-		Sharding: read.Sharding, ShardOf: read.ShardOf}
+		Sharding: read.Sharding, ShardOf: read.ShardOf, Stripe: read.Stripe}
 	if read.MaxDepth != noDepth {
 		p.MaxDepth = int(read.MaxDepth)
 	}

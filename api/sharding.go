@@ -34,6 +34,40 @@ type Sharding struct {
 	Bytes     uint64        `json:"bytes,omitempty"`   // size of the content
 	Problem   string        `json:"problem,omitempty"` // why the last attempt at splitting failed
 	Base      string        `json:"base,omitempty"`    // an earlier layout with some of the blocks, which stays until all shards exist
+
+	Erasure  Erasure `json:"erasure,omitempty"`  // the code of the stripes; absent if each shard has replicas instead
+	Verified bool    `json:"verified,omitempty"` // a conversion has test-decoded the stored parity
+	// Next is a layout with another code or shard size, which replaces this one when it is complete.
+	Next *NextLayout `json:"next,omitempty"`
+}
+
+// NextLayout is the layout into which a pin in the state sharded is being converted.
+type NextLayout struct {
+	Layout    string  `json:"layout"`
+	ShardSize uint64  `json:"shard_size"`
+	Erasure   Erasure `json:"erasure,omitempty"`
+	Shards    uint64  `json:"shards,omitempty"`   // 0 until all exist
+	Verified  bool    `json:"verified,omitempty"` // its stored parity has been test-decoded
+	Problem   string  `json:"problem,omitempty"`  // why the last attempt failed
+}
+
+// Target returns the layout that the pin is to have: s, or its Next in the state splitting. s may be nil.
+func (s *Sharding) Target() *Sharding {
+	if s == nil || s.Next == nil {
+		return s
+	}
+	n := s.Next
+	return &Sharding{State: ShardsSplitting, Layout: n.Layout, ShardSize: n.ShardSize, Erasure: n.Erasure, Shards: n.Shards,
+		Verified: n.Verified, Problem: n.Problem, Blocks: s.Blocks, Bytes: s.Bytes}
+}
+
+// RootHolders returns the lowest maximum replication factor of a pin. Only the holders of the root can find the
+// stripe of a block, so one of them must outlive the failures that a stripe survives. s may be nil.
+func (s *Sharding) RootHolders() int {
+	if s == nil || s.Erasure == "" || s.State != ShardsBuilding && s.State != ShardsStored {
+		return 0
+	}
+	return s.Erasure.Copies()
 }
 
 // Complete reports whether the shards have every block. s may be nil.
@@ -43,12 +77,15 @@ func (s *Sharding) Complete() bool {
 
 // Request returns options that also ask for shards like s, unless they cannot be sharded. s may be nil.
 func (s *Sharding) Request(options PinOptions) PinOptions {
-	if s == nil || s.State == ShardsJoining || options.Shard {
+	if s == nil || s.State == ShardsJoining || options.InShards() {
 		return options
 	}
 	sharded := options
 	if sharded.Shard, sharded.ShardSize = true, s.ShardSize; checkShard(&sharded) != nil {
 		return options
+	}
+	if sharded.Erasure = s.Erasure; checkErasure(&sharded) != nil { // it asks for more replicas than the code equals
+		sharded.Erasure = ""
 	}
 	return sharded
 }
@@ -99,10 +136,10 @@ func (o *PinOptions) ShardLimit() uint64 { return cmp.Or(o.ShardSize, DefaultSha
 
 func checkShard(o *PinOptions) error {
 	switch {
-	case !o.Shard:
+	case !o.InShards():
 		return nil
 	case o.Mode.MaxDepth() >= 0:
-		return Errorf(CodeInvalid, "only a recursive pin can be sharded; omit shard, or mode and max-depth")
+		return Errorf(CodeInvalid, "only a recursive pin can be sharded; omit shard and erasure, or mode and max-depth")
 	case o.ReplicationFactorMin == Everywhere || o.ReplicationFactorMax == Everywhere:
 		return Errorf(CodeInvalid, "a pin on every peer cannot be sharded; give a number of replicas, such as replication 2")
 	case len(o.UserAllocations) > 0:

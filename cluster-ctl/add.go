@@ -105,8 +105,8 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 	}
 	params, err := p.dagParams(c)
 	params.Local, params.NoPin = c.Bool("local"), c.Bool("no-pin")
-	params.Partial = params.Format == "car" && !c.Bool("complete") && !params.Shard
-	if err == nil && params.Shard && (params.Local || params.NoPin) {
+	params.Partial = params.Format == "car" && !c.Bool("complete") && !params.InShards()
+	if err == nil && params.InShards() && (params.Local || params.NoPin) {
 		err = usagef("--shard pins the content on several peers; remove it, or --local and --no-pin")
 	}
 	params.StreamChannels = !c.Bool("no-stream")

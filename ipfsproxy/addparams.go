@@ -82,7 +82,7 @@ func (c *call) pinParams(params *api.AddParams) error {
 	params.OnlyHash = c.flag("only-hash", false)
 	params.NoPin = params.OnlyHash || !c.flag("pin", true) || c.flag("no-pin", false)
 	params.Shard = params.Shard && !params.OnlyHash
-	if params.Shard && c.has("to-files") {
+	if params.InShards() && c.has("to-files") {
 		return unsupported("shard", "MFS keeps whole copies of its files; omit shard or to-files")
 	}
 	if !c.has("pin-name") {

@@ -52,7 +52,7 @@ func (p *proxy) dagImport(ctx context.Context, c *call, a *response) error {
 	if params.PinOptions, err = c.pinOptions(p.deps.Wall()); err != nil {
 		return err
 	}
-	params.Format, params.ManyRoots, params.Near = "car", !params.Shard, true // Near prefers this peer as a holder, as for add
+	params.Format, params.ManyRoots, params.Near = "car", !params.InShards(), true // Near prefers this peer as a holder, as for add
 	var stats importedStats
 	silent := a.text && c.flag("silent", false)
 	err = p.deps.Adder.Add(ctx, c.upload, params, func(out api.AddedOutput) error {

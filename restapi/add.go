@@ -14,7 +14,7 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 	params := q.addParams(s.now())
 	// Clients of IPFS Cluster send the parts of a split CAR unannounced. Ours, which ask for an end mark,
 	// take success to mean that the content is complete.
-	params.Partial = read(q, ops.AddPartial, r.Header.Get(headerEnd) == "" && !params.Shard) && params.Format == "car"
+	params.Partial = read(q, ops.AddPartial, r.Header.Get(headerEnd) == "" && !params.InShards()) && params.Format == "car"
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return

@@ -119,7 +119,7 @@ func checkAdd(p *api.AddParams, _ param.Source) error {
 	switch {
 	case p.Format == "car" && p.Wrap:
 		return api.Errorf(api.CodeInvalid, "parameter wrap-with-directory cannot be used with format=car, which has its own root")
-	case p.Shard && !p.OnlyHash && (p.NoPin || p.Local):
+	case p.InShards() && !p.OnlyHash && (p.NoPin || p.Local):
 		return api.Errorf(api.CodeInvalid, "a sharded add pins its content on several peers; omit shard, or no-pin and local")
 	case p.CidVersion == 0 && p.HashFun != "sha2-256":
 		return api.Errorf(api.CodeInvalid, "parameter hash invalid: cid-version 0 supports only sha2-256; use cid-version=1")

@@ -31,7 +31,7 @@ var PinOptions = param.Shared("pin options", pinOptions())
 func unshardedOptions(options param.Param[api.PinOptions]) param.Param[api.PinOptions] {
 	read := options.Read
 	options.Read = func(o *api.PinOptions, from param.Source) error {
-		if err := read(o, from); err != nil || !o.Shard {
+		if err := read(o, from); err != nil || !o.InShards() {
 			return err
 		}
 		return api.Errorf(api.CodeInvalid, "versions share their blocks, so they cannot be sharded; omit the parameter shard")

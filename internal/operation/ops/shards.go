@@ -11,8 +11,9 @@ import (
 
 // Forms into which a pin can be converted.
 const (
-	ToShards = "shards"
-	ToWhole  = "whole"
+	ToShards  = "shards"
+	ToWhole   = "whole"
+	ToErasure = "erasure"
 )
 
 // ConvertRequest is the request of Convert.
@@ -20,6 +21,7 @@ type ConvertRequest struct {
 	Cid       api.Cid
 	To        string
 	ShardSize uint64
+	Erasure   api.Erasure `codec:",omitempty"`
 }
 
 // Convert changes the form in which a pin is stored.

@@ -68,6 +68,7 @@ var layers = []layer{
 	{pkg: "internal/shard/index", may: with(storage, "internal/shard/manifest"), why: whyComponent},
 	{pkg: "internal/shard/holder", may: []string{"pintracker", "internal/content/dag"}, why: "it adapts the node for the tracker"},
 	{pkg: "internal/shard/manifest", why: "the format is pure"},
+	{pkg: "internal/shard/stripe", may: []string{"internal/shard/manifest"}, why: "the format is pure"},
 
 	{pkg: "cluster", may: []string{"state", "allocator", "cluster", "internal/pinset/denyrules", "internal/pinset/records"}, why: whyFeature},
 	{pkg: "cluster/agreement", may: []string{"state", "internal/pinset/readindex"}, why: whyUseCase},
