@@ -37,7 +37,7 @@ type Sharding struct {
 
 	Erasure  Erasure `json:"erasure,omitempty"`  // the code of the stripes; absent if each shard has replicas instead
 	Verified bool    `json:"verified,omitempty"` // a conversion has test-decoded the stored parity
-	// Next is a layout with another code or shard size, which replaces this one when it is complete.
+	// Next is a layout with another code, or with none, which replaces this one when it is complete.
 	Next *NextLayout `json:"next,omitempty"`
 }
 
@@ -84,8 +84,8 @@ func (s *Sharding) Request(options PinOptions) PinOptions {
 	if sharded.Shard, sharded.ShardSize = true, s.ShardSize; checkShard(&sharded) != nil {
 		return options
 	}
-	if sharded.Erasure = s.Erasure; checkErasure(&sharded) != nil { // it asks for more replicas than the code equals
-		sharded.Erasure = ""
+	if copies := s.Erasure.Copies(); s.Erasure != "" && options.ReplicationFactorMin <= copies {
+		sharded.Erasure, sharded.ReplicationFactorMax = s.Erasure, min(options.ReplicationFactorMax, copies)
 	}
 	return sharded
 }
