@@ -146,6 +146,17 @@ func (d *Disk) Has(c cid.Cid) bool {
 	return ok && hasHash(dag.Key(c), data)
 }
 
+// Blocks returns what is stored, including corrupt data, under raw CIDs. The caller must not modify the bytes.
+func (d *Disk) Blocks() map[cid.Cid][]byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	all := make(map[cid.Cid][]byte, len(d.blocks))
+	for key, data := range d.blocks {
+		all[cid.NewCidV1(cid.Raw, []byte(key))] = data
+	}
+	return all
+}
+
 func (d *Disk) block(key string) ([]byte, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

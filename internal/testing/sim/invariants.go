@@ -106,7 +106,7 @@ func (k *checker) unsettled() error {
 	}
 	stored := slices.Concat(pins, shards)
 	for _, pin := range stored {
-		if err := checkReplicas(pin, members); err != nil {
+		if err := checkReplicas(pin, members); err != nil && !lacksSpare(pin, shards, members) {
 			return err
 		}
 	}

@@ -23,7 +23,8 @@ type shardClient struct {
 	world   *world
 	data    *dataset
 	rng     *rand.Rand
-	minimum int // the lowest replication factor that it asks for
+	minimum int           // the lowest replication factor that it asks for
+	codes   []api.Erasure // it chooses one for each request for shards; "" and an empty list mean plain shards
 
 	claims    []string             // the namespaces with an acknowledged claim
 	published bool                 // the origin has the dataset
@@ -60,9 +61,19 @@ func (s *shardClient) options(shard bool) api.PinOptions {
 	options := replicas(low, max(low, s.minimum+s.rng.IntN(2)))
 	options.Mode, options.Origins = api.ModeRecursive, s.world.Origin.addresses()
 	if shard {
-		options.Shard, options.ShardSize = true, api.MinShardSize
+		options.Shard, options.ShardSize, options.Erasure = true, api.MinShardSize, s.code()
+	}
+	if code := options.Erasure; code != "" {
+		options.ReplicationFactorMin, options.ReplicationFactorMax = min(low, code.Copies()), min(options.ReplicationFactorMax, code.Copies())
 	}
 	return options
+}
+
+func (s *shardClient) code() api.Erasure {
+	if len(s.codes) == 0 {
+		return ""
+	}
+	return s.codes[s.rng.IntN(len(s.codes))]
 }
 
 // send makes one attempt through a random peer, and notes its outcome.
@@ -85,7 +96,7 @@ func (s *shardClient) send(namespace, what string, request func(context.Context,
 
 // claim sends a request that pins the dataset, and reports whether it was acknowledged.
 func (s *shardClient) claim(namespace, what string, o api.PinOptions, request func(context.Context, *daemon.Daemon) error) bool {
-	err := s.send(namespace, fmt.Sprintf("%s, %d to %d copies, shard %t", what, o.ReplicationFactorMin, o.ReplicationFactorMax, o.Shard), request)
+	err := s.send(namespace, fmt.Sprintf("%s, %d to %d copies, shard %t %s", what, o.ReplicationFactorMin, o.ReplicationFactorMax, o.Shard, o.Erasure), request)
 	if err == nil && !slices.Contains(s.claims, namespace) {
 		s.claims = append(s.claims, namespace)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"mime/multipart"
 	"slices"
+	"sync"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -94,8 +95,9 @@ func (d *dataset) archive() []byte {
 	return archive.Bytes()
 }
 
-// checkCopies checks that each block is on the disks of at least want of the peers.
+// checkCopies checks that each block is on the disks of at least want of the peers, or in a stripe that is as safe.
 func (d *dataset) checkCopies(peers []*Peer, want int) error {
+	coded := sync.OnceValue(func() map[cid.Cid]int { return codedCopies(peers) })
 	for i, block := range d.blocks {
 		var on []string
 		for _, p := range peers {
@@ -103,8 +105,8 @@ func (d *dataset) checkCopies(peers []*Peer, want int) error {
 				on = append(on, p.Name)
 			}
 		}
-		if len(on) < want {
-			return fmt.Errorf("block %d of %s is on %v, want %d copies", i, d.root, on, want)
+		if key := rawCid(block.Cid().Hash()); len(on) < want && coded()[key] < want {
+			return fmt.Errorf("block %d of %s is on %v, and stripes count as %d copies; want %d", i, d.root, on, coded()[key], want)
 		}
 	}
 	return nil
