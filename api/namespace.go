@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // DefaultNamespace holds the pins of callers that name no namespace. It always exists and has no quota.
 const DefaultNamespace = "default"
@@ -37,7 +40,17 @@ type Namespace struct {
 	Usage      NamespaceUsage `json:"usage"`
 	Suspension Suspension     `json:"suspension,omitzero" codec:",omitempty"` // absent unless the namespace is suspended
 	Trash      Trash          `json:"trash,omitzero" codec:",omitempty"`      // absent if it is off and empty
+	// Erasure is the code in which new pins of at least ErasureMinSize bytes are stored, unless they ask for a form,
+	// replication or holders; absent if there is none.
+	Erasure        Erasure `json:"erasure,omitempty" codec:",omitempty"`
+	ErasureMinSize uint64  `json:"erasure_min_size,omitempty" codec:",omitempty"` // absent for the default of 64 MiB
 }
+
+// DefaultErasureMinSize is the size from which a namespace's erasure code applies, unless it sets another.
+const DefaultErasureMinSize = 64 << 20
+
+// ErasureFrom returns the size from which the namespace's erasure code applies.
+func (n Namespace) ErasureFrom() uint64 { return cmp.Or(n.ErasureMinSize, DefaultErasureMinSize) }
 
 // Quota limits a namespace. A limit of 0 means no limit.
 type Quota struct {
@@ -69,9 +82,15 @@ type NamespaceChange struct {
 	MaxRate        *uint32 `json:"max_rate,omitempty"`        // requests per second on each peer; 0 removes the limit
 	MaxReplication *uint32 `json:"max_replication,omitempty"` // highest replication factor; 0 removes the limit
 	UnpinGuard     *bool   `json:"unpin_guard,omitempty"`     // whether mass unpins need confirmation
-	// TrashSeconds is how long later unpins stay in the trash; 0 turns it off. It is the only setting of the default namespace.
+	// TrashSeconds is how long later unpins stay in the trash; 0 turns it off. The default namespace has only this and the erasure settings.
 	TrashSeconds *uint64 `json:"trash_seconds,omitempty" codec:",omitempty"`
+	// Erasure is the code for large new pins, such as 4+2; "off" removes it.
+	Erasure        *Erasure `json:"erasure,omitempty" codec:",omitempty"`
+	ErasureMinSize *uint64  `json:"erasure_min_size,omitempty" codec:",omitempty"` // bytes from which the code applies; 0 means 64 MiB
 }
+
+// ErasureOff, like the empty string, removes the erasure code in a NamespaceChange.
+const ErasureOff Erasure = "off"
 
 // UsageReport is the current and past usage of a namespace.
 type UsageReport struct {

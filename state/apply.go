@@ -180,6 +180,8 @@ func (t *tx) run(c *statepb.Command, s *txPin) (Result, error) {
 		return t.pin(op.Pin, s)
 	case *statepb.Command_Unpin:
 		return t.unpin(op.Unpin, s)
+	case *statepb.Command_Stripe:
+		return t.stripe(op.Stripe)
 	case *statepb.Command_PutMember:
 		return t.members.put(op.PutMember)
 	case *statepb.Command_RemoveMember:

@@ -37,6 +37,7 @@ func (s *txPin) cidBytes() []byte { return s.key[1:] }
 type txPins struct {
 	g       *generation
 	batch   *pebble.Batch
+	named   []*txPin // the result of resolve
 	changes []*txPin // written or removed, in order of first change
 	missed  int      // database lookups that found nothing
 }
@@ -46,6 +47,7 @@ type txPins struct {
 // forward iterator is several times faster than point reads.
 func (t *txPins) resolve(commands []statepb.Command) ([]*txPin, error) {
 	of := make([]*txPin, len(commands))
+	t.named = of
 	size := 0
 	for i := range commands {
 		data, _ := commandCID(&commands[i])
@@ -136,6 +138,14 @@ func (t *txPins) find(c cid.Cid) *txPin {
 		return t.changes[i]
 	}
 	return &txPin{c: c, key: layout.PinKey(c.Bytes())}
+}
+
+// findForWriting is like find, but later commands see what is written to the result.
+func (t *txPins) findForWriting(c cid.Cid) *txPin {
+	if i := slices.IndexFunc(t.named, func(s *txPin) bool { return s != nil && s.c == c }); i >= 0 {
+		return t.named[i]
+	}
+	return t.find(c)
 }
 
 // markChanged adds a pin, once, to the list of pins that this log entry writes or removes.

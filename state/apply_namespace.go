@@ -100,8 +100,12 @@ func (t *tx) putNamespaceOnce(op *statepb.PutNamespaceOp) (Result, error) {
 
 func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	name := string(op.Name)
-	if name == api.DefaultNamespace && setsOnlyTrash(op) {
+	if err := layout.CheckErasure(op.Erasure); err != nil {
+		return reject(api.CodeInvalid, "%w", err), nil
+	}
+	if name == api.DefaultNamespace && suitsDefault(op) {
 		t.putTrash(op)
+		t.putErasure(op)
 		t.audit.add(op.By, name, op.At, nil, op.Detail)
 		return Result{}, nil
 	}
@@ -134,12 +138,41 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 	setIfPresent(&namespace.MaxReplication, op.MaxReplication)
 	setIfPresent(&namespace.UnpinGuard, op.UnpinGuard)
 	t.putTrash(op)
+	t.putErasure(op)
 	t.audit.add(op.By, name, op.At, nil, op.Detail)
 	t.quotasChanged(name, before, t.quotasOf(name), op.At)
 	if string(op.By.GetAction()) == actionRewind && layout.EnabledVersion(t.meta) >= api.IsolationSince {
 		return Result{}, t.rewindUsage(name, op.At)
 	}
 	return Result{}, t.importUsage(name, op.Days, op.At)
+}
+
+func setsErasure(op *statepb.PutNamespaceOp) bool {
+	return op.Erasure != nil || op.ErasureMinSize != nil
+}
+
+// erasureRecord names the record with a namespace's erasure settings. The only record of the default namespace
+// is that of its trash.
+func erasureRecord(name string) string {
+	if name == api.DefaultNamespace {
+		return trash.Of(name)
+	}
+	return name
+}
+
+// putErasure stores the erasure settings that op has, if any.
+func (t *tx) putErasure(op *statepb.PutNamespaceOp) {
+	if !setsErasure(op) {
+		return
+	}
+	record := t.namespaces.edit(string(op.Name))
+	if record == nil { // see erasureRecord
+		record = t.namespaces.editTrash(api.DefaultNamespace)
+	}
+	if op.Erasure != nil {
+		record.Erasure = bytes.Clone(op.Erasure) // op aliases the log entry
+	}
+	setIfPresent(&record.ErasureMinSize, op.ErasureMinSize)
 }
 
 func setIfPresent[T any](field, value *T) {

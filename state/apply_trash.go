@@ -28,13 +28,15 @@ func describe(name string, stored func(string) *statepb.Namespace) api.Namespace
 	} else if record := stored(name); record != nil {
 		out = layout.NamespaceFromProto(name, record)
 	}
+	settings := stored(erasureRecord(name))
+	out.Erasure, out.ErasureMinSize = api.Erasure(settings.GetErasure()), settings.GetErasureMinSize()
 	out.Trash = layout.TrashFromProto(stored(trash.Of(name)))
 	return out
 }
 
-// setsOnlyTrash reports whether op changes nothing but the retention of a trash, the one setting of the default namespace.
-func setsOnlyTrash(op *statepb.PutNamespaceOp) bool {
-	return op.TrashSeconds != nil && op.MayUpdate && len(op.Days) == 0 && op.Created == nil && op.UnpinGuard == nil &&
+// suitsDefault reports whether op changes only settings that the default namespace has: the trash and the erasure code.
+func suitsDefault(op *statepb.PutNamespaceOp) bool {
+	return (op.TrashSeconds != nil || setsErasure(op)) && op.MayUpdate && len(op.Days) == 0 && op.Created == nil && op.UnpinGuard == nil &&
 		cmp.Or(op.MaxBytes, op.MaxPins, op.MaxPending) == nil && cmp.Or(op.MaxRate, op.MaxReplication) == nil
 }
 

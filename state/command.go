@@ -16,7 +16,7 @@ import (
 // CommandVersion is the highest command version that this release supports. Old log entries must
 // keep their effect forever, so any change to what Apply does with an existing command needs a new
 // version. A cluster accepts a version once a RaiseVersionCommand has enabled it.
-const CommandVersion uint32 = 16
+const CommandVersion uint32 = 17
 
 // firstVersion is always enabled. A command that it can express is always encoded in it, with the
 // same bytes, so that all releases can share one log.
@@ -32,7 +32,8 @@ const (
 
 // PinCommand stores a pin as given. Its allocations are final: Apply makes no placement decisions.
 // If the pin has claim records, they stay, and the command fails with invalid unless it satisfies them.
-// An existing pin keeps its Sharding and ShardOf, whatever Pin says. A new pin with ShardOf is a shard.
+// An existing pin keeps its Sharding, ShardOf and Stripe, whatever Pin says. A new pin with ShardOf is a shard.
+// The maximum replication factor is raised to Sharding.RootHolders.
 type PinCommand struct {
 	Pin    api.Pin
 	Expect uint64 // revision that the pin must currently have; 0 if it must not exist
@@ -50,7 +51,7 @@ type PinCommand struct {
 func (c PinCommand) Version() uint32 {
 	switch {
 	case c.Sharding != nil || c.createsShard():
-		return api.ShardingSince
+		return shardingVersion(c.Sharding.toProto(), c.pinToProto())
 	case c.Action != "":
 		return api.NamespacesSince
 	case c.Pin.MaxSize > 0:
@@ -63,11 +64,18 @@ func (c PinCommand) Version() uint32 {
 	if c.Pin.Inherited != (api.Inherited{}) {
 		return policySince
 	}
-	c.Pin.Shard = false // only requests have it
+	c.Pin.Shard, c.Pin.Erasure = false, "" // only requests have them
 	return c.Pin.Since()
 }
 
 func (c *PinCommand) createsShard() bool { return c.Expect == 0 && c.Pin.ShardOf != "" }
+
+func (c *PinCommand) pinToProto() *statepb.Pin {
+	if c.createsShard() {
+		return shardToProto(c.Pin)
+	}
+	return layout.PinToProto(c.Pin)
+}
 
 // UnpinCommand removes a pin. It fails with conflict if the pin has claim records.
 type UnpinCommand struct {
@@ -235,12 +243,8 @@ func (r *Result) Namespace() api.Namespace {
 
 // Encode returns the command as stored in the log.
 func (c PinCommand) Encode() []byte {
-	pin := layout.PinToProto(c.Pin)
-	if c.createsShard() {
-		pin.ShardOf = []byte(c.Pin.ShardOf)
-	}
 	return encode(&statepb.Command{Op: &statepb.Command_Pin{Pin: &statepb.PinOp{
-		Pin: pin, Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
+		Pin: c.pinToProto(), Expect: c.Expect, Request: requestID(c.RequestID, c.By), At: c.At.Unix(),
 		By: auditedBy(c.Action, c.By), Sharding: c.Sharding.toProto()}}})
 }
 
@@ -324,7 +328,7 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_Claim:
 		return claimRequiredVersion(op.Claim)
 	case *statepb.Command_PutNamespace:
-		return namespaceRequiredVersion(op.PutNamespace != nil && op.PutNamespace.TrashSeconds != nil)
+		return namespaceRequiredVersion(op.PutNamespace)
 	case *statepb.Command_SetSizes, *statepb.Command_RemoveNamespace,
 		*statepb.Command_RemoveApiToken, *statepb.Command_Audit:
 		return api.NamespacesSince
@@ -333,10 +337,9 @@ func requiredVersion(c *statepb.Command) uint32 {
 	case *statepb.Command_SuspendNamespace, *statepb.Command_UseApiTokens:
 		return api.AdministrationSince
 	case *statepb.Command_Record:
-		if claimUsesSharding(op.Record.GetUnclaim()) {
-			return api.ShardingSince
-		}
-		return RecordsSince
+		return max(RecordsSince, claimShardingVersion(op.Record.GetUnclaim()))
+	case *statepb.Command_Stripe:
+		return api.ErasureSince
 	case *statepb.Command_TrimAudit:
 		return TrimAuditCommand{Through: op.TrimAudit.GetThrough()}.Version()
 	case *statepb.Command_SettlePins, *statepb.Command_RecordEvents, *statepb.Command_RenewEventIds,
@@ -368,9 +371,10 @@ func requiredVersion(c *statepb.Command) uint32 {
 }
 
 func pinRequiredVersion(op *statepb.PinOp) uint32 {
+	if version := shardingVersion(op.GetSharding(), op.GetPin()); version > 0 {
+		return version
+	}
 	switch pin := op.GetPin(); {
-	case op.GetSharding() != nil || hasSharding(pin):
-		return api.ShardingSince
 	case op.GetBy() != nil || pin.GetClaimed() || len(pin.GetNamespace()) > 0:
 		return api.NamespacesSince
 	case pin.GetMaxSize() != 0:

@@ -46,6 +46,11 @@ func appendParts(parts []proto.Message, c *statepb.Command) []proto.Message {
 		parts = appendSharding(parts, op.Pin.Sharding)
 	case *statepb.Command_Unpin:
 		parts = appendActor(append(parts, op.Unpin), op.Unpin.By)
+	case *statepb.Command_Stripe:
+		parts = append(parts, op.Stripe)
+		for _, pin := range op.Stripe.Shards {
+			parts = appendPin(parts, pin)
+		}
 	case *statepb.Command_PutMember:
 		parts = append(parts, op.PutMember)
 	case *statepb.Command_RemoveMember:
@@ -155,6 +160,9 @@ func appendWebhookParts(parts []proto.Message, c *statepb.Command) []proto.Messa
 }
 
 func appendPin(parts []proto.Message, pin *statepb.Pin) []proto.Message {
+	if pin.GetStripe() != nil {
+		parts = append(parts, pin.Stripe)
+	}
 	return appendEach(append(parts, pin), pin.GetMetadata())
 }
 

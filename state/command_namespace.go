@@ -78,8 +78,8 @@ const (
 	PutRewind                // like PutUpdate, and drop the usage after At; see Pinset.UsageAhead
 )
 
-// PutNamespaceCommand creates or changes a namespace; of the default one, only the trash. It fails with conflict
-// if it may only create an existing one, and with not_found if it may only update a missing one.
+// PutNamespaceCommand creates or changes a namespace; of the default one, only the trash and erasure code.
+// It fails with conflict if it may only create an existing one, and with not_found if it may only update a missing one.
 type PutNamespaceCommand struct {
 	Name      string
 	Mode      PutMode
@@ -141,7 +141,7 @@ type TrimAuditCommand struct {
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
 	if c.Sharding != nil {
-		return api.ShardingSince
+		return shardingVersion(c.Sharding.toProto(), nil)
 	}
 	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Trashed != nil && claim.Pending }) {
 		return api.PendingTrashSince
@@ -158,8 +158,8 @@ func (c ClaimCommand) Version() uint32 {
 // claimRequiredVersion returns the lowest command version that can express op. Version 14 can express a
 // pending entry of a trash, and refuses it: requiring 15 would make such a log entry undecodable.
 func claimRequiredVersion(op *statepb.ClaimOp) uint32 {
-	if claimUsesSharding(op) {
-		return api.ShardingSince
+	if version := claimShardingVersion(op); version > 0 {
+		return version
 	}
 	if slices.ContainsFunc(op.GetPut(), layout.InTrash) {
 		return api.TrashSince
@@ -175,11 +175,15 @@ func (c SetSizesCommand) Version() uint32 { return api.NamespacesSince }
 
 // Version returns the lowest command version that can express the command.
 func (c PutNamespaceCommand) Version() uint32 {
-	return namespaceRequiredVersion(c.Change.TrashSeconds != nil)
+	return namespaceRequiredVersion(c.op())
 }
 
-func namespaceRequiredVersion(setsTrash bool) uint32 {
-	if setsTrash {
+func namespaceRequiredVersion(op *statepb.PutNamespaceOp) uint32 {
+	switch {
+	case op == nil:
+	case setsErasure(op):
+		return api.ErasureSince
+	case op.TrashSeconds != nil:
 		return api.TrashSince
 	}
 	return api.NamespacesSince
@@ -243,13 +247,22 @@ func (c SetSizesCommand) Encode() []byte {
 
 // Encode returns the command as stored in the log.
 func (c PutNamespaceCommand) Encode() []byte {
+	return encode(&statepb.Command{Op: &statepb.Command_PutNamespace{PutNamespace: c.op()}})
+}
+
+func (c PutNamespaceCommand) op() *statepb.PutNamespaceOp {
 	change := c.Change
 	op := &statepb.PutNamespaceOp{
 		Name: []byte(c.Name), MayCreate: c.Mode != PutUpdate, MayUpdate: c.Mode != PutCreate,
 		MaxBytes: change.MaxBytes, MaxPins: change.MaxPins, MaxPending: change.MaxPending,
 		MaxRate: change.MaxRate, MaxReplication: change.MaxReplication, UnpinGuard: change.UnpinGuard, TrashSeconds: change.TrashSeconds,
 		At: c.At.Unix(), By: actor("namespace_update", c.By), Request: requestID(c.RequestID, c.By),
-		Detail: []byte(describeChange(change)),
+		Detail: []byte(describeChange(change)), ErasureMinSize: change.ErasureMinSize,
+	}
+	if code := change.Erasure; code != nil && *code == api.ErasureOff {
+		op.Erasure = []byte{}
+	} else if code != nil {
+		op.Erasure = []byte(*code)
 	}
 	switch c.Mode {
 	case PutCreate:
@@ -262,17 +275,17 @@ func (c PutNamespaceCommand) Encode() []byte {
 			op.Days = append(op.Days, usageDayToProto(day))
 		}
 	}
-	return encode(&statepb.Command{Op: &statepb.Command_PutNamespace{PutNamespace: op}})
+	return op
 }
 
 // describeChange returns the settings in a change as text, such as "max_pins=10 unpin_guard=true".
 func describeChange(c api.NamespaceChange) string {
 	return strings.TrimSpace(setting("max_bytes", c.MaxBytes) + setting("max_pins", c.MaxPins) + setting("max_pending", c.MaxPending) +
 		setting("max_rate", c.MaxRate) + setting("max_replication", c.MaxReplication) + setting("unpin_guard", c.UnpinGuard) +
-		setting("trash_seconds", c.TrashSeconds))
+		setting("trash_seconds", c.TrashSeconds) + setting("erasure", c.Erasure) + setting("erasure_min_size", c.ErasureMinSize))
 }
 
-func setting[T uint64 | uint32 | bool](name string, value *T) string {
+func setting[T uint64 | uint32 | bool | api.Erasure](name string, value *T) string {
 	if value == nil {
 		return ""
 	}

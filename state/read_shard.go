@@ -23,10 +23,23 @@ func (r *reader) Shards(id string) iter.Seq2[api.Pin, error] {
 
 // ShardedPins lists the stored pins that have Sharding, ordered by layout ID.
 func (r *reader) ShardedPins() iter.Seq2[api.Pin, error] {
-	return r.pinsUnder([]byte{layout.PrefixSharded})
+	return func(yield func(api.Pin, error) bool) {
+		seen := map[string]bool{}
+		for pin, err := range r.pinsUnder([]byte{layout.PrefixSharded}) {
+			if s := pin.Sharding; s != nil && s.Next != nil { // the index has it under both layouts
+				underNext := seen[s.Layout] == (s.Layout < s.Next.Layout)
+				if seen[s.Layout] = true; underNext {
+					continue
+				}
+			}
+			if !yield(pin, err) {
+				return
+			}
+		}
+	}
 }
 
-// PinOfLayout returns the stored pin whose Sharding has a layout ID, and whether there is one.
+// PinOfLayout returns the stored pin whose current or next layout has an ID, and whether there is one.
 func (r *reader) PinOfLayout(id string) (api.Pin, bool, error) {
 	for pin, err := range r.pinsUnder(layout.AppendLayoutKey(nil, layout.PrefixSharded, []byte(id))) {
 		return pin, err == nil, err

@@ -367,7 +367,7 @@ func (x Sharding_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Sharding_State.Descriptor instead.
 func (Sharding_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{29, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type WebhookStatus_State int32
@@ -416,7 +416,7 @@ func (x WebhookStatus_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookStatus_State.Descriptor instead.
 func (WebhookStatus_State) EnumDescriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{65, 0}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{68, 0}
 }
 
 // Command is one operation in a log entry. A peer that does not know its version,
@@ -457,6 +457,7 @@ type Command struct {
 	//	*Command_Record
 	//	*Command_SuspendNamespace
 	//	*Command_UseApiTokens
+	//	*Command_Stripe
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -785,6 +786,15 @@ func (x *Command) GetUseApiTokens() *UseAPITokensOp {
 	return nil
 }
 
+func (x *Command) GetStripe() *StripeOp {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Stripe); ok {
+			return x.Stripe
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -913,6 +923,10 @@ type Command_UseApiTokens struct {
 	UseApiTokens *UseAPITokensOp `protobuf:"bytes,42,opt,name=use_api_tokens,json=useApiTokens,proto3,oneof"` // since version 12
 }
 
+type Command_Stripe struct {
+	Stripe *StripeOp `protobuf:"bytes,43,opt,name=stripe,proto3,oneof"` // since version 17
+}
+
 func (*Command_Pin) isCommand_Op() {}
 
 func (*Command_Unpin) isCommand_Op() {}
@@ -974,6 +988,8 @@ func (*Command_Record) isCommand_Op() {}
 func (*Command_SuspendNamespace) isCommand_Op() {}
 
 func (*Command_UseApiTokens) isCommand_Op() {}
+
+func (*Command_Stripe) isCommand_Op() {}
 
 type PinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1059,6 +1075,59 @@ func (x *PinOp) GetSharding() *ShardingChange {
 	return nil
 }
 
+// StripeOp creates all shards of a stripe, or none.
+type StripeOp struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shards        []*Pin                 `protobuf:"bytes,1,rep,name=shards,proto3" json:"shards,omitempty"` // in the order of the stripe
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StripeOp) Reset() {
+	*x = StripeOp{}
+	mi := &file_state_statepb_state_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StripeOp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StripeOp) ProtoMessage() {}
+
+func (x *StripeOp) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StripeOp.ProtoReflect.Descriptor instead.
+func (*StripeOp) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StripeOp) GetShards() []*Pin {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *StripeOp) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
 type UnpinOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cid           []byte                 `protobuf:"bytes,1,opt,name=cid,proto3" json:"cid,omitempty"`
@@ -1073,7 +1142,7 @@ type UnpinOp struct {
 
 func (x *UnpinOp) Reset() {
 	*x = UnpinOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[2]
+	mi := &file_state_statepb_state_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1154,7 @@ func (x *UnpinOp) String() string {
 func (*UnpinOp) ProtoMessage() {}
 
 func (x *UnpinOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[2]
+	mi := &file_state_statepb_state_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1167,7 @@ func (x *UnpinOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnpinOp.ProtoReflect.Descriptor instead.
 func (*UnpinOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{2}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UnpinOp) GetCid() []byte {
@@ -1152,7 +1221,7 @@ type RemoveMemberOp struct {
 
 func (x *RemoveMemberOp) Reset() {
 	*x = RemoveMemberOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[3]
+	mi := &file_state_statepb_state_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1164,7 +1233,7 @@ func (x *RemoveMemberOp) String() string {
 func (*RemoveMemberOp) ProtoMessage() {}
 
 func (x *RemoveMemberOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[3]
+	mi := &file_state_statepb_state_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1177,7 +1246,7 @@ func (x *RemoveMemberOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberOp.ProtoReflect.Descriptor instead.
 func (*RemoveMemberOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{3}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RemoveMemberOp) GetId() []byte {
@@ -1198,7 +1267,7 @@ type CreateTokenOp struct {
 
 func (x *CreateTokenOp) Reset() {
 	*x = CreateTokenOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[4]
+	mi := &file_state_statepb_state_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1279,7 @@ func (x *CreateTokenOp) String() string {
 func (*CreateTokenOp) ProtoMessage() {}
 
 func (x *CreateTokenOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[4]
+	mi := &file_state_statepb_state_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1292,7 @@ func (x *CreateTokenOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenOp.ProtoReflect.Descriptor instead.
 func (*CreateTokenOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{4}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CreateTokenOp) GetHash() []byte {
@@ -1258,7 +1327,7 @@ type JoinOp struct {
 
 func (x *JoinOp) Reset() {
 	*x = JoinOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[5]
+	mi := &file_state_statepb_state_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1339,7 @@ func (x *JoinOp) String() string {
 func (*JoinOp) ProtoMessage() {}
 
 func (x *JoinOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[5]
+	mi := &file_state_statepb_state_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1352,7 @@ func (x *JoinOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinOp.ProtoReflect.Descriptor instead.
 func (*JoinOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{5}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *JoinOp) GetHash() []byte {
@@ -1317,7 +1386,7 @@ type InitClusterOp struct {
 
 func (x *InitClusterOp) Reset() {
 	*x = InitClusterOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[6]
+	mi := &file_state_statepb_state_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1398,7 @@ func (x *InitClusterOp) String() string {
 func (*InitClusterOp) ProtoMessage() {}
 
 func (x *InitClusterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[6]
+	mi := &file_state_statepb_state_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1411,7 @@ func (x *InitClusterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InitClusterOp.ProtoReflect.Descriptor instead.
 func (*InitClusterOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{6}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *InitClusterOp) GetClusterId() []byte {
@@ -1369,7 +1438,7 @@ type SetRoleOp struct {
 
 func (x *SetRoleOp) Reset() {
 	*x = SetRoleOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[7]
+	mi := &file_state_statepb_state_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1381,7 +1450,7 @@ func (x *SetRoleOp) String() string {
 func (*SetRoleOp) ProtoMessage() {}
 
 func (x *SetRoleOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[7]
+	mi := &file_state_statepb_state_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1394,7 +1463,7 @@ func (x *SetRoleOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleOp.ProtoReflect.Descriptor instead.
 func (*SetRoleOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{7}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SetRoleOp) GetId() []byte {
@@ -1422,7 +1491,7 @@ type SetDrainingOp struct {
 
 func (x *SetDrainingOp) Reset() {
 	*x = SetDrainingOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[8]
+	mi := &file_state_statepb_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +1503,7 @@ func (x *SetDrainingOp) String() string {
 func (*SetDrainingOp) ProtoMessage() {}
 
 func (x *SetDrainingOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[8]
+	mi := &file_state_statepb_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +1516,7 @@ func (x *SetDrainingOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDrainingOp.ProtoReflect.Descriptor instead.
 func (*SetDrainingOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{8}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SetDrainingOp) GetId() []byte {
@@ -1475,7 +1544,7 @@ type SetMaintenanceOp struct {
 
 func (x *SetMaintenanceOp) Reset() {
 	*x = SetMaintenanceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[9]
+	mi := &file_state_statepb_state_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1556,7 @@ func (x *SetMaintenanceOp) String() string {
 func (*SetMaintenanceOp) ProtoMessage() {}
 
 func (x *SetMaintenanceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[9]
+	mi := &file_state_statepb_state_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1569,7 @@ func (x *SetMaintenanceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetMaintenanceOp.ProtoReflect.Descriptor instead.
 func (*SetMaintenanceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{9}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SetMaintenanceOp) GetId() []byte {
@@ -1528,7 +1597,7 @@ type SetRebalanceOp struct {
 
 func (x *SetRebalanceOp) Reset() {
 	*x = SetRebalanceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[10]
+	mi := &file_state_statepb_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1540,7 +1609,7 @@ func (x *SetRebalanceOp) String() string {
 func (*SetRebalanceOp) ProtoMessage() {}
 
 func (x *SetRebalanceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[10]
+	mi := &file_state_statepb_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1553,7 +1622,7 @@ func (x *SetRebalanceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRebalanceOp.ProtoReflect.Descriptor instead.
 func (*SetRebalanceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{10}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SetRebalanceOp) GetRebalance() *Rebalance {
@@ -1581,7 +1650,7 @@ type SetPolicyOp struct {
 
 func (x *SetPolicyOp) Reset() {
 	*x = SetPolicyOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[11]
+	mi := &file_state_statepb_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1593,7 +1662,7 @@ func (x *SetPolicyOp) String() string {
 func (*SetPolicyOp) ProtoMessage() {}
 
 func (x *SetPolicyOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[11]
+	mi := &file_state_statepb_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1606,7 +1675,7 @@ func (x *SetPolicyOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPolicyOp.ProtoReflect.Descriptor instead.
 func (*SetPolicyOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{11}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SetPolicyOp) GetPolicy() *Policy {
@@ -1633,7 +1702,7 @@ type RaiseVersionOp struct {
 
 func (x *RaiseVersionOp) Reset() {
 	*x = RaiseVersionOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[12]
+	mi := &file_state_statepb_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1714,7 @@ func (x *RaiseVersionOp) String() string {
 func (*RaiseVersionOp) ProtoMessage() {}
 
 func (x *RaiseVersionOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[12]
+	mi := &file_state_statepb_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1727,7 @@ func (x *RaiseVersionOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersionOp.ProtoReflect.Descriptor instead.
 func (*RaiseVersionOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{12}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RaiseVersionOp) GetVersion() uint32 {
@@ -1689,7 +1758,7 @@ type ClaimOp struct {
 
 func (x *ClaimOp) Reset() {
 	*x = ClaimOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[13]
+	mi := &file_state_statepb_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +1770,7 @@ func (x *ClaimOp) String() string {
 func (*ClaimOp) ProtoMessage() {}
 
 func (x *ClaimOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[13]
+	mi := &file_state_statepb_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +1783,7 @@ func (x *ClaimOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimOp.ProtoReflect.Descriptor instead.
 func (*ClaimOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{13}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ClaimOp) GetCid() []byte {
@@ -1812,7 +1881,7 @@ type ClaimRef struct {
 
 func (x *ClaimRef) Reset() {
 	*x = ClaimRef{}
-	mi := &file_state_statepb_state_proto_msgTypes[14]
+	mi := &file_state_statepb_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +1893,7 @@ func (x *ClaimRef) String() string {
 func (*ClaimRef) ProtoMessage() {}
 
 func (x *ClaimRef) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[14]
+	mi := &file_state_statepb_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +1906,7 @@ func (x *ClaimRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimRef.ProtoReflect.Descriptor instead.
 func (*ClaimRef) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{14}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ClaimRef) GetNamespace() []byte {
@@ -1865,7 +1934,7 @@ type SetSizesOp struct {
 
 func (x *SetSizesOp) Reset() {
 	*x = SetSizesOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[15]
+	mi := &file_state_statepb_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1946,7 @@ func (x *SetSizesOp) String() string {
 func (*SetSizesOp) ProtoMessage() {}
 
 func (x *SetSizesOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[15]
+	mi := &file_state_statepb_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1959,7 @@ func (x *SetSizesOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSizesOp.ProtoReflect.Descriptor instead.
 func (*SetSizesOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{15}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetSizesOp) GetSizes() []*ClaimSize {
@@ -1920,7 +1989,7 @@ type ClaimSize struct {
 
 func (x *ClaimSize) Reset() {
 	*x = ClaimSize{}
-	mi := &file_state_statepb_state_proto_msgTypes[16]
+	mi := &file_state_statepb_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2001,7 @@ func (x *ClaimSize) String() string {
 func (*ClaimSize) ProtoMessage() {}
 
 func (x *ClaimSize) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[16]
+	mi := &file_state_statepb_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2014,7 @@ func (x *ClaimSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimSize.ProtoReflect.Descriptor instead.
 func (*ClaimSize) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{16}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClaimSize) GetNamespace() []byte {
@@ -2001,14 +2070,16 @@ type PutNamespaceOp struct {
 	By             *Actor                 `protobuf:"bytes,13,opt,name=by,proto3" json:"by,omitempty"`
 	Detail         []byte                 `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"` // for the audit log
 	Request        []byte                 `protobuf:"bytes,15,opt,name=request,proto3" json:"request,omitempty"`
-	TrashSeconds   *uint64                `protobuf:"varint,16,opt,name=trash_seconds,json=trashSeconds,proto3,oneof" json:"trash_seconds,omitempty"` // since version 14
+	TrashSeconds   *uint64                `protobuf:"varint,16,opt,name=trash_seconds,json=trashSeconds,proto3,oneof" json:"trash_seconds,omitempty"`         // since version 14
+	Erasure        []byte                 `protobuf:"bytes,17,opt,name=erasure,proto3,oneof" json:"erasure,omitempty"`                                        // since version 17; empty for none
+	ErasureMinSize *uint64                `protobuf:"varint,18,opt,name=erasure_min_size,json=erasureMinSize,proto3,oneof" json:"erasure_min_size,omitempty"` // since version 17
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *PutNamespaceOp) Reset() {
 	*x = PutNamespaceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[17]
+	mi := &file_state_statepb_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2091,7 @@ func (x *PutNamespaceOp) String() string {
 func (*PutNamespaceOp) ProtoMessage() {}
 
 func (x *PutNamespaceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[17]
+	mi := &file_state_statepb_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2104,7 @@ func (x *PutNamespaceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNamespaceOp.ProtoReflect.Descriptor instead.
 func (*PutNamespaceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{17}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutNamespaceOp) GetName() []byte {
@@ -2148,6 +2219,20 @@ func (x *PutNamespaceOp) GetTrashSeconds() uint64 {
 	return 0
 }
 
+func (x *PutNamespaceOp) GetErasure() []byte {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+func (x *PutNamespaceOp) GetErasureMinSize() uint64 {
+	if x != nil && x.ErasureMinSize != nil {
+		return *x.ErasureMinSize
+	}
+	return 0
+}
+
 type RemoveNamespaceOp struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          []byte                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2160,7 +2245,7 @@ type RemoveNamespaceOp struct {
 
 func (x *RemoveNamespaceOp) Reset() {
 	*x = RemoveNamespaceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[18]
+	mi := &file_state_statepb_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2172,7 +2257,7 @@ func (x *RemoveNamespaceOp) String() string {
 func (*RemoveNamespaceOp) ProtoMessage() {}
 
 func (x *RemoveNamespaceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[18]
+	mi := &file_state_statepb_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2185,7 +2270,7 @@ func (x *RemoveNamespaceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNamespaceOp.ProtoReflect.Descriptor instead.
 func (*RemoveNamespaceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{18}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RemoveNamespaceOp) GetName() []byte {
@@ -2229,7 +2314,7 @@ type PutAPITokenOp struct {
 
 func (x *PutAPITokenOp) Reset() {
 	*x = PutAPITokenOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[19]
+	mi := &file_state_statepb_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2326,7 @@ func (x *PutAPITokenOp) String() string {
 func (*PutAPITokenOp) ProtoMessage() {}
 
 func (x *PutAPITokenOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[19]
+	mi := &file_state_statepb_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2339,7 @@ func (x *PutAPITokenOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAPITokenOp.ProtoReflect.Descriptor instead.
 func (*PutAPITokenOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{19}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutAPITokenOp) GetId() []byte {
@@ -2304,7 +2389,7 @@ type RemoveAPITokenOp struct {
 
 func (x *RemoveAPITokenOp) Reset() {
 	*x = RemoveAPITokenOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[20]
+	mi := &file_state_statepb_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2316,7 +2401,7 @@ func (x *RemoveAPITokenOp) String() string {
 func (*RemoveAPITokenOp) ProtoMessage() {}
 
 func (x *RemoveAPITokenOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[20]
+	mi := &file_state_statepb_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2329,7 +2414,7 @@ func (x *RemoveAPITokenOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveAPITokenOp.ProtoReflect.Descriptor instead.
 func (*RemoveAPITokenOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{20}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemoveAPITokenOp) GetId() []byte {
@@ -2375,7 +2460,7 @@ type AuditOp struct {
 
 func (x *AuditOp) Reset() {
 	*x = AuditOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[21]
+	mi := &file_state_statepb_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2387,7 +2472,7 @@ func (x *AuditOp) String() string {
 func (*AuditOp) ProtoMessage() {}
 
 func (x *AuditOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[21]
+	mi := &file_state_statepb_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2400,7 +2485,7 @@ func (x *AuditOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditOp.ProtoReflect.Descriptor instead.
 func (*AuditOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{21}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AuditOp) GetNamespace() []byte {
@@ -2456,7 +2541,7 @@ type TrimAuditOp struct {
 
 func (x *TrimAuditOp) Reset() {
 	*x = TrimAuditOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[22]
+	mi := &file_state_statepb_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2553,7 @@ func (x *TrimAuditOp) String() string {
 func (*TrimAuditOp) ProtoMessage() {}
 
 func (x *TrimAuditOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[22]
+	mi := &file_state_statepb_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2566,7 @@ func (x *TrimAuditOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimAuditOp.ProtoReflect.Descriptor instead.
 func (*TrimAuditOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{22}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TrimAuditOp) GetBefore() int64 {
@@ -2510,7 +2595,7 @@ type SettlePinsOp struct {
 
 func (x *SettlePinsOp) Reset() {
 	*x = SettlePinsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2522,7 +2607,7 @@ func (x *SettlePinsOp) String() string {
 func (*SettlePinsOp) ProtoMessage() {}
 
 func (x *SettlePinsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[23]
+	mi := &file_state_statepb_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2535,7 +2620,7 @@ func (x *SettlePinsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettlePinsOp.ProtoReflect.Descriptor instead.
 func (*SettlePinsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{23}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SettlePinsOp) GetOutcomes() []*PinOutcome {
@@ -2573,7 +2658,7 @@ type PinOutcome struct {
 
 func (x *PinOutcome) Reset() {
 	*x = PinOutcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2585,7 +2670,7 @@ func (x *PinOutcome) String() string {
 func (*PinOutcome) ProtoMessage() {}
 
 func (x *PinOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[24]
+	mi := &file_state_statepb_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2598,7 +2683,7 @@ func (x *PinOutcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinOutcome.ProtoReflect.Descriptor instead.
 func (*PinOutcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{24}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PinOutcome) GetIndex() uint64 {
@@ -2653,7 +2738,7 @@ type RecordEventsOp struct {
 
 func (x *RecordEventsOp) Reset() {
 	*x = RecordEventsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2750,7 @@ func (x *RecordEventsOp) String() string {
 func (*RecordEventsOp) ProtoMessage() {}
 
 func (x *RecordEventsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[25]
+	mi := &file_state_statepb_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2763,7 @@ func (x *RecordEventsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEventsOp.ProtoReflect.Descriptor instead.
 func (*RecordEventsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{25}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RecordEventsOp) GetEvents() []*Event {
@@ -2701,7 +2786,7 @@ type Actor struct {
 
 func (x *Actor) Reset() {
 	*x = Actor{}
-	mi := &file_state_statepb_state_proto_msgTypes[26]
+	mi := &file_state_statepb_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +2798,7 @@ func (x *Actor) String() string {
 func (*Actor) ProtoMessage() {}
 
 func (x *Actor) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[26]
+	mi := &file_state_statepb_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2726,7 +2811,7 @@ func (x *Actor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Actor.ProtoReflect.Descriptor instead.
 func (*Actor) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{26}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Actor) GetAction() []byte {
@@ -2767,7 +2852,7 @@ type KeyValue struct {
 
 func (x *KeyValue) Reset() {
 	*x = KeyValue{}
-	mi := &file_state_statepb_state_proto_msgTypes[27]
+	mi := &file_state_statepb_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2864,7 @@ func (x *KeyValue) String() string {
 func (*KeyValue) ProtoMessage() {}
 
 func (x *KeyValue) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[27]
+	mi := &file_state_statepb_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2877,7 @@ func (x *KeyValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyValue.ProtoReflect.Descriptor instead.
 func (*KeyValue) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{27}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *KeyValue) GetKey() []byte {
@@ -2840,13 +2925,14 @@ type Pin struct {
 	Namespace      []byte                 `protobuf:"bytes,25,opt,name=namespace,proto3" json:"namespace,omitempty"`                             // since version 8; values only; of the oldest claim, or empty if the default namespace has one
 	Sharding       *Sharding              `protobuf:"bytes,26,opt,name=sharding,proto3" json:"sharding,omitempty"`                               // since version 16; values only
 	ShardOf        []byte                 `protobuf:"bytes,27,opt,name=shard_of,json=shardOf,proto3" json:"shard_of,omitempty"`                  // since version 16; layout ID; in a command, only if it creates the shard
+	Stripe         *Stripe                `protobuf:"bytes,28,opt,name=stripe,proto3" json:"stripe,omitempty"`                                   // since version 17; in a command, only if it creates the shard
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Pin) Reset() {
 	*x = Pin{}
-	mi := &file_state_statepb_state_proto_msgTypes[28]
+	mi := &file_state_statepb_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +2944,7 @@ func (x *Pin) String() string {
 func (*Pin) ProtoMessage() {}
 
 func (x *Pin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[28]
+	mi := &file_state_statepb_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +2957,7 @@ func (x *Pin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pin.ProtoReflect.Descriptor instead.
 func (*Pin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{28}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Pin) GetCid() []byte {
@@ -3063,6 +3149,66 @@ func (x *Pin) GetShardOf() []byte {
 	return nil
 }
 
+func (x *Pin) GetStripe() *Stripe {
+	if x != nil {
+		return x.Stripe
+	}
+	return nil
+}
+
+// Stripe lists shards that can rebuild one another.
+type Stripe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Erasure       []byte                 `protobuf:"bytes,1,opt,name=erasure,proto3" json:"erasure,omitempty"` // such as 4+2
+	Shards        [][]byte               `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`   // CIDs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stripe) Reset() {
+	*x = Stripe{}
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stripe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stripe) ProtoMessage() {}
+
+func (x *Stripe) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stripe.ProtoReflect.Descriptor instead.
+func (*Stripe) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Stripe) GetErasure() []byte {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+func (x *Stripe) GetShards() [][]byte {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
 // Sharding describes a pin whose blocks are divided among shards.
 type Sharding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3074,13 +3220,16 @@ type Sharding struct {
 	Bytes         uint64                 `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	Problem       []byte                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`
 	Base          []byte                 `protobuf:"bytes,8,opt,name=base,proto3" json:"base,omitempty"`
+	Erasure       []byte                 `protobuf:"bytes,9,opt,name=erasure,proto3" json:"erasure,omitempty"`     // since version 17
+	Verified      bool                   `protobuf:"varint,10,opt,name=verified,proto3" json:"verified,omitempty"` // since version 17
+	Next          *NextLayout            `protobuf:"bytes,11,opt,name=next,proto3" json:"next,omitempty"`          // since version 17
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Sharding) Reset() {
 	*x = Sharding{}
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3241,7 @@ func (x *Sharding) String() string {
 func (*Sharding) ProtoMessage() {}
 
 func (x *Sharding) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[29]
+	mi := &file_state_statepb_state_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3254,7 @@ func (x *Sharding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sharding.ProtoReflect.Descriptor instead.
 func (*Sharding) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{29}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Sharding) GetState() Sharding_State {
@@ -3164,17 +3313,123 @@ func (x *Sharding) GetBase() []byte {
 	return nil
 }
 
+func (x *Sharding) GetErasure() []byte {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+func (x *Sharding) GetVerified() bool {
+	if x != nil {
+		return x.Verified
+	}
+	return false
+}
+
+func (x *Sharding) GetNext() *NextLayout {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+// NextLayout is the layout into which a sharded pin is being converted.
+type NextLayout struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Layout        []byte                 `protobuf:"bytes,1,opt,name=layout,proto3" json:"layout,omitempty"`
+	ShardSize     uint64                 `protobuf:"varint,2,opt,name=shard_size,json=shardSize,proto3" json:"shard_size,omitempty"`
+	Erasure       []byte                 `protobuf:"bytes,3,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	Shards        uint64                 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
+	Verified      bool                   `protobuf:"varint,5,opt,name=verified,proto3" json:"verified,omitempty"`
+	Problem       []byte                 `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NextLayout) Reset() {
+	*x = NextLayout{}
+	mi := &file_state_statepb_state_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NextLayout) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NextLayout) ProtoMessage() {}
+
+func (x *NextLayout) ProtoReflect() protoreflect.Message {
+	mi := &file_state_statepb_state_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NextLayout.ProtoReflect.Descriptor instead.
+func (*NextLayout) Descriptor() ([]byte, []int) {
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *NextLayout) GetLayout() []byte {
+	if x != nil {
+		return x.Layout
+	}
+	return nil
+}
+
+func (x *NextLayout) GetShardSize() uint64 {
+	if x != nil {
+		return x.ShardSize
+	}
+	return 0
+}
+
+func (x *NextLayout) GetErasure() []byte {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+func (x *NextLayout) GetShards() uint64 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *NextLayout) GetVerified() bool {
+	if x != nil {
+		return x.Verified
+	}
+	return false
+}
+
+func (x *NextLayout) GetProblem() []byte {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
 type ShardingChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	To            *Sharding              `protobuf:"bytes,1,opt,name=to,proto3" json:"to,omitempty"`          // absent to clear it
-	Leased        bool                   `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // the layout must have a lease record
+	Leased        bool                   `protobuf:"varint,2,opt,name=leased,proto3" json:"leased,omitempty"` // the next layout, or else the layout, must have a lease record
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShardingChange) Reset() {
 	*x = ShardingChange{}
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3441,7 @@ func (x *ShardingChange) String() string {
 func (*ShardingChange) ProtoMessage() {}
 
 func (x *ShardingChange) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[30]
+	mi := &file_state_statepb_state_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3454,7 @@ func (x *ShardingChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardingChange.ProtoReflect.Descriptor instead.
 func (*ShardingChange) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{30}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ShardingChange) GetTo() *Sharding {
@@ -3236,7 +3491,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3503,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[31]
+	mi := &file_state_statepb_state_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3516,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{31}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Claim) GetNamespace() []byte {
@@ -3353,7 +3608,7 @@ type Trashed struct {
 
 func (x *Trashed) Reset() {
 	*x = Trashed{}
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3620,7 @@ func (x *Trashed) String() string {
 func (*Trashed) ProtoMessage() {}
 
 func (x *Trashed) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[32]
+	mi := &file_state_statepb_state_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3633,7 @@ func (x *Trashed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trashed.ProtoReflect.Descriptor instead.
 func (*Trashed) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{32}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Trashed) GetCreatedMicros() int64 {
@@ -3415,22 +3670,24 @@ type Namespace struct {
 	Claims         uint64                 `protobuf:"varint,8,opt,name=claims,proto3" json:"claims,omitempty"`
 	Pending        uint64                 `protobuf:"varint,9,opt,name=pending,proto3" json:"pending,omitempty"`
 	Bytes          uint64                 `protobuf:"varint,10,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Cids           uint64                 `protobuf:"varint,11,opt,name=cids,proto3" json:"cids,omitempty"`                                     // distinct CIDs among the claims
-	AccruedAt      int64                  `protobuf:"zigzag64,12,opt,name=accrued_at,json=accruedAt,proto3" json:"accrued_at,omitempty"`        // unix seconds; usage is accounted for up to this time
-	AccruedHigh    uint64                 `protobuf:"varint,13,opt,name=accrued_high,json=accruedHigh,proto3" json:"accrued_high,omitempty"`    // byte-seconds of that day that are not in UsageDays yet: upper 64 bits
-	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`       // lower 64 bits
-	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"`    // the namespace's feed holds every change after this index
-	CreatedIndex   uint64                 `protobuf:"varint,16,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"` // since version 9; events up to this log index are those of an earlier namespace with this name
-	SuspendedFor   []byte                 `protobuf:"bytes,17,opt,name=suspended_for,json=suspendedFor,proto3" json:"suspended_for,omitempty"`  // since version 12; the reason, or empty if it is not suspended
-	SuspendedAt    int64                  `protobuf:"zigzag64,18,opt,name=suspended_at,json=suspendedAt,proto3" json:"suspended_at,omitempty"`  // since version 12; unix seconds
-	TrashSeconds   uint64                 `protobuf:"varint,19,opt,name=trash_seconds,json=trashSeconds,proto3" json:"trash_seconds,omitempty"` // since version 14; only in the record of a trash
+	Cids           uint64                 `protobuf:"varint,11,opt,name=cids,proto3" json:"cids,omitempty"`                                             // distinct CIDs among the claims
+	AccruedAt      int64                  `protobuf:"zigzag64,12,opt,name=accrued_at,json=accruedAt,proto3" json:"accrued_at,omitempty"`                // unix seconds; usage is accounted for up to this time
+	AccruedHigh    uint64                 `protobuf:"varint,13,opt,name=accrued_high,json=accruedHigh,proto3" json:"accrued_high,omitempty"`            // byte-seconds of that day that are not in UsageDays yet: upper 64 bits
+	AccruedLow     uint64                 `protobuf:"varint,14,opt,name=accrued_low,json=accruedLow,proto3" json:"accrued_low,omitempty"`               // lower 64 bits
+	ChangeFloor    uint64                 `protobuf:"varint,15,opt,name=change_floor,json=changeFloor,proto3" json:"change_floor,omitempty"`            // the namespace's feed holds every change after this index
+	CreatedIndex   uint64                 `protobuf:"varint,16,opt,name=created_index,json=createdIndex,proto3" json:"created_index,omitempty"`         // since version 9; events up to this log index are those of an earlier namespace with this name
+	SuspendedFor   []byte                 `protobuf:"bytes,17,opt,name=suspended_for,json=suspendedFor,proto3" json:"suspended_for,omitempty"`          // since version 12; the reason, or empty if it is not suspended
+	SuspendedAt    int64                  `protobuf:"zigzag64,18,opt,name=suspended_at,json=suspendedAt,proto3" json:"suspended_at,omitempty"`          // since version 12; unix seconds
+	TrashSeconds   uint64                 `protobuf:"varint,19,opt,name=trash_seconds,json=trashSeconds,proto3" json:"trash_seconds,omitempty"`         // since version 14; only in the record of a trash
+	Erasure        []byte                 `protobuf:"bytes,20,opt,name=erasure,proto3" json:"erasure,omitempty"`                                        // since version 17; the default namespace has this and the next in the record of its trash
+	ErasureMinSize uint64                 `protobuf:"varint,21,opt,name=erasure_min_size,json=erasureMinSize,proto3" json:"erasure_min_size,omitempty"` // since version 17; 0 for the default
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3442,7 +3699,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[33]
+	mi := &file_state_statepb_state_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3455,7 +3712,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{33}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Namespace) GetCreated() int64 {
@@ -3591,6 +3848,20 @@ func (x *Namespace) GetTrashSeconds() uint64 {
 	return 0
 }
 
+func (x *Namespace) GetErasure() []byte {
+	if x != nil {
+		return x.Erasure
+	}
+	return nil
+}
+
+func (x *Namespace) GetErasureMinSize() uint64 {
+	if x != nil {
+		return x.ErasureMinSize
+	}
+	return 0
+}
+
 // UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
 type UsageDays struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3601,7 +3872,7 @@ type UsageDays struct {
 
 func (x *UsageDays) Reset() {
 	*x = UsageDays{}
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3613,7 +3884,7 @@ func (x *UsageDays) String() string {
 func (*UsageDays) ProtoMessage() {}
 
 func (x *UsageDays) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[34]
+	mi := &file_state_statepb_state_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3626,7 +3897,7 @@ func (x *UsageDays) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDays.ProtoReflect.Descriptor instead.
 func (*UsageDays) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{34}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UsageDays) GetDays() []*UsageDay {
@@ -3647,7 +3918,7 @@ type UsageDay struct {
 
 func (x *UsageDay) Reset() {
 	*x = UsageDay{}
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3659,7 +3930,7 @@ func (x *UsageDay) String() string {
 func (*UsageDay) ProtoMessage() {}
 
 func (x *UsageDay) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[35]
+	mi := &file_state_statepb_state_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3672,7 +3943,7 @@ func (x *UsageDay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageDay.ProtoReflect.Descriptor instead.
 func (*UsageDay) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{35}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UsageDay) GetDay() int64 {
@@ -3715,7 +3986,7 @@ type APIToken struct {
 
 func (x *APIToken) Reset() {
 	*x = APIToken{}
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3727,7 +3998,7 @@ func (x *APIToken) String() string {
 func (*APIToken) ProtoMessage() {}
 
 func (x *APIToken) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[36]
+	mi := &file_state_statepb_state_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3740,7 +4011,7 @@ func (x *APIToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIToken.ProtoReflect.Descriptor instead.
 func (*APIToken) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{36}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *APIToken) GetNamespace() []byte {
@@ -3824,7 +4095,7 @@ type UploadGrant struct {
 
 func (x *UploadGrant) Reset() {
 	*x = UploadGrant{}
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3836,7 +4107,7 @@ func (x *UploadGrant) String() string {
 func (*UploadGrant) ProtoMessage() {}
 
 func (x *UploadGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[37]
+	mi := &file_state_statepb_state_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3849,7 +4120,7 @@ func (x *UploadGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadGrant.ProtoReflect.Descriptor instead.
 func (*UploadGrant) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{37}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UploadGrant) GetMaxBytes() uint64 {
@@ -3885,7 +4156,7 @@ type AuditEntry struct {
 
 func (x *AuditEntry) Reset() {
 	*x = AuditEntry{}
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3897,7 +4168,7 @@ func (x *AuditEntry) String() string {
 func (*AuditEntry) ProtoMessage() {}
 
 func (x *AuditEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[38]
+	mi := &file_state_statepb_state_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3910,7 +4181,7 @@ func (x *AuditEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditEntry.ProtoReflect.Descriptor instead.
 func (*AuditEntry) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{38}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AuditEntry) GetLatest() int64 {
@@ -3946,7 +4217,7 @@ type AuditGroup struct {
 
 func (x *AuditGroup) Reset() {
 	*x = AuditGroup{}
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3958,7 +4229,7 @@ func (x *AuditGroup) String() string {
 func (*AuditGroup) ProtoMessage() {}
 
 func (x *AuditGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[39]
+	mi := &file_state_statepb_state_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3971,7 +4242,7 @@ func (x *AuditGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditGroup.ProtoReflect.Descriptor instead.
 func (*AuditGroup) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{39}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AuditGroup) GetBy() *Actor {
@@ -4006,7 +4277,7 @@ type AuditItem struct {
 
 func (x *AuditItem) Reset() {
 	*x = AuditItem{}
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4289,7 @@ func (x *AuditItem) String() string {
 func (*AuditItem) ProtoMessage() {}
 
 func (x *AuditItem) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[40]
+	mi := &file_state_statepb_state_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4302,7 @@ func (x *AuditItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditItem.ProtoReflect.Descriptor instead.
 func (*AuditItem) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{40}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AuditItem) GetGroup() uint32 {
@@ -4065,7 +4336,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4077,7 +4348,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[41]
+	mi := &file_state_statepb_state_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4090,7 +4361,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{41}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Events) GetEvents() []*Event {
@@ -4119,7 +4390,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4131,7 +4402,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[42]
+	mi := &file_state_statepb_state_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4144,7 +4415,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{42}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Event) GetType() EventType {
@@ -4229,7 +4500,7 @@ type RetainedEvents struct {
 
 func (x *RetainedEvents) Reset() {
 	*x = RetainedEvents{}
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4241,7 +4512,7 @@ func (x *RetainedEvents) String() string {
 func (*RetainedEvents) ProtoMessage() {}
 
 func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[43]
+	mi := &file_state_statepb_state_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4525,7 @@ func (x *RetainedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetainedEvents.ProtoReflect.Descriptor instead.
 func (*RetainedEvents) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{43}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RetainedEvents) GetBytes() uint64 {
@@ -4298,7 +4569,7 @@ type EventDetails struct {
 
 func (x *EventDetails) Reset() {
 	*x = EventDetails{}
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4310,7 +4581,7 @@ func (x *EventDetails) String() string {
 func (*EventDetails) ProtoMessage() {}
 
 func (x *EventDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[44]
+	mi := &file_state_statepb_state_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4323,7 +4594,7 @@ func (x *EventDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventDetails.ProtoReflect.Descriptor instead.
 func (*EventDetails) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{44}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *EventDetails) GetReason() []byte {
@@ -4420,7 +4691,7 @@ type AwaitedPins struct {
 
 func (x *AwaitedPins) Reset() {
 	*x = AwaitedPins{}
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4703,7 @@ func (x *AwaitedPins) String() string {
 func (*AwaitedPins) ProtoMessage() {}
 
 func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[45]
+	mi := &file_state_statepb_state_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4716,7 @@ func (x *AwaitedPins) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPins.ProtoReflect.Descriptor instead.
 func (*AwaitedPins) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{45}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *AwaitedPins) GetPins() []*AwaitedPin {
@@ -4471,7 +4742,7 @@ type AwaitedPin struct {
 
 func (x *AwaitedPin) Reset() {
 	*x = AwaitedPin{}
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +4754,7 @@ func (x *AwaitedPin) String() string {
 func (*AwaitedPin) ProtoMessage() {}
 
 func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[46]
+	mi := &file_state_statepb_state_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4496,7 +4767,7 @@ func (x *AwaitedPin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitedPin.ProtoReflect.Descriptor instead.
 func (*AwaitedPin) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{46}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AwaitedPin) GetPosition() uint32 {
@@ -4572,7 +4843,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4584,7 +4855,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[47]
+	mi := &file_state_statepb_state_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4597,7 +4868,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{47}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Member) GetId() []byte {
@@ -4667,7 +4938,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4679,7 +4950,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[48]
+	mi := &file_state_statepb_state_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4692,7 +4963,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{48}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Span) GetSince() int64 {
@@ -4721,7 +4992,7 @@ type Rebalance struct {
 
 func (x *Rebalance) Reset() {
 	*x = Rebalance{}
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4733,7 +5004,7 @@ func (x *Rebalance) String() string {
 func (*Rebalance) ProtoMessage() {}
 
 func (x *Rebalance) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[49]
+	mi := &file_state_statepb_state_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4746,7 +5017,7 @@ func (x *Rebalance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rebalance.ProtoReflect.Descriptor instead.
 func (*Rebalance) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{49}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Rebalance) GetSince() int64 {
@@ -4781,7 +5052,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +5064,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[50]
+	mi := &file_state_statepb_state_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +5077,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{50}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Share) GetId() []byte {
@@ -4841,7 +5112,7 @@ type Policy struct {
 
 func (x *Policy) Reset() {
 	*x = Policy{}
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +5124,7 @@ func (x *Policy) String() string {
 func (*Policy) ProtoMessage() {}
 
 func (x *Policy) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[51]
+	mi := &file_state_statepb_state_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5137,7 @@ func (x *Policy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Policy.ProtoReflect.Descriptor instead.
 func (*Policy) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{51}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Policy) GetSince() int64 {
@@ -4944,7 +5215,7 @@ type Orders struct {
 
 func (x *Orders) Reset() {
 	*x = Orders{}
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4956,7 +5227,7 @@ func (x *Orders) String() string {
 func (*Orders) ProtoMessage() {}
 
 func (x *Orders) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[52]
+	mi := &file_state_statepb_state_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4969,7 +5240,7 @@ func (x *Orders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Orders.ProtoReflect.Descriptor instead.
 func (*Orders) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{52}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Orders) GetMaintenance() *Span {
@@ -5005,7 +5276,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5017,7 +5288,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[53]
+	mi := &file_state_statepb_state_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5030,7 +5301,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{53}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Token) GetExpiresAt() int64 {
@@ -5067,7 +5338,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5079,7 +5350,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[54]
+	mi := &file_state_statepb_state_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5092,7 +5363,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{54}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Changes) GetCids() [][]byte {
@@ -5133,7 +5404,7 @@ type Outcomes struct {
 
 func (x *Outcomes) Reset() {
 	*x = Outcomes{}
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5145,7 +5416,7 @@ func (x *Outcomes) String() string {
 func (*Outcomes) ProtoMessage() {}
 
 func (x *Outcomes) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[55]
+	mi := &file_state_statepb_state_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5158,7 +5429,7 @@ func (x *Outcomes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcomes.ProtoReflect.Descriptor instead.
 func (*Outcomes) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{55}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Outcomes) GetOutcomes() []*Outcome {
@@ -5183,7 +5454,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5195,7 +5466,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[56]
+	mi := &file_state_statepb_state_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5479,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{56}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Outcome) GetCid() []byte {
@@ -5297,7 +5568,7 @@ type Meta struct {
 
 func (x *Meta) Reset() {
 	*x = Meta{}
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5309,7 +5580,7 @@ func (x *Meta) String() string {
 func (*Meta) ProtoMessage() {}
 
 func (x *Meta) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[57]
+	mi := &file_state_statepb_state_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5322,7 +5593,7 @@ func (x *Meta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Meta.ProtoReflect.Descriptor instead.
 func (*Meta) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{57}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Meta) GetApplied() uint64 {
@@ -5558,7 +5829,7 @@ type RenewEventIDsOp struct {
 
 func (x *RenewEventIDsOp) Reset() {
 	*x = RenewEventIDsOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5841,7 @@ func (x *RenewEventIDsOp) String() string {
 func (*RenewEventIDsOp) ProtoMessage() {}
 
 func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[58]
+	mi := &file_state_statepb_state_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5854,7 @@ func (x *RenewEventIDsOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewEventIDsOp.ProtoReflect.Descriptor instead.
 func (*RenewEventIDsOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{58}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RenewEventIDsOp) GetSalt() uint32 {
@@ -5609,7 +5880,7 @@ type PutWebhookOp struct {
 
 func (x *PutWebhookOp) Reset() {
 	*x = PutWebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5621,7 +5892,7 @@ func (x *PutWebhookOp) String() string {
 func (*PutWebhookOp) ProtoMessage() {}
 
 func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[59]
+	mi := &file_state_statepb_state_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5634,7 +5905,7 @@ func (x *PutWebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhookOp.ProtoReflect.Descriptor instead.
 func (*PutWebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{59}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PutWebhookOp) GetNamespace() []byte {
@@ -5707,7 +5978,7 @@ type WebhookOp struct {
 
 func (x *WebhookOp) Reset() {
 	*x = WebhookOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5719,7 +5990,7 @@ func (x *WebhookOp) String() string {
 func (*WebhookOp) ProtoMessage() {}
 
 func (x *WebhookOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[60]
+	mi := &file_state_statepb_state_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5732,7 +6003,7 @@ func (x *WebhookOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookOp.ProtoReflect.Descriptor instead.
 func (*WebhookOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{60}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WebhookOp) GetNamespace() []byte {
@@ -5779,7 +6050,7 @@ type WebhookProgressOp struct {
 
 func (x *WebhookProgressOp) Reset() {
 	*x = WebhookProgressOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5791,7 +6062,7 @@ func (x *WebhookProgressOp) String() string {
 func (*WebhookProgressOp) ProtoMessage() {}
 
 func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[61]
+	mi := &file_state_statepb_state_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5804,7 +6075,7 @@ func (x *WebhookProgressOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgressOp.ProtoReflect.Descriptor instead.
 func (*WebhookProgressOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{61}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WebhookProgressOp) GetWebhooks() []*WebhookProgress {
@@ -5828,7 +6099,7 @@ type WebhookProgress struct {
 
 func (x *WebhookProgress) Reset() {
 	*x = WebhookProgress{}
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5840,7 +6111,7 @@ func (x *WebhookProgress) String() string {
 func (*WebhookProgress) ProtoMessage() {}
 
 func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[62]
+	mi := &file_state_statepb_state_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5853,7 +6124,7 @@ func (x *WebhookProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookProgress.ProtoReflect.Descriptor instead.
 func (*WebhookProgress) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{62}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *WebhookProgress) GetNamespace() []byte {
@@ -5910,7 +6181,7 @@ type Webhook struct {
 
 func (x *Webhook) Reset() {
 	*x = Webhook{}
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5922,7 +6193,7 @@ func (x *Webhook) String() string {
 func (*Webhook) ProtoMessage() {}
 
 func (x *Webhook) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[63]
+	mi := &file_state_statepb_state_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5935,7 +6206,7 @@ func (x *Webhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Webhook.ProtoReflect.Descriptor instead.
 func (*Webhook) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{63}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Webhook) GetTarget() *WebhookTarget {
@@ -5975,7 +6246,7 @@ type WebhookTarget struct {
 
 func (x *WebhookTarget) Reset() {
 	*x = WebhookTarget{}
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5987,7 +6258,7 @@ func (x *WebhookTarget) String() string {
 func (*WebhookTarget) ProtoMessage() {}
 
 func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[64]
+	mi := &file_state_statepb_state_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6000,7 +6271,7 @@ func (x *WebhookTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookTarget.ProtoReflect.Descriptor instead.
 func (*WebhookTarget) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{64}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *WebhookTarget) GetUrl() []byte {
@@ -6071,7 +6342,7 @@ type WebhookStatus struct {
 
 func (x *WebhookStatus) Reset() {
 	*x = WebhookStatus{}
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6083,7 +6354,7 @@ func (x *WebhookStatus) String() string {
 func (*WebhookStatus) ProtoMessage() {}
 
 func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[65]
+	mi := &file_state_statepb_state_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6096,7 +6367,7 @@ func (x *WebhookStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookStatus.ProtoReflect.Descriptor instead.
 func (*WebhookStatus) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{65}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WebhookStatus) GetState() WebhookStatus_State {
@@ -6196,7 +6467,7 @@ type WebhookFailure struct {
 
 func (x *WebhookFailure) Reset() {
 	*x = WebhookFailure{}
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6479,7 @@ func (x *WebhookFailure) String() string {
 func (*WebhookFailure) ProtoMessage() {}
 
 func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[66]
+	mi := &file_state_statepb_state_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6492,7 @@ func (x *WebhookFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookFailure.ProtoReflect.Descriptor instead.
 func (*WebhookFailure) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{66}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *WebhookFailure) GetId() []byte {
@@ -6322,7 +6593,7 @@ type RecordOp struct {
 
 func (x *RecordOp) Reset() {
 	*x = RecordOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6334,7 +6605,7 @@ func (x *RecordOp) String() string {
 func (*RecordOp) ProtoMessage() {}
 
 func (x *RecordOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[67]
+	mi := &file_state_statepb_state_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6347,7 +6618,7 @@ func (x *RecordOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordOp.ProtoReflect.Descriptor instead.
 func (*RecordOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{67}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RecordOp) GetKind() []byte {
@@ -6446,7 +6717,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_state_statepb_state_proto_msgTypes[68]
+	mi := &file_state_statepb_state_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6458,7 +6729,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[68]
+	mi := &file_state_statepb_state_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6471,7 +6742,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{68}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Record) GetValue() []byte {
@@ -6510,7 +6781,7 @@ type SuspendNamespaceOp struct {
 
 func (x *SuspendNamespaceOp) Reset() {
 	*x = SuspendNamespaceOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[69]
+	mi := &file_state_statepb_state_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6522,7 +6793,7 @@ func (x *SuspendNamespaceOp) String() string {
 func (*SuspendNamespaceOp) ProtoMessage() {}
 
 func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[69]
+	mi := &file_state_statepb_state_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6535,7 +6806,7 @@ func (x *SuspendNamespaceOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SuspendNamespaceOp.ProtoReflect.Descriptor instead.
 func (*SuspendNamespaceOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{69}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SuspendNamespaceOp) GetName() []byte {
@@ -6591,7 +6862,7 @@ type UseAPITokensOp struct {
 
 func (x *UseAPITokensOp) Reset() {
 	*x = UseAPITokensOp{}
-	mi := &file_state_statepb_state_proto_msgTypes[70]
+	mi := &file_state_statepb_state_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6603,7 +6874,7 @@ func (x *UseAPITokensOp) String() string {
 func (*UseAPITokensOp) ProtoMessage() {}
 
 func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
-	mi := &file_state_statepb_state_proto_msgTypes[70]
+	mi := &file_state_statepb_state_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6616,7 +6887,7 @@ func (x *UseAPITokensOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseAPITokensOp.ProtoReflect.Descriptor instead.
 func (*UseAPITokensOp) Descriptor() ([]byte, []int) {
-	return file_state_statepb_state_proto_rawDescGZIP(), []int{70}
+	return file_state_statepb_state_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *UseAPITokensOp) GetIds() [][]byte {
@@ -6637,7 +6908,7 @@ var File_state_statepb_state_proto protoreflect.FileDescriptor
 
 const file_state_statepb_state_proto_rawDesc = "" +
 	"\n" +
-	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\x8e\x10\n" +
+	"\x19state/statepb/state.proto\x12\x0eholdfast.state\"\xc2\x10\n" +
 	"\aCommand\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12)\n" +
 	"\x03pin\x18\x02 \x01(\v2\x15.holdfast.state.PinOpH\x00R\x03pin\x12/\n" +
@@ -6676,7 +6947,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x10webhook_progress\x18! \x01(\v2!.holdfast.state.WebhookProgressOpH\x00R\x0fwebhookProgress\x122\n" +
 	"\x06record\x18( \x01(\v2\x18.holdfast.state.RecordOpH\x00R\x06record\x12Q\n" +
 	"\x11suspend_namespace\x18) \x01(\v2\".holdfast.state.SuspendNamespaceOpH\x00R\x10suspendNamespace\x12F\n" +
-	"\x0euse_api_tokens\x18* \x01(\v2\x1e.holdfast.state.UseAPITokensOpH\x00R\fuseApiTokensB\x04\n" +
+	"\x0euse_api_tokens\x18* \x01(\v2\x1e.holdfast.state.UseAPITokensOpH\x00R\fuseApiTokens\x122\n" +
+	"\x06stripe\x18+ \x01(\v2\x18.holdfast.state.StripeOpH\x00R\x06stripeB\x04\n" +
 	"\x02op\"\xd3\x01\n" +
 	"\x05PinOp\x12%\n" +
 	"\x03pin\x18\x01 \x01(\v2\x13.holdfast.state.PinR\x03pin\x12\x16\n" +
@@ -6684,7 +6956,10 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\arequest\x18\x03 \x01(\fR\arequest\x12\x0e\n" +
 	"\x02at\x18\x04 \x01(\x12R\x02at\x12%\n" +
 	"\x02by\x18\x05 \x01(\v2\x15.holdfast.state.ActorR\x02by\x12:\n" +
-	"\bsharding\x18\x06 \x01(\v2\x1e.holdfast.state.ShardingChangeR\bsharding\"\x9a\x01\n" +
+	"\bsharding\x18\x06 \x01(\v2\x1e.holdfast.state.ShardingChangeR\bsharding\"G\n" +
+	"\bStripeOp\x12+\n" +
+	"\x06shards\x18\x01 \x03(\v2\x13.holdfast.state.PinR\x06shards\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\"\x9a\x01\n" +
 	"\aUnpinOp\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12\x16\n" +
 	"\x06expect\x18\x02 \x01(\x04R\x06expect\x12\x18\n" +
@@ -6750,7 +7025,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
 	"\x04mode\x18\x04 \x01(\x0e2\x14.holdfast.state.ModeR\x04mode\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\x98\x05\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\x87\x06\n" +
 	"\x0ePutNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x1d\n" +
 	"\n" +
@@ -6772,7 +7047,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x02by\x18\r \x01(\v2\x15.holdfast.state.ActorR\x02by\x12\x16\n" +
 	"\x06detail\x18\x0e \x01(\fR\x06detail\x12\x18\n" +
 	"\arequest\x18\x0f \x01(\fR\arequest\x12(\n" +
-	"\rtrash_seconds\x18\x10 \x01(\x04H\aR\ftrashSeconds\x88\x01\x01B\f\n" +
+	"\rtrash_seconds\x18\x10 \x01(\x04H\aR\ftrashSeconds\x88\x01\x01\x12\x1d\n" +
+	"\aerasure\x18\x11 \x01(\fH\bR\aerasure\x88\x01\x01\x12-\n" +
+	"\x10erasure_min_size\x18\x12 \x01(\x04H\tR\x0eerasureMinSize\x88\x01\x01B\f\n" +
 	"\n" +
 	"_max_bytesB\v\n" +
 	"\t_max_pinsB\x0e\n" +
@@ -6782,7 +7059,10 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\f_unpin_guardB\n" +
 	"\n" +
 	"\b_createdB\x10\n" +
-	"\x0e_trash_seconds\"x\n" +
+	"\x0e_trash_secondsB\n" +
+	"\n" +
+	"\b_erasureB\x13\n" +
+	"\x11_erasure_min_size\"x\n" +
 	"\x11RemoveNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
@@ -6830,7 +7110,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x04from\x18\x04 \x01(\fR\x04from\"2\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value\"\x8f\a\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\"\xbf\a\n" +
 	"\x03Pin\x12\x10\n" +
 	"\x03cid\x18\x01 \x01(\fR\x03cid\x12 \n" +
 	"\vallocations\x18\x02 \x03(\fR\vallocations\x12\x18\n" +
@@ -6861,11 +7141,15 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\aclaimed\x18\x18 \x01(\bR\aclaimed\x12\x1c\n" +
 	"\tnamespace\x18\x19 \x01(\fR\tnamespace\x124\n" +
 	"\bsharding\x18\x1a \x01(\v2\x18.holdfast.state.ShardingR\bsharding\x12\x19\n" +
-	"\bshard_of\x18\x1b \x01(\fR\ashardOfB\f\n" +
+	"\bshard_of\x18\x1b \x01(\fR\ashardOf\x12.\n" +
+	"\x06stripe\x18\x1c \x01(\v2\x16.holdfast.state.StripeR\x06stripeB\f\n" +
 	"\n" +
 	"_expire_atB\f\n" +
 	"\n" +
-	"_timestamp\"\xb8\x02\n" +
+	"_timestamp\":\n" +
+	"\x06Stripe\x12\x18\n" +
+	"\aerasure\x18\x01 \x01(\fR\aerasure\x12\x16\n" +
+	"\x06shards\x18\x02 \x03(\fR\x06shards\"\x9e\x03\n" +
 	"\bSharding\x124\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1e.holdfast.state.Sharding.StateR\x05state\x12\x16\n" +
 	"\x06layout\x18\x02 \x01(\fR\x06layout\x12\x1d\n" +
@@ -6875,13 +7159,26 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x06blocks\x18\x05 \x01(\x04R\x06blocks\x12\x14\n" +
 	"\x05bytes\x18\x06 \x01(\x04R\x05bytes\x12\x18\n" +
 	"\aproblem\x18\a \x01(\fR\aproblem\x12\x12\n" +
-	"\x04base\x18\b \x01(\fR\x04base\"K\n" +
+	"\x04base\x18\b \x01(\fR\x04base\x12\x18\n" +
+	"\aerasure\x18\t \x01(\fR\aerasure\x12\x1a\n" +
+	"\bverified\x18\n" +
+	" \x01(\bR\bverified\x12.\n" +
+	"\x04next\x18\v \x01(\v2\x1a.holdfast.state.NextLayoutR\x04next\"K\n" +
 	"\x05State\x12\v\n" +
 	"\aINVALID\x10\x00\x12\f\n" +
 	"\bBUILDING\x10\x01\x12\r\n" +
 	"\tSPLITTING\x10\x02\x12\v\n" +
 	"\aSHARDED\x10\x03\x12\v\n" +
-	"\aJOINING\x10\x04\"R\n" +
+	"\aJOINING\x10\x04\"\xab\x01\n" +
+	"\n" +
+	"NextLayout\x12\x16\n" +
+	"\x06layout\x18\x01 \x01(\fR\x06layout\x12\x1d\n" +
+	"\n" +
+	"shard_size\x18\x02 \x01(\x04R\tshardSize\x12\x18\n" +
+	"\aerasure\x18\x03 \x01(\fR\aerasure\x12\x16\n" +
+	"\x06shards\x18\x04 \x01(\x04R\x06shards\x12\x1a\n" +
+	"\bverified\x18\x05 \x01(\bR\bverified\x12\x18\n" +
+	"\aproblem\x18\x06 \x01(\fR\aproblem\"R\n" +
 	"\x0eShardingChange\x12(\n" +
 	"\x02to\x18\x01 \x01(\v2\x18.holdfast.state.ShardingR\x02to\x12\x16\n" +
 	"\x06leased\x18\x02 \x01(\bR\x06leased\"\xd2\x02\n" +
@@ -6904,7 +7201,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\texpire_at\x18\x02 \x01(\x12H\x00R\bexpireAt\x88\x01\x01\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\fR\x02byB\f\n" +
 	"\n" +
-	"_expire_at\"\xd7\x04\n" +
+	"_expire_at\"\x9b\x05\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -6929,7 +7226,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\rcreated_index\x18\x10 \x01(\x04R\fcreatedIndex\x12#\n" +
 	"\rsuspended_for\x18\x11 \x01(\fR\fsuspendedFor\x12!\n" +
 	"\fsuspended_at\x18\x12 \x01(\x12R\vsuspendedAt\x12#\n" +
-	"\rtrash_seconds\x18\x13 \x01(\x04R\ftrashSeconds\"9\n" +
+	"\rtrash_seconds\x18\x13 \x01(\x04R\ftrashSeconds\x12\x18\n" +
+	"\aerasure\x18\x14 \x01(\fR\aerasure\x12(\n" +
+	"\x10erasure_min_size\x18\x15 \x01(\x04R\x0eerasureMinSize\"9\n" +
 	"\tUsageDays\x12,\n" +
 	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
 	"\bUsageDay\x12\x10\n" +
@@ -7273,7 +7572,7 @@ func file_state_statepb_state_proto_rawDescGZIP() []byte {
 }
 
 var file_state_statepb_state_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_state_statepb_state_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_state_statepb_state_proto_goTypes = []any{
 	(Type)(0),                  // 0: holdfast.state.Type
 	(Mode)(0),                  // 1: holdfast.state.Mode
@@ -7284,177 +7583,184 @@ var file_state_statepb_state_proto_goTypes = []any{
 	(WebhookStatus_State)(0),   // 6: holdfast.state.WebhookStatus.State
 	(*Command)(nil),            // 7: holdfast.state.Command
 	(*PinOp)(nil),              // 8: holdfast.state.PinOp
-	(*UnpinOp)(nil),            // 9: holdfast.state.UnpinOp
-	(*RemoveMemberOp)(nil),     // 10: holdfast.state.RemoveMemberOp
-	(*CreateTokenOp)(nil),      // 11: holdfast.state.CreateTokenOp
-	(*JoinOp)(nil),             // 12: holdfast.state.JoinOp
-	(*InitClusterOp)(nil),      // 13: holdfast.state.InitClusterOp
-	(*SetRoleOp)(nil),          // 14: holdfast.state.SetRoleOp
-	(*SetDrainingOp)(nil),      // 15: holdfast.state.SetDrainingOp
-	(*SetMaintenanceOp)(nil),   // 16: holdfast.state.SetMaintenanceOp
-	(*SetRebalanceOp)(nil),     // 17: holdfast.state.SetRebalanceOp
-	(*SetPolicyOp)(nil),        // 18: holdfast.state.SetPolicyOp
-	(*RaiseVersionOp)(nil),     // 19: holdfast.state.RaiseVersionOp
-	(*ClaimOp)(nil),            // 20: holdfast.state.ClaimOp
-	(*ClaimRef)(nil),           // 21: holdfast.state.ClaimRef
-	(*SetSizesOp)(nil),         // 22: holdfast.state.SetSizesOp
-	(*ClaimSize)(nil),          // 23: holdfast.state.ClaimSize
-	(*PutNamespaceOp)(nil),     // 24: holdfast.state.PutNamespaceOp
-	(*RemoveNamespaceOp)(nil),  // 25: holdfast.state.RemoveNamespaceOp
-	(*PutAPITokenOp)(nil),      // 26: holdfast.state.PutAPITokenOp
-	(*RemoveAPITokenOp)(nil),   // 27: holdfast.state.RemoveAPITokenOp
-	(*AuditOp)(nil),            // 28: holdfast.state.AuditOp
-	(*TrimAuditOp)(nil),        // 29: holdfast.state.TrimAuditOp
-	(*SettlePinsOp)(nil),       // 30: holdfast.state.SettlePinsOp
-	(*PinOutcome)(nil),         // 31: holdfast.state.PinOutcome
-	(*RecordEventsOp)(nil),     // 32: holdfast.state.RecordEventsOp
-	(*Actor)(nil),              // 33: holdfast.state.Actor
-	(*KeyValue)(nil),           // 34: holdfast.state.KeyValue
-	(*Pin)(nil),                // 35: holdfast.state.Pin
-	(*Sharding)(nil),           // 36: holdfast.state.Sharding
-	(*ShardingChange)(nil),     // 37: holdfast.state.ShardingChange
-	(*Claim)(nil),              // 38: holdfast.state.Claim
-	(*Trashed)(nil),            // 39: holdfast.state.Trashed
-	(*Namespace)(nil),          // 40: holdfast.state.Namespace
-	(*UsageDays)(nil),          // 41: holdfast.state.UsageDays
-	(*UsageDay)(nil),           // 42: holdfast.state.UsageDay
-	(*APIToken)(nil),           // 43: holdfast.state.APIToken
-	(*UploadGrant)(nil),        // 44: holdfast.state.UploadGrant
-	(*AuditEntry)(nil),         // 45: holdfast.state.AuditEntry
-	(*AuditGroup)(nil),         // 46: holdfast.state.AuditGroup
-	(*AuditItem)(nil),          // 47: holdfast.state.AuditItem
-	(*Events)(nil),             // 48: holdfast.state.Events
-	(*Event)(nil),              // 49: holdfast.state.Event
-	(*RetainedEvents)(nil),     // 50: holdfast.state.RetainedEvents
-	(*EventDetails)(nil),       // 51: holdfast.state.EventDetails
-	(*AwaitedPins)(nil),        // 52: holdfast.state.AwaitedPins
-	(*AwaitedPin)(nil),         // 53: holdfast.state.AwaitedPin
-	(*Member)(nil),             // 54: holdfast.state.Member
-	(*Span)(nil),               // 55: holdfast.state.Span
-	(*Rebalance)(nil),          // 56: holdfast.state.Rebalance
-	(*Share)(nil),              // 57: holdfast.state.Share
-	(*Policy)(nil),             // 58: holdfast.state.Policy
-	(*Orders)(nil),             // 59: holdfast.state.Orders
-	(*Token)(nil),              // 60: holdfast.state.Token
-	(*Changes)(nil),            // 61: holdfast.state.Changes
-	(*Outcomes)(nil),           // 62: holdfast.state.Outcomes
-	(*Outcome)(nil),            // 63: holdfast.state.Outcome
-	(*Meta)(nil),               // 64: holdfast.state.Meta
-	(*RenewEventIDsOp)(nil),    // 65: holdfast.state.RenewEventIDsOp
-	(*PutWebhookOp)(nil),       // 66: holdfast.state.PutWebhookOp
-	(*WebhookOp)(nil),          // 67: holdfast.state.WebhookOp
-	(*WebhookProgressOp)(nil),  // 68: holdfast.state.WebhookProgressOp
-	(*WebhookProgress)(nil),    // 69: holdfast.state.WebhookProgress
-	(*Webhook)(nil),            // 70: holdfast.state.Webhook
-	(*WebhookTarget)(nil),      // 71: holdfast.state.WebhookTarget
-	(*WebhookStatus)(nil),      // 72: holdfast.state.WebhookStatus
-	(*WebhookFailure)(nil),     // 73: holdfast.state.WebhookFailure
-	(*RecordOp)(nil),           // 74: holdfast.state.RecordOp
-	(*Record)(nil),             // 75: holdfast.state.Record
-	(*SuspendNamespaceOp)(nil), // 76: holdfast.state.SuspendNamespaceOp
-	(*UseAPITokensOp)(nil),     // 77: holdfast.state.UseAPITokensOp
+	(*StripeOp)(nil),           // 9: holdfast.state.StripeOp
+	(*UnpinOp)(nil),            // 10: holdfast.state.UnpinOp
+	(*RemoveMemberOp)(nil),     // 11: holdfast.state.RemoveMemberOp
+	(*CreateTokenOp)(nil),      // 12: holdfast.state.CreateTokenOp
+	(*JoinOp)(nil),             // 13: holdfast.state.JoinOp
+	(*InitClusterOp)(nil),      // 14: holdfast.state.InitClusterOp
+	(*SetRoleOp)(nil),          // 15: holdfast.state.SetRoleOp
+	(*SetDrainingOp)(nil),      // 16: holdfast.state.SetDrainingOp
+	(*SetMaintenanceOp)(nil),   // 17: holdfast.state.SetMaintenanceOp
+	(*SetRebalanceOp)(nil),     // 18: holdfast.state.SetRebalanceOp
+	(*SetPolicyOp)(nil),        // 19: holdfast.state.SetPolicyOp
+	(*RaiseVersionOp)(nil),     // 20: holdfast.state.RaiseVersionOp
+	(*ClaimOp)(nil),            // 21: holdfast.state.ClaimOp
+	(*ClaimRef)(nil),           // 22: holdfast.state.ClaimRef
+	(*SetSizesOp)(nil),         // 23: holdfast.state.SetSizesOp
+	(*ClaimSize)(nil),          // 24: holdfast.state.ClaimSize
+	(*PutNamespaceOp)(nil),     // 25: holdfast.state.PutNamespaceOp
+	(*RemoveNamespaceOp)(nil),  // 26: holdfast.state.RemoveNamespaceOp
+	(*PutAPITokenOp)(nil),      // 27: holdfast.state.PutAPITokenOp
+	(*RemoveAPITokenOp)(nil),   // 28: holdfast.state.RemoveAPITokenOp
+	(*AuditOp)(nil),            // 29: holdfast.state.AuditOp
+	(*TrimAuditOp)(nil),        // 30: holdfast.state.TrimAuditOp
+	(*SettlePinsOp)(nil),       // 31: holdfast.state.SettlePinsOp
+	(*PinOutcome)(nil),         // 32: holdfast.state.PinOutcome
+	(*RecordEventsOp)(nil),     // 33: holdfast.state.RecordEventsOp
+	(*Actor)(nil),              // 34: holdfast.state.Actor
+	(*KeyValue)(nil),           // 35: holdfast.state.KeyValue
+	(*Pin)(nil),                // 36: holdfast.state.Pin
+	(*Stripe)(nil),             // 37: holdfast.state.Stripe
+	(*Sharding)(nil),           // 38: holdfast.state.Sharding
+	(*NextLayout)(nil),         // 39: holdfast.state.NextLayout
+	(*ShardingChange)(nil),     // 40: holdfast.state.ShardingChange
+	(*Claim)(nil),              // 41: holdfast.state.Claim
+	(*Trashed)(nil),            // 42: holdfast.state.Trashed
+	(*Namespace)(nil),          // 43: holdfast.state.Namespace
+	(*UsageDays)(nil),          // 44: holdfast.state.UsageDays
+	(*UsageDay)(nil),           // 45: holdfast.state.UsageDay
+	(*APIToken)(nil),           // 46: holdfast.state.APIToken
+	(*UploadGrant)(nil),        // 47: holdfast.state.UploadGrant
+	(*AuditEntry)(nil),         // 48: holdfast.state.AuditEntry
+	(*AuditGroup)(nil),         // 49: holdfast.state.AuditGroup
+	(*AuditItem)(nil),          // 50: holdfast.state.AuditItem
+	(*Events)(nil),             // 51: holdfast.state.Events
+	(*Event)(nil),              // 52: holdfast.state.Event
+	(*RetainedEvents)(nil),     // 53: holdfast.state.RetainedEvents
+	(*EventDetails)(nil),       // 54: holdfast.state.EventDetails
+	(*AwaitedPins)(nil),        // 55: holdfast.state.AwaitedPins
+	(*AwaitedPin)(nil),         // 56: holdfast.state.AwaitedPin
+	(*Member)(nil),             // 57: holdfast.state.Member
+	(*Span)(nil),               // 58: holdfast.state.Span
+	(*Rebalance)(nil),          // 59: holdfast.state.Rebalance
+	(*Share)(nil),              // 60: holdfast.state.Share
+	(*Policy)(nil),             // 61: holdfast.state.Policy
+	(*Orders)(nil),             // 62: holdfast.state.Orders
+	(*Token)(nil),              // 63: holdfast.state.Token
+	(*Changes)(nil),            // 64: holdfast.state.Changes
+	(*Outcomes)(nil),           // 65: holdfast.state.Outcomes
+	(*Outcome)(nil),            // 66: holdfast.state.Outcome
+	(*Meta)(nil),               // 67: holdfast.state.Meta
+	(*RenewEventIDsOp)(nil),    // 68: holdfast.state.RenewEventIDsOp
+	(*PutWebhookOp)(nil),       // 69: holdfast.state.PutWebhookOp
+	(*WebhookOp)(nil),          // 70: holdfast.state.WebhookOp
+	(*WebhookProgressOp)(nil),  // 71: holdfast.state.WebhookProgressOp
+	(*WebhookProgress)(nil),    // 72: holdfast.state.WebhookProgress
+	(*Webhook)(nil),            // 73: holdfast.state.Webhook
+	(*WebhookTarget)(nil),      // 74: holdfast.state.WebhookTarget
+	(*WebhookStatus)(nil),      // 75: holdfast.state.WebhookStatus
+	(*WebhookFailure)(nil),     // 76: holdfast.state.WebhookFailure
+	(*RecordOp)(nil),           // 77: holdfast.state.RecordOp
+	(*Record)(nil),             // 78: holdfast.state.Record
+	(*SuspendNamespaceOp)(nil), // 79: holdfast.state.SuspendNamespaceOp
+	(*UseAPITokensOp)(nil),     // 80: holdfast.state.UseAPITokensOp
 }
 var file_state_statepb_state_proto_depIdxs = []int32{
 	8,  // 0: holdfast.state.Command.pin:type_name -> holdfast.state.PinOp
-	9,  // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
-	54, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
-	10, // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
-	11, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
-	12, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
-	13, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
-	14, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
-	19, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
-	15, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
-	16, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
-	17, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
-	18, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
-	20, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
-	22, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
-	24, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
-	25, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
-	26, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
-	27, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
-	28, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
-	29, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
-	30, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
-	32, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
-	65, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
-	66, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
-	67, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
-	67, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
-	68, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
-	74, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
-	76, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
-	77, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
-	35, // 31: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
-	33, // 32: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
-	37, // 33: holdfast.state.PinOp.sharding:type_name -> holdfast.state.ShardingChange
-	33, // 34: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
-	54, // 35: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
-	54, // 36: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
-	4,  // 37: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
-	55, // 38: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
-	56, // 39: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
-	58, // 40: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
-	35, // 41: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
-	38, // 42: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
-	21, // 43: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
-	33, // 44: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
-	37, // 45: holdfast.state.ClaimOp.sharding:type_name -> holdfast.state.ShardingChange
-	23, // 46: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
-	1,  // 47: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
-	42, // 48: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
-	33, // 49: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
-	33, // 50: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
-	43, // 51: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
-	33, // 52: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
-	33, // 53: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
-	33, // 54: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
-	31, // 55: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
-	3,  // 56: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
-	49, // 57: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
-	0,  // 58: holdfast.state.Pin.type:type_name -> holdfast.state.Type
-	1,  // 59: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
-	34, // 60: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
-	2,  // 61: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
-	36, // 62: holdfast.state.Pin.sharding:type_name -> holdfast.state.Sharding
-	5,  // 63: holdfast.state.Sharding.state:type_name -> holdfast.state.Sharding.State
-	36, // 64: holdfast.state.ShardingChange.to:type_name -> holdfast.state.Sharding
-	35, // 65: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
-	39, // 66: holdfast.state.Claim.trashed:type_name -> holdfast.state.Trashed
-	42, // 67: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
-	44, // 68: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
-	46, // 69: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
-	47, // 70: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
-	33, // 71: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
-	49, // 72: holdfast.state.Events.events:type_name -> holdfast.state.Event
-	3,  // 73: holdfast.state.Event.type:type_name -> holdfast.state.EventType
-	51, // 74: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
-	53, // 75: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
-	4,  // 76: holdfast.state.Member.role:type_name -> holdfast.state.Role
-	55, // 77: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
-	57, // 78: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
-	55, // 79: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
-	56, // 80: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
-	58, // 81: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
-	63, // 82: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
-	71, // 83: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
-	33, // 84: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
-	33, // 85: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
-	69, // 86: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
-	72, // 87: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
-	73, // 88: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
-	71, // 89: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
-	72, // 90: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
-	6,  // 91: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
-	20, // 92: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
-	33, // 93: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
-	33, // 94: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
-	95, // [95:95] is the sub-list for method output_type
-	95, // [95:95] is the sub-list for method input_type
-	95, // [95:95] is the sub-list for extension type_name
-	95, // [95:95] is the sub-list for extension extendee
-	0,  // [0:95] is the sub-list for field type_name
+	10, // 1: holdfast.state.Command.unpin:type_name -> holdfast.state.UnpinOp
+	57, // 2: holdfast.state.Command.put_member:type_name -> holdfast.state.Member
+	11, // 3: holdfast.state.Command.remove_member:type_name -> holdfast.state.RemoveMemberOp
+	12, // 4: holdfast.state.Command.create_token:type_name -> holdfast.state.CreateTokenOp
+	13, // 5: holdfast.state.Command.join:type_name -> holdfast.state.JoinOp
+	14, // 6: holdfast.state.Command.init_cluster:type_name -> holdfast.state.InitClusterOp
+	15, // 7: holdfast.state.Command.set_role:type_name -> holdfast.state.SetRoleOp
+	20, // 8: holdfast.state.Command.raise_version:type_name -> holdfast.state.RaiseVersionOp
+	16, // 9: holdfast.state.Command.set_draining:type_name -> holdfast.state.SetDrainingOp
+	17, // 10: holdfast.state.Command.set_maintenance:type_name -> holdfast.state.SetMaintenanceOp
+	18, // 11: holdfast.state.Command.set_rebalance:type_name -> holdfast.state.SetRebalanceOp
+	19, // 12: holdfast.state.Command.set_policy:type_name -> holdfast.state.SetPolicyOp
+	21, // 13: holdfast.state.Command.claim:type_name -> holdfast.state.ClaimOp
+	23, // 14: holdfast.state.Command.set_sizes:type_name -> holdfast.state.SetSizesOp
+	25, // 15: holdfast.state.Command.put_namespace:type_name -> holdfast.state.PutNamespaceOp
+	26, // 16: holdfast.state.Command.remove_namespace:type_name -> holdfast.state.RemoveNamespaceOp
+	27, // 17: holdfast.state.Command.put_api_token:type_name -> holdfast.state.PutAPITokenOp
+	28, // 18: holdfast.state.Command.remove_api_token:type_name -> holdfast.state.RemoveAPITokenOp
+	29, // 19: holdfast.state.Command.audit:type_name -> holdfast.state.AuditOp
+	30, // 20: holdfast.state.Command.trim_audit:type_name -> holdfast.state.TrimAuditOp
+	31, // 21: holdfast.state.Command.settle_pins:type_name -> holdfast.state.SettlePinsOp
+	33, // 22: holdfast.state.Command.record_events:type_name -> holdfast.state.RecordEventsOp
+	68, // 23: holdfast.state.Command.renew_event_ids:type_name -> holdfast.state.RenewEventIDsOp
+	69, // 24: holdfast.state.Command.put_webhook:type_name -> holdfast.state.PutWebhookOp
+	70, // 25: holdfast.state.Command.retry_webhook:type_name -> holdfast.state.WebhookOp
+	70, // 26: holdfast.state.Command.remove_webhook:type_name -> holdfast.state.WebhookOp
+	71, // 27: holdfast.state.Command.webhook_progress:type_name -> holdfast.state.WebhookProgressOp
+	77, // 28: holdfast.state.Command.record:type_name -> holdfast.state.RecordOp
+	79, // 29: holdfast.state.Command.suspend_namespace:type_name -> holdfast.state.SuspendNamespaceOp
+	80, // 30: holdfast.state.Command.use_api_tokens:type_name -> holdfast.state.UseAPITokensOp
+	9,  // 31: holdfast.state.Command.stripe:type_name -> holdfast.state.StripeOp
+	36, // 32: holdfast.state.PinOp.pin:type_name -> holdfast.state.Pin
+	34, // 33: holdfast.state.PinOp.by:type_name -> holdfast.state.Actor
+	40, // 34: holdfast.state.PinOp.sharding:type_name -> holdfast.state.ShardingChange
+	36, // 35: holdfast.state.StripeOp.shards:type_name -> holdfast.state.Pin
+	34, // 36: holdfast.state.UnpinOp.by:type_name -> holdfast.state.Actor
+	57, // 37: holdfast.state.JoinOp.member:type_name -> holdfast.state.Member
+	57, // 38: holdfast.state.InitClusterOp.member:type_name -> holdfast.state.Member
+	4,  // 39: holdfast.state.SetRoleOp.role:type_name -> holdfast.state.Role
+	58, // 40: holdfast.state.SetMaintenanceOp.span:type_name -> holdfast.state.Span
+	59, // 41: holdfast.state.SetRebalanceOp.rebalance:type_name -> holdfast.state.Rebalance
+	61, // 42: holdfast.state.SetPolicyOp.policy:type_name -> holdfast.state.Policy
+	36, // 43: holdfast.state.ClaimOp.pin:type_name -> holdfast.state.Pin
+	41, // 44: holdfast.state.ClaimOp.put:type_name -> holdfast.state.Claim
+	22, // 45: holdfast.state.ClaimOp.delete:type_name -> holdfast.state.ClaimRef
+	34, // 46: holdfast.state.ClaimOp.by:type_name -> holdfast.state.Actor
+	40, // 47: holdfast.state.ClaimOp.sharding:type_name -> holdfast.state.ShardingChange
+	24, // 48: holdfast.state.SetSizesOp.sizes:type_name -> holdfast.state.ClaimSize
+	1,  // 49: holdfast.state.ClaimSize.mode:type_name -> holdfast.state.Mode
+	45, // 50: holdfast.state.PutNamespaceOp.days:type_name -> holdfast.state.UsageDay
+	34, // 51: holdfast.state.PutNamespaceOp.by:type_name -> holdfast.state.Actor
+	34, // 52: holdfast.state.RemoveNamespaceOp.by:type_name -> holdfast.state.Actor
+	46, // 53: holdfast.state.PutAPITokenOp.token:type_name -> holdfast.state.APIToken
+	34, // 54: holdfast.state.PutAPITokenOp.by:type_name -> holdfast.state.Actor
+	34, // 55: holdfast.state.RemoveAPITokenOp.by:type_name -> holdfast.state.Actor
+	34, // 56: holdfast.state.AuditOp.by:type_name -> holdfast.state.Actor
+	32, // 57: holdfast.state.SettlePinsOp.outcomes:type_name -> holdfast.state.PinOutcome
+	3,  // 58: holdfast.state.PinOutcome.type:type_name -> holdfast.state.EventType
+	52, // 59: holdfast.state.RecordEventsOp.events:type_name -> holdfast.state.Event
+	0,  // 60: holdfast.state.Pin.type:type_name -> holdfast.state.Type
+	1,  // 61: holdfast.state.Pin.mode:type_name -> holdfast.state.Mode
+	35, // 62: holdfast.state.Pin.metadata:type_name -> holdfast.state.KeyValue
+	2,  // 63: holdfast.state.Pin.priority:type_name -> holdfast.state.Priority
+	38, // 64: holdfast.state.Pin.sharding:type_name -> holdfast.state.Sharding
+	37, // 65: holdfast.state.Pin.stripe:type_name -> holdfast.state.Stripe
+	5,  // 66: holdfast.state.Sharding.state:type_name -> holdfast.state.Sharding.State
+	39, // 67: holdfast.state.Sharding.next:type_name -> holdfast.state.NextLayout
+	38, // 68: holdfast.state.ShardingChange.to:type_name -> holdfast.state.Sharding
+	36, // 69: holdfast.state.Claim.options:type_name -> holdfast.state.Pin
+	42, // 70: holdfast.state.Claim.trashed:type_name -> holdfast.state.Trashed
+	45, // 71: holdfast.state.UsageDays.days:type_name -> holdfast.state.UsageDay
+	47, // 72: holdfast.state.APIToken.upload:type_name -> holdfast.state.UploadGrant
+	49, // 73: holdfast.state.AuditEntry.groups:type_name -> holdfast.state.AuditGroup
+	50, // 74: holdfast.state.AuditEntry.items:type_name -> holdfast.state.AuditItem
+	34, // 75: holdfast.state.AuditGroup.by:type_name -> holdfast.state.Actor
+	52, // 76: holdfast.state.Events.events:type_name -> holdfast.state.Event
+	3,  // 77: holdfast.state.Event.type:type_name -> holdfast.state.EventType
+	54, // 78: holdfast.state.Event.details:type_name -> holdfast.state.EventDetails
+	56, // 79: holdfast.state.AwaitedPins.pins:type_name -> holdfast.state.AwaitedPin
+	4,  // 80: holdfast.state.Member.role:type_name -> holdfast.state.Role
+	58, // 81: holdfast.state.Member.maintenance:type_name -> holdfast.state.Span
+	60, // 82: holdfast.state.Rebalance.shares:type_name -> holdfast.state.Share
+	58, // 83: holdfast.state.Orders.maintenance:type_name -> holdfast.state.Span
+	59, // 84: holdfast.state.Orders.rebalance:type_name -> holdfast.state.Rebalance
+	61, // 85: holdfast.state.Orders.policy:type_name -> holdfast.state.Policy
+	66, // 86: holdfast.state.Outcomes.outcomes:type_name -> holdfast.state.Outcome
+	74, // 87: holdfast.state.PutWebhookOp.target:type_name -> holdfast.state.WebhookTarget
+	34, // 88: holdfast.state.PutWebhookOp.by:type_name -> holdfast.state.Actor
+	34, // 89: holdfast.state.WebhookOp.by:type_name -> holdfast.state.Actor
+	72, // 90: holdfast.state.WebhookProgressOp.webhooks:type_name -> holdfast.state.WebhookProgress
+	75, // 91: holdfast.state.WebhookProgress.status:type_name -> holdfast.state.WebhookStatus
+	76, // 92: holdfast.state.WebhookProgress.put:type_name -> holdfast.state.WebhookFailure
+	74, // 93: holdfast.state.Webhook.target:type_name -> holdfast.state.WebhookTarget
+	75, // 94: holdfast.state.Webhook.status:type_name -> holdfast.state.WebhookStatus
+	6,  // 95: holdfast.state.WebhookStatus.state:type_name -> holdfast.state.WebhookStatus.State
+	21, // 96: holdfast.state.RecordOp.unclaim:type_name -> holdfast.state.ClaimOp
+	34, // 97: holdfast.state.RecordOp.by:type_name -> holdfast.state.Actor
+	34, // 98: holdfast.state.SuspendNamespaceOp.by:type_name -> holdfast.state.Actor
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_state_statepb_state_proto_init() }
@@ -7494,23 +7800,24 @@ func file_state_statepb_state_proto_init() {
 		(*Command_Record)(nil),
 		(*Command_SuspendNamespace)(nil),
 		(*Command_UseApiTokens)(nil),
+		(*Command_Stripe)(nil),
 	}
-	file_state_statepb_state_proto_msgTypes[17].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[28].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[32].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[36].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[43].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[47].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[64].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[65].OneofWrappers = []any{}
-	file_state_statepb_state_proto_msgTypes[66].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[18].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[29].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[35].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[39].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[46].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[50].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[67].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[68].OneofWrappers = []any{}
+	file_state_statepb_state_proto_msgTypes[69].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_state_statepb_state_proto_rawDesc), len(file_state_statepb_state_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   71,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

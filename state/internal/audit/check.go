@@ -126,7 +126,7 @@ func (k *checker) readPins() error {
 		}
 		k.keys.Fill(key[1:], pin)
 		k.expect(k.keys.Keys...)
-		return k.checkClaimed(key[1:], pin)
+		return errors.Join(k.checkClaimed(key[1:], pin), k.checkStripe(key[1:], pin))
 	})
 }
 
@@ -180,7 +180,7 @@ func (k *checker) decode(key, value []byte, verbose bool) *statepb.Pin {
 	if pin.Revision == 0 || pin.Revision > k.meta.Applied {
 		complain("the pin %s has revision %d, the pinset is at %d", c, pin.Revision, k.meta.Applied)
 	}
-	if err := layout.CheckSharding(pin); err != nil {
+	if err := layout.CheckSharding(key[1:], pin); err != nil {
 		complain("the pin %s is invalid: %v", c, err)
 	}
 	if pin.Timestamp == nil {

@@ -191,6 +191,30 @@ func (h *hasher) sharding(pin *statepb.Pin) {
 		if len(s.Base) > 0 {
 			h.bytes(s.Base)
 		}
+		h.erasure(s.Erasure, s.Verified)
+	}
+	if next := pin.Sharding.GetNext(); next != nil {
+		h.bytes([]byte("next"))
+		h.bytes(next.Layout)
+		h.number(next.ShardSize)
+		h.number(next.Shards)
+		h.bytes(next.Problem)
+		h.erasure(next.Erasure, next.Verified)
+	}
+	if pin.Stripe != nil {
+		h.bytes([]byte("stripe"))
+		h.bytes(pin.Stripe.Erasure)
+		h.list(pin.Stripe.Shards)
+	}
+}
+
+func (h *hasher) erasure(code []byte, verified bool) {
+	if len(code) > 0 {
+		h.bytes([]byte("erasure"))
+		h.bytes(code)
+	}
+	if verified {
+		h.bytes([]byte("verified"))
 	}
 }
 

@@ -46,7 +46,7 @@ func priorityOf(stored statepb.Priority) api.Priority {
 }
 
 // PinToProto converts a pin for use in a command. It omits UserAllocations, which only apply to one
-// request, and Sharding and ShardOf, which Apply sets.
+// request, and Sharding, ShardOf and Stripe, which Apply sets.
 func PinToProto(p api.Pin) *statepb.Pin {
 	out := &statepb.Pin{
 		Cid:            p.Cid.Bytes(),
@@ -115,6 +115,10 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 	if !known {
 		return api.Pin{}, fmt.Errorf("pin %s: unknown type %d", c, in.Type)
 	}
+	stripe, err := stripeFromProto(in.Stripe)
+	if err != nil {
+		return api.Pin{}, fmt.Errorf("pin %s: %w", c, err)
+	}
 	out := api.Pin{
 		PinOptions: api.PinOptions{
 			ReplicationFactorMin: int(in.ReplicationMin),
@@ -137,6 +141,7 @@ func PinFromProto(c cid.Cid, in *statepb.Pin, peers []peer.ID) (api.Pin, error) 
 		Namespace: string(in.Namespace),
 		Sharding:  shardingFromProto(in.Sharding),
 		ShardOf:   string(in.ShardOf),
+		Stripe:    stripe,
 		Inherited: api.Inherited{Replication: in.Inherited&1 != 0, Require: in.Inherited&2 != 0, Avoid: in.Inherited&4 != 0},
 	}
 	if in.Mode != statepb.Mode_RECURSIVE { // other modes are rare, so skip the conversion for most pins

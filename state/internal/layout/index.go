@@ -176,8 +176,8 @@ func (k *IndexKeys) Fill(c []byte, pin *statepb.Pin) {
 		k.buf = AppendLayoutKey(k.buf, PrefixShard, pin.ShardOf)
 		k.end(c)
 	}
-	if pin.Sharding != nil {
-		k.buf = AppendLayoutKey(k.buf, PrefixSharded, pin.Sharding.Layout)
+	for _, id := range LayoutsOf(pin) {
+		k.buf = AppendLayoutKey(k.buf, PrefixSharded, []byte(id))
 		k.end(c)
 	}
 	k.split()

@@ -77,7 +77,7 @@ const (
 // The kinds of keys since command version 16.
 const (
 	PrefixShard   = 's' // layout ID, 0, CID of a shard → nothing
-	PrefixSharded = 'l' // layout ID, 0, CID of the pin that has the layout → nothing
+	PrefixSharded = 'l' // layout ID, 0, CID of the pin whose current or next layout it is → nothing
 )
 
 // RequestIDBytes is the length of a hashed request ID.

@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,7 +30,8 @@ func ShardingToProto(s *api.Sharding) *statepb.Sharding {
 		return nil
 	}
 	return &statepb.Sharding{State: statepb.Sharding_State(max(0, slices.Index(shardingStates, s.State))), Layout: []byte(s.Layout),
-		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: []byte(s.Problem), Base: []byte(s.Base)}
+		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: []byte(s.Problem), Base: []byte(s.Base),
+		Erasure: []byte(s.Erasure), Verified: s.Verified, Next: nextToProto(s.Next)}
 }
 
 func shardingFromProto(s *statepb.Sharding) *api.Sharding {
@@ -37,7 +39,36 @@ func shardingFromProto(s *statepb.Sharding) *api.Sharding {
 		return nil
 	}
 	return &api.Sharding{State: shardingState(s), Layout: string(s.Layout),
-		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: string(s.Problem), Base: string(s.Base)}
+		ShardSize: s.ShardSize, Shards: s.Shards, Blocks: s.Blocks, Bytes: s.Bytes, Problem: string(s.Problem), Base: string(s.Base),
+		Erasure: api.Erasure(s.Erasure), Verified: s.Verified, Next: nextFromProto(s.Next)}
+}
+
+func nextToProto(n *api.NextLayout) *statepb.NextLayout {
+	if n == nil {
+		return nil
+	}
+	return &statepb.NextLayout{Layout: []byte(n.Layout), ShardSize: n.ShardSize, Erasure: []byte(n.Erasure), Shards: n.Shards,
+		Verified: n.Verified, Problem: []byte(n.Problem)}
+}
+
+func nextFromProto(n *statepb.NextLayout) *api.NextLayout {
+	if n == nil {
+		return nil
+	}
+	return &api.NextLayout{Layout: string(n.Layout), ShardSize: n.ShardSize, Erasure: api.Erasure(n.Erasure), Shards: n.Shards,
+		Verified: n.Verified, Problem: string(n.Problem)}
+}
+
+// LayoutsOf returns the layout IDs of a pin, which may be nil. The last is the one that it is to have.
+func LayoutsOf(pin *statepb.Pin) []string {
+	switch s := pin.GetSharding(); {
+	case s == nil:
+		return nil
+	case s.Next == nil:
+		return []string{string(s.Layout)}
+	default:
+		return []string{string(s.Layout), string(s.Next.Layout)}
+	}
 }
 
 // shardingState returns "" for an unknown state.
@@ -48,20 +79,34 @@ func shardingState(s *statepb.Sharding) api.ShardingState {
 	return shardingStates[s.State]
 }
 
-// CheckSharding validates a shard or a sharded pin. Apply depends on these rules, so changing them needs a
-// new command version.
-func CheckSharding(pin *statepb.Pin) error {
+// CheckSharding validates a shard or a sharded pin with the binary CID c. Apply depends on these rules, so
+// changing them needs a new command version.
+func CheckSharding(c []byte, pin *statepb.Pin) error {
 	switch {
 	case IsShard(pin) && (pin.Sharding != nil || pin.Mode != statepb.Mode_RECURSIVE || pin.ExpireAt != nil):
 		return errors.New("a shard must be recursive, and cannot expire or be sharded itself")
 	case IsShard(pin):
-		return checkLayoutID(pin.ShardOf)
+		return cmp.Or(checkLayoutID(pin.ShardOf), checkStripe(c, pin))
+	case pin.Stripe != nil:
+		return errors.New("only a shard can belong to a stripe")
 	case pin.Sharding == nil:
 		return nil
 	case shardingState(pin.Sharding) == "":
 		return errors.New("unknown sharding state; use building, splitting, sharded or joining")
 	}
-	return checkLayoutID(pin.Sharding.Layout)
+	return cmp.Or(checkLayoutID(pin.Sharding.Layout), CheckErasure(pin.Sharding.Erasure), checkNext(pin.Sharding))
+}
+
+func checkNext(s *statepb.Sharding) error {
+	switch {
+	case s.Next == nil:
+		return nil
+	case s.State != statepb.Sharding_SHARDED:
+		return errors.New("only a pin in the state sharded can have a next layout")
+	case slices.Equal(s.Next.Layout, s.Layout):
+		return errors.New("the next layout must differ from the current one")
+	}
+	return cmp.Or(checkLayoutID(s.Next.Layout), CheckErasure(s.Next.Erasure))
 }
 
 func checkLayoutID(id []byte) error {
