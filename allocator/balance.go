@@ -90,12 +90,24 @@ func (b *Balance) Imbalance() float64 {
 // stays below the mean fill, meets the pin's constraints, and shares no more failure domains with
 // the other holders than from does. The least overlap wins, then the highest score.
 func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found bool) {
+	if to, found = b.Destination(r, from, bytes); found {
+		b.used[b.peers.at[from]] -= float64(bytes)
+		b.used[b.peers.at[to]] += float64(bytes)
+	}
+	return to, found
+}
+
+// Destination returns what Give would, but plans no move.
+func (b *Balance) Destination(r Request, from peer.ID, bytes uint64) (to peer.ID, found bool) {
 	source, known := b.peers.at[from]
 	if !known {
 		return "", false
 	}
 	r.Bytes = bytes
 	s := newPlacement(b.peers, r)
+	if s.stripeIsBusy() {
+		return "", false
+	}
 	for i := range s.holders {
 		if i != source {
 			s.choose(i, keptLive)
@@ -116,8 +128,6 @@ func (b *Balance) Give(r Request, from peer.ID, bytes uint64) (to peer.ID, found
 	if best < 0 {
 		return "", false
 	}
-	b.used[source] -= size
-	b.used[best] += size
 	return s.all[best].ID, true
 }
 

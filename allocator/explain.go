@@ -74,6 +74,8 @@ func (s *placement) reasonText(i int) string {
 		}
 	}
 	switch c := &s.all[i]; {
+	case s.HasSibling(c.ID):
+		return "not usable: it holds another shard of the stripe"
 	case !c.Usable && c.Why != "":
 		return "not usable: " + c.Why
 	case !c.Usable:
@@ -160,6 +162,9 @@ func (s *placement) verdictText(c choice) string {
 const maxPeersInError = 8
 
 func (s *placement) notEnoughPeersError() error {
+	if len(s.Siblings) > 0 {
+		return s.noSparePeerError()
+	}
 	var able, refused []string
 	for i := range s.all {
 		if id := s.all[i].ID; s.has(i) {

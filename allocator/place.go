@@ -35,6 +35,9 @@ type Request struct {
 	// Affinity lists the peers that probably have most of the blocks, best first. It outranks only Near and the
 	// score: it decides among the eligible peers that meet the constraints and the spread equally well.
 	Affinity []peer.ID
+	// Siblings lists, for an erasure-coded shard, the allocations of each other shard of its stripe. Those
+	// peers are never added, and their failure domains count like those of holders.
+	Siblings [][]peer.ID
 
 	// Placement constraints. Holders that violate them are replaced, and violating peers are chosen
 	// only to reach Min.
@@ -102,6 +105,7 @@ type placement struct {
 	key        uint64
 	chosen     []choice
 	dropped    []choice
+	beside     []int // the peers on which the siblings will stay
 }
 
 func newPlacement(p *Peers, r Request) *placement {
@@ -119,6 +123,7 @@ func newPlacement(p *Peers, r Request) *placement {
 	if len(r.Affinity) > 0 && s.prefersNear() {
 		s.Affinity = append(slices.Clip(r.Affinity), r.Near)
 	}
+	s.noteSiblings()
 	return s
 }
 
@@ -176,7 +181,7 @@ func (s *placement) score(i int) float64 {
 
 func (s *placement) violates(i int) bool { return s.violations != nil && s.violations[i] }
 
-// penalty returns peer i's domain overlap with the chosen peers, plus violationPenalty if it
+// penalty returns peer i's domain overlap with the chosen peers and the siblings, plus violationPenalty if it
 // violates the constraints.
 func (s *placement) penalty(i int) (penalty uint64) {
 	if s.violates(i) {
@@ -184,6 +189,9 @@ func (s *placement) penalty(i int) (penalty uint64) {
 	}
 	for _, c := range s.chosen {
 		penalty += s.domains.overlap(i, c.peer)
+	}
+	for _, sibling := range s.beside {
+		penalty += s.domains.overlap(i, sibling)
 	}
 	return penalty
 }
@@ -196,6 +204,10 @@ func (s *placement) keepLive() {
 		if s.all[i].Live && !s.isLeaving(i) && !s.violates(i) {
 			live = append(live, i)
 		}
+	}
+	if len(s.Siblings) > 0 && len(live) > 0 {
+		s.keepShard(live)
+		return
 	}
 	if len(live) <= s.Max && len(s.SpreadBy) == 0 {
 		for _, i := range live {

@@ -109,7 +109,7 @@ func (c *Candidate) spaceDetails() string {
 // peers lacks space for the pin.
 func (s *placement) emptiest() (free uint64, lacks bool) {
 	for i := range s.all {
-		if c := &s.all[i]; !c.ineligible() && !s.has(i) {
+		if c := &s.all[i]; !c.ineligible() && !s.has(i) && !s.HasSibling(c.ID) {
 			free, lacks = max(free, c.Left()), lacks || !c.HasRoom(&s.Request)
 		}
 	}
@@ -119,7 +119,7 @@ func (s *placement) emptiest() (free uint64, lacks bool) {
 // canPrefer reports whether a preferred peer can take the pin. Free space is not checked for a peer
 // that the user named: it may already have most blocks, and otherwise it declines.
 func (s *placement) canPrefer(i int) bool {
-	return s.weights[i] > 0 || s.Peers.weights[i] > 0 && len(s.Prefer) > 0 && s.all[i].supports(&s.Request)
+	return s.weights[i] > 0 || s.Peers.weights[i] > 0 && len(s.Prefer) > 0 && s.all[i].supports(&s.Request) && !s.HasSibling(s.all[i].ID)
 }
 
 // minLocalShare decides whether the peer that receives an add is preferred as a holder: its weight

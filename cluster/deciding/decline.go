@@ -264,7 +264,7 @@ func (c *Decider) noSpaceError(pin api.Pin, unable map[peer.ID]bool) error {
 	candidates, _ := c.Look(nil)
 	free := uint64(0)
 	for _, candidate := range candidates {
-		if candidate.Usable && !candidate.Leaving && !pin.AllocatedTo(candidate.ID) {
+		if candidate.Usable && !candidate.Leaving && !pin.AllocatedTo(candidate.ID) && !req.HasSibling(candidate.ID) {
 			if !unable[candidate.ID] && candidate.HasRoom(&req) {
 				return nil
 			}

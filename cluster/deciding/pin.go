@@ -112,7 +112,7 @@ func (c *Decider) Decide(ctx context.Context, id api.Cid, next func(context.Cont
 // revision conflict. refusal is the error returned by next.
 func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 	next func(context.Context) (agreement.Command, error)) (_ api.PinResult, refusal, err error) {
-	done, err := c.locks.lock(ctx, id.Cid)
+	done, err := c.locks.lock(ctx, c.lockKey(id))
 	if err != nil {
 		return api.PinResult{}, nil, api.Errorf(api.CodeUnavailable,
 			"%s was still queued behind other changes to the same pin; nothing was changed: %w", id, err)

@@ -1,8 +1,11 @@
 package deciding
 
 import (
+	"github.com/ipfs/go-cid"
+
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // oneBlock is the size by which a single block is placed.
@@ -12,6 +15,7 @@ const oneBlock = 1
 func (c *Decider) requestFor(pin api.Pin) allocator.Request {
 	pin.Shard = pin.RootOnly()
 	req := c.newRequest(pin.Cid, pin.PinOptions, pin.Allocations)
+	req.Siblings = siblings.Holders(c.deps.State, pin)
 	switch {
 	case pin.IsShard() && pin.ShardSize > 0:
 		req.Bytes, req.More = pin.ShardSize, false
@@ -44,4 +48,15 @@ func (c *Decider) onEmbeddedNodes(req allocator.Request) allocator.Request {
 		req.Prefer = embedded.Allocations
 	}
 	return req
+}
+
+// lockKey returns the CID to lock while deciding about id. The shards of a stripe share one, so that each
+// placement sees the peers and failure domains that the previous one chose.
+func (c *Decider) lockKey(id api.Cid) cid.Cid {
+	if id.Defined() && id.Type() == cid.DagCBOR { // as every coded shard is
+		if pin, _, err := c.deps.State.Get(id.Cid); err == nil && pin.Stripe != nil {
+			return pin.Stripe.Shards[0].Cid
+		}
+	}
+	return id.Cid
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // reachesNoHolder reports whether a request comes from a waiting write whose peer cannot query any holder.
@@ -45,7 +46,9 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 	}
 	if movable {
 		pin.Shard = pin.RootOnly()
-		decision, err := c.Peers(failed).Place(c.newRequest(req.Cid, pin.PinOptions, nil))
+		request := c.newRequest(req.Cid, pin.PinOptions, nil)
+		request.Siblings = siblings.Holders(c.deps.State, pin)
+		decision, err := c.Peers(failed).Place(request)
 		if err == nil && len(decision.Allocations) > 0 && len(decision.Unmet) == 0 {
 			req.Allocations = decision.Allocations
 			return c.decidePin(ctx, req)

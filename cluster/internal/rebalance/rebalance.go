@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -169,7 +170,7 @@ func (r *Rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, erro
 	for _, share := range shares {
 		s := stocks[share.Peer]
 		err := r.forEachMovable(ctx, share.Peer, order, s, s.total-share.Bytes, func(pin api.Pin, size uint64) (gone, more bool) {
-			if _, gone = balance.Give(allocationRequest(pin), share.Peer, size); gone {
+			if _, gone = balance.Give(r.allocationRequest(pin), share.Peer, size); gone {
 				pins, bytes = pins+1, bytes+size
 			}
 			out.Partly = time.Since(start) > relocate.PlanTimeout
@@ -187,7 +188,7 @@ func (r *Rebalancer) plan(ctx context.Context) (api.Rebalance, []api.Share, erro
 	return out, shares, nil
 }
 
-func allocationRequest(pin api.Pin) allocator.Request {
+func (r *Rebalancer) allocationRequest(pin api.Pin) allocator.Request {
 	return allocator.Request{Cid: pin.Cid.Cid, Min: pin.ReplicationFactorMin, Max: pin.ReplicationFactorMax, Have: pin.Allocations,
-		Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy}
+		Require: pin.Require, Avoid: pin.Avoid, SpreadBy: pin.SpreadBy, Siblings: siblings.Holders(r.State, pin)}
 }

@@ -126,6 +126,10 @@ func (src *source) tasks(ctx context.Context, order api.RebalanceOrder, balance 
 		toGo := s.total - min(s.total, share.Bytes)
 		left += toGo + s.leaving
 		err = src.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
+			// A stripe excludes many peers. Its shards must not use up the share in every round without moving.
+			if pin.Stripe != nil && len(pin.Allocations) == 1 && !balance.canGive(src.allocationRequest(pin), share.Peer, bytes) {
+				return false, true
+			}
 			tasks = append(tasks, mover.Task{Pin: pin, Live: relocate.LowPriority + len(pin.Allocations), Bytes: bytes})
 			return true, len(tasks) < movesPerRound
 		})
@@ -186,7 +190,7 @@ func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, bala
 		if current, from = pin, giver; len(pin.Allocations) > pin.ReplicationFactorMax {
 			return nil, agreement.ErrNothingToDo // the move is already in progress
 		}
-		to, found := balance.give(allocationRequest(pin), from, task.Bytes)
+		to, found := balance.give(src.allocationRequest(pin), from, task.Bytes)
 		if !found {
 			return nil, api.Errorf(api.CodeNotEnoughPeers, "no emptier peer can take %s from %s", pin.Cid, from)
 		}
@@ -213,6 +217,13 @@ func (s *lockedBalance) give(r allocator.Request, from peer.ID, bytes uint64) (p
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.balance.Give(r, from, bytes)
+}
+
+func (s *lockedBalance) canGive(r allocator.Request, from peer.ID, bytes uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, found := s.balance.Destination(r, from, bytes)
+	return found
 }
 
 func (s *lockedBalance) setUsed(id peer.ID, bytes uint64) {

@@ -1,0 +1,98 @@
+package siblings
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+)
+
+// Pinset is this peer's copy of the pinset.
+type Pinset interface {
+	Get(cid.Cid) (api.Pin, bool, error)
+}
+
+// Statuses asks the holders of pins.
+type Statuses interface {
+	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+}
+
+// Of returns the other shards of the stripe, or nil if pin is in none. A shard that the pinset lacks, or that
+// cannot be read, has no holders.
+func Of(pinset Pinset, pin api.Pin) (others []api.Pin) {
+	if pin.Stripe == nil {
+		return nil
+	}
+	for _, id := range pin.Stripe.Shards {
+		if id == pin.Cid {
+			continue
+		}
+		other, _, err := pinset.Get(id.Cid)
+		if err != nil || other.Stripe == nil {
+			other = api.Pin{Cid: id}
+		}
+		others = append(others, other)
+	}
+	return others
+}
+
+// Holders returns the allocations of each shard that Of returns.
+func Holders(pinset Pinset, pin api.Pin) (holders [][]peer.ID) {
+	for _, other := range Of(pinset, pin) {
+		holders = append(holders, other.Allocations)
+	}
+	return holders
+}
+
+// Fit reports whether there is a peer for each shard of pin's stripe. The usable peers can take a shard, and the
+// live ones can keep the shard that they have.
+func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
+	places, width := len(usable), len(pin.Stripe.Shards)
+	if places >= width {
+		return true
+	}
+	for _, holders := range append(Holders(pinset, pin), pin.Allocations) {
+		if slices.ContainsFunc(holders, func(id peer.ID) bool { return slices.Contains(live, id) && !slices.Contains(usable, id) }) {
+			places++
+		}
+	}
+	return places >= width
+}
+
+// Rebuildable returns those of pins that are coded shards with enough complete siblings to rebuild them. Copies
+// on the peers in without do not count.
+func Rebuildable(ctx context.Context, pinset Pinset, statuses Statuses, pins []api.Pin, without ...peer.ID) (map[api.Cid]bool, error) {
+	var shards []api.Cid
+	var stripes []api.Stripe
+	for _, pin := range pins {
+		if pin.Stripe != nil {
+			shards, stripes = append(shards, pin.Cid), append(stripes, *pin.Stripe)
+		}
+	}
+	out := map[api.Cid]bool{}
+	if len(shards) == 0 {
+		return out, nil
+	}
+	summaries, err := copies.OfStripes(stripes, pinset.Get, func(all []api.Pin) []api.GlobalPinInfo {
+		seen := map[api.Cid]bool{} // several of pins may share a stripe
+		all = slices.DeleteFunc(all, func(pin api.Pin) (again bool) {
+			again, seen[pin.Cid] = seen[pin.Cid], true
+			return again
+		})
+		return statuses.StatusOf(copies.HoldersOnly(ctx), all, api.StatusQuery{})
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, stripe := range summaries {
+		out[shards[i]] = stripe.Erasure.Data() <= stripe.Count(func(other copies.Summary) bool {
+			return other.Pin.Cid != shards[i] && slices.ContainsFunc(other.Pin.Allocations,
+				func(id peer.ID) bool { return other.Holder(id).Complete() && !slices.Contains(without, id) })
+		})
+	}
+	return out, ctx.Err()
+}
