@@ -51,6 +51,9 @@ func ServiceStatusOf(pin Pin, info GlobalPinInfo) ServiceStatus {
 	if need <= 0 { // allocated to every peer: every peer that responds must have it
 		need = max(1, have+working+waiting+broken)
 	}
+	if s := info.Sharding; s != nil && s.State == ShardsStored && s.Erasure != "" && pin.ReplicationFactorMin > 0 && need <= s.Erasure.Copies() {
+		need = 1 // missing shards are rebuilt, and the content can be read meanwhile
+	}
 	switch {
 	case have >= need:
 		return ServicePinned

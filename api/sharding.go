@@ -125,10 +125,13 @@ type ShardStatus struct {
 	// Survives is how many more peers can fail, whichever they are, without making a block unreadable. It is
 	// -1 if the cluster has no complete copy of some block.
 	Survives    int    `json:"survives"`
-	Degraded    uint64 `json:"degraded"`        // readable shards with fewer complete copies than their minimum
-	Unavailable uint64 `json:"unavailable"`     // shards without a complete copy on a peer that answers
+	Degraded    uint64 `json:"degraded"`        // readable shards with fewer complete copies than their minimum, or missing but decodable
+	Unavailable uint64 `json:"unavailable"`     // shards without a complete copy on a peer that answers, which cannot be decoded either
 	Worst       []Cid  `json:"worst,omitempty"` // some of the unavailable shards, or else of the degraded ones
 	Peers       int    `json:"peers"`           // peers that hold shards
+
+	Stripes   uint64 `json:"stripes,omitempty"`    // stripes in the pinset, if the pin is erasure-coded
+	NextFound uint64 `json:"next_found,omitempty"` // shards of the next layout in the pinset
 }
 
 // ShardLimit returns the size at which the shards that o asks for are full.

@@ -10,7 +10,7 @@ import (
 )
 
 // EveryOption returns options in which every field has a non-default value, taken from the examples
-// in api.Options. It fails the test if a field has no example. Shard is not set, because it excludes other options.
+// in api.Options. It fails the test if a field has no example. Shard and Erasure are not set, because they exclude other options.
 func EveryOption(t testing.TB) api.PinOptions {
 	t.Helper()
 	q := url.Values{}
@@ -22,12 +22,13 @@ func EveryOption(t testing.TB) api.PinOptions {
 		}
 	}
 	q.Del("shard")
+	q.Del("erasure")
 	o, err := api.ReadPinOptions(q, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i, value := range reflect.ValueOf(o).Fields() {
-		if value.IsZero() && i.Name != "Shard" {
+		if value.IsZero() && i.Name != "Shard" && i.Name != "Erasure" {
 			t.Fatalf("%s has no entry in api.Options, or its entry has no example", i.Name)
 		}
 	}

@@ -35,7 +35,16 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 		return info
 	}
 	shards := copies.NewShards(*pin.Sharding, info)
-	err := s.each(ctx, pin.Sharding.Layout, shards.Add)
+	var err error
+	if pin.Sharding.Erasure == "" {
+		err = s.each(ctx, pin.Sharding.Layout, shards.Add)
+	} else {
+		err = s.eachStripe(ctx, pin.Sharding.Layout, shards.AddStripe)
+	}
+	var nextFound uint64
+	if next := pin.Sharding.Next; err == nil && next != nil {
+		err = s.c.shardBatches(ctx, next.Layout, func(batch []api.Pin) { nextFound += uint64(len(batch)) })
+	}
 	if err == nil && shards.Missing() > 0 {
 		if now, _ := s.c.pinOf(pin.Cid); now.Sharding == nil || now.Sharding.Layout != pin.Sharding.Layout {
 			err = api.Errorf(api.CodeConflict, "the pin has just changed; ask again")
@@ -44,7 +53,8 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 	if err != nil {
 		return withUnknownShards(pin, info, err)
 	}
-	if info = shards.Apply(info); pin.Mode.MaxDepth() >= 0 {
+	info = shards.Apply(info)
+	if info.Sharding.NextFound = nextFound; pin.Mode.MaxDepth() >= 0 {
 		info.Sharding = nil // the shards are for another namespace's claim
 	}
 	return info
@@ -73,29 +83,61 @@ func (c *Statuses) pollShards(ctx context.Context, updates []watch.Update) {
 // each calls visit with the status of every shard of a layout.
 func (s *shardSurvey) each(ctx context.Context, layout string, visit func(copies.Summary)) error {
 	return s.c.shardBatches(ctx, layout, func(shards []api.Pin) {
-		members, doubts := s.c.peers.Members(), s.c.peers.Doubts()
-		reported := make([]map[string]api.PinInfo, len(members))
-		s.callHolders(members, shards, func(i int, held []api.Pin) (err error) {
-			ctx, cancel := context.WithTimeout(ctx, s.c.cfg.PeerTimeout)
-			defer cancel()
-			reported[i], err = s.c.fetchStatuses(ctx, members[i], held)
-			return err
-		})
-		absent, keys := make([]api.PinInfoShort, len(members)), make([]string, len(members))
-		for i, member := range members {
-			absent[i], keys[i] = s.c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
-		}
-		for _, shard := range shards {
-			info := shard.GlobalInfo()
-			for i, member := range members {
-				if shard.AllocatedTo(member) {
-					info.PeerMap[keys[i]] = s.c.answerOf(member, shard, reported[i], s.failed[member], absent[i])
-				}
-			}
-			peers.Mark(info, doubts)
-			visit(copies.Of(shard, info))
+		for i, info := range s.statusOf(ctx, shards) {
+			visit(copies.Of(shards[i], info))
 		}
 	})
+}
+
+// eachStripe calls visit with the status of every stripe of a layout.
+func (s *shardSurvey) eachStripe(ctx context.Context, layout string, visit func(copies.Stripe)) error {
+	var batch []api.Stripe
+	flush := func() error {
+		stripes, err := copies.OfStripes(batch, s.c.state.Get, func(shards []api.Pin) []api.GlobalPinInfo { return s.statusOf(ctx, shards) })
+		for _, stripe := range stripes {
+			visit(stripe)
+		}
+		batch = batch[:0]
+		return err
+	}
+	for shard, err := range s.c.state.Shards(layout) {
+		if err == nil && shard.Stripe != nil && slices.Index(shard.Stripe.Shards, shard.Cid) == 0 {
+			if batch = append(batch, *shard.Stripe); (len(batch)+1)*len(shard.Stripe.Shards) > shardBatch {
+				err = flush()
+			}
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return flush()
+}
+
+// statusOf returns the reports of the holders of each shard.
+func (s *shardSurvey) statusOf(ctx context.Context, shards []api.Pin) (infos []api.GlobalPinInfo) {
+	members, doubts := s.c.peers.Members(), s.c.peers.Doubts()
+	reported := make([]map[string]api.PinInfo, len(members))
+	s.callHolders(members, shards, func(i int, held []api.Pin) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, s.c.cfg.PeerTimeout)
+		defer cancel()
+		reported[i], err = s.c.fetchStatuses(ctx, members[i], held)
+		return err
+	})
+	absent, keys := make([]api.PinInfoShort, len(members)), make([]string, len(members))
+	for i, member := range members {
+		absent[i], keys[i] = s.c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
+	}
+	for _, shard := range shards {
+		info := shard.GlobalInfo()
+		for i, member := range members {
+			if shard.AllocatedTo(member) {
+				info.PeerMap[keys[i]] = s.c.answerOf(member, shard, reported[i], s.failed[member], absent[i])
+			}
+		}
+		peers.Mark(info, doubts)
+		infos = append(infos, info)
+	}
+	return infos
 }
 
 // callHolders runs call in parallel, with the index of each member that holds some of the shards.

@@ -20,8 +20,9 @@ const maxWorst = 5
 type Shards struct {
 	status  api.ShardStatus
 	whole   Reports // of the holders that keep whole copies
-	fewest  int     // fewest peers that have the blocks of a shard, in either form
+	fewest  int     // fewest peers whose failure makes a block unreadable in both forms
 	weakest Summary // the shard with the fewest complete copies
+	stripe  Stripe  // in a coded layout, the stripe with the fewest complete shards
 	peers   map[peer.ID]bool
 }
 
@@ -34,29 +35,36 @@ func NewShards(sharding api.Sharding, info api.GlobalPinInfo) *Shards {
 	return s
 }
 
-// Add counts one shard.
+// Add counts one shard of a layout without parity.
 func (s *Shards) Add(shard Summary) {
-	status, sources := &s.status, s.whole.Complete
+	s.fewest = min(s.fewest, s.whole.Complete+s.addHolders(shard))
+	if s.status.Found++; s.status.Found == 1 || isWeaker(shard, s.weakest) {
+		s.weakest = shard
+	}
+	if shard.Complete < max(1, shard.Pin.ReplicationFactorMin) {
+		s.addLacking(shard, shard.HasCopy())
+	}
+}
+
+// addHolders counts the holders of a shard. It returns how many have the shard but no whole copy.
+func (s *Shards) addHolders(shard Summary) (sources int) {
 	for _, id := range shard.Pin.Allocations {
 		if s.peers[id] = true; shard.Holder(id).Complete() && !s.whole.Holder(id).Complete() {
 			sources++
 		}
 	}
-	s.fewest = min(s.fewest, sources)
-	if status.Found++; status.Found == 1 || isWeaker(shard, s.weakest) {
-		s.weakest = shard
-	}
-	switch {
-	case !shard.HasCopy():
-		if status.Unavailable++; status.Unavailable == 1 {
-			status.Worst = nil
-		}
-	case shard.Complete < shard.Pin.ReplicationFactorMin:
+	return sources
+}
+
+// addLacking counts a shard that has too few copies.
+func (s *Shards) addLacking(shard Summary, readable bool) {
+	status := &s.status
+	if readable {
 		if status.Degraded++; status.Unavailable > 0 {
 			return
 		}
-	default:
-		return
+	} else if status.Unavailable++; status.Unavailable == 1 {
+		status.Worst = nil
 	}
 	if len(status.Worst) < maxWorst {
 		status.Worst = append(status.Worst, shard.Pin.Cid)
@@ -64,8 +72,12 @@ func (s *Shards) Add(shard Summary) {
 }
 
 func isWeaker(a, b Summary) bool {
+	return cmp.Or(a.Complete-b.Complete, compareOutlooks(outlook(a), outlook(b))) < 0
+}
+
+func compareOutlooks(a, b api.TrackerStatus) int {
 	worstFirst := []api.TrackerStatus{api.StatusPinError, api.StatusClusterError, api.StatusPinQueued, api.StatusPinning}
-	return cmp.Or(a.Complete-b.Complete, slices.Index(worstFirst, outlook(a))-slices.Index(worstFirst, outlook(b))) < 0
+	return slices.Index(worstFirst, a) - slices.Index(worstFirst, b)
 }
 
 // outlook returns the status of the next copy that a shard lacks.
@@ -86,7 +98,7 @@ func outlook(shard Summary) api.TrackerStatus {
 func (s *Shards) Missing() uint64 { return s.status.Shards - min(s.status.Shards, s.status.Found) }
 
 // Apply returns info, the reports of the pin's own holders, with the state of the shards. A pin that is only in
-// shards has no more complete copies than its weakest shard. info is not modified.
+// shards has no more complete copies than its weakest shard or stripe. info is not modified.
 func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	own, status := In(info), s.status
 	status.Peers, status.Unavailable = len(s.peers), status.Unavailable+s.Missing()
@@ -100,7 +112,7 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	}
 	info.Sharding, info.PeerMap = &status, maps.Clone(info.PeerMap)
 	allowed, lack := s.limit()
-	if everywhere := len(info.Allocations) == 0; everywhere && allowed > 0 && s.weakest.MinimumReached() {
+	if everywhere := len(info.Allocations) == 0; everywhere && allowed > 0 && (status.Stripes > 0 || s.weakest.MinimumReached()) {
 		allowed = math.MaxInt // only its root is asked to be on every peer
 	}
 	lost := allowed == 0 && lack.Status == api.StatusPinError
@@ -128,9 +140,12 @@ func (s *Shards) limit() (allowed int, lack api.PinInfoShort) {
 	switch {
 	case s.Missing() > 0:
 		return 0, api.PinInfoShort{Status: api.StatusPinError, Reason: api.ReasonIncomplete, Error: fmt.Sprintf(
-			"the pinset lacks %d of its %d shards; add the content again with --shard, or restore it from a backup", s.Missing(), s.status.Shards)}
+			"the pinset lacks %d of its %d shards; add the content again with %s, or restore it from a backup",
+			s.Missing(), s.status.Shards, flagFor(s.status.Erasure))}
 	case s.status.Found == 0:
 		return math.MaxInt, lack
+	case s.status.Stripes > 0:
+		return s.stripeLimit()
 	}
 	shard := s.weakest
 	lack.Status = outlook(shard)
@@ -138,19 +153,27 @@ func (s *Shards) limit() (allowed int, lack api.PinInfoShort) {
 	if !shard.HasCopy() {
 		lack.Error = fmt.Sprintf("shard %s is unavailable", shard.Pin.Cid)
 	}
+	for _, problem := range holderProblems(shard, &lack) {
+		lack.Error += "; " + problem
+	}
+	return shard.Complete, lack
+}
+
+// holderProblems says why holders of a shard have no complete copy. It records their progress in lack.
+func holderProblems(shard Summary, lack *api.PinInfoShort) (problems []string) {
 	for _, id := range shard.Pin.Allocations {
 		switch holder := shard.Holder(id); holder.State() {
 		case Complete:
 		case Absent:
-			lack.Error += fmt.Sprintf("; %s was removed from the cluster", id)
+			problems = append(problems, fmt.Sprintf("%s was removed from the cluster", id))
 		default:
-			lack.Error += fmt.Sprintf("; %s: %s", cmp.Or(holder.PeerName, holder.Peer), cmp.Or(holder.Problem(), holder.Status.String()))
+			problems = append(problems, cmp.Or(holder.PeerName, holder.Peer)+": "+cmp.Or(holder.Problem(), holder.Status.String()))
 			if lack.LastBlockAt = cmp.Or(lack.LastBlockAt, holder.LastBlockAt); holder.Reason != "" {
 				lack.Reason = api.ReasonIncomplete
 			}
 		}
 	}
-	return shard.Complete, lack
+	return problems
 }
 
 // restate returns a holder's report with the status and the cause of another.

@@ -14,18 +14,44 @@ func DescribeSharding(s *api.Sharding) string {
 	case s == nil:
 		return ""
 	case s.State == api.ShardsBuilding:
-		return "fetching into shards"
+		return "fetching into " + targetName(s)
 	case s.State == api.ShardsSplitting:
-		return "converting to shards"
+		return conversion(s)
 	case s.State == api.ShardsJoining:
 		return "converting to whole copies"
 	}
-	return "sharded"
+	text := "sharded"
+	if s.Erasure != "" {
+		text = "erasure-coded " + string(s.Erasure)
+	}
+	if s.Next != nil {
+		text += ", " + conversion(s.Target())
+	}
+	return text
+}
+
+func targetName(s *api.Sharding) string {
+	if s.Erasure == "" {
+		return "shards"
+	}
+	return "erasure code " + string(s.Erasure)
+}
+
+func conversion(target *api.Sharding) string {
+	text := "converting to " + targetName(target)
+	if target.Erasure != "" && target.Shards > 0 && !target.Verified {
+		text += ", test-decoding the parity"
+	}
+	return text
 }
 
 // DescribeShards says where the shards of a pin are, what is wrong with them, and how many failures it survives.
 func DescribeShards(s api.ShardStatus) string {
-	text := fmt.Sprintf("%s: %s on %s", DescribeSharding(&s.Sharding), english.Plural(int(s.Found), "shard", ""), english.Plural(s.Peers, "peer", ""))
+	current, found, degraded := s.Sharding, english.Plural(int(s.Found), "shard", ""), "with too few copies"
+	if current.Next = nil; s.Stripes > 0 {
+		found, degraded = found+" in "+english.Plural(int(s.Stripes), "stripe", ""), "missing but decodable"
+	}
+	text := fmt.Sprintf("%s: %s on %s", DescribeSharding(&current), found, english.Plural(s.Peers, "peer", ""))
 	if !s.Complete() {
 		text += " so far"
 	}
@@ -33,7 +59,7 @@ func DescribeShards(s api.ShardStatus) string {
 		text += fmt.Sprintf(", %d unavailable", s.Unavailable)
 	}
 	if s.Degraded > 0 {
-		text += fmt.Sprintf(", %d with too few copies", s.Degraded)
+		text += fmt.Sprintf(", %d %s", s.Degraded, degraded)
 	}
 	switch {
 	case s.Survives > 0:
@@ -43,8 +69,11 @@ func DescribeShards(s api.ShardStatus) string {
 	case s.State != api.ShardsBuilding:
 		text += "; some of it cannot be read"
 	}
-	if s.Problem != "" {
-		text += "; the last attempt failed: " + s.Problem
+	if s.Next != nil {
+		text += fmt.Sprintf("; %s: %s so far", conversion(s.Target()), english.Plural(int(s.NextFound), "new shard", ""))
+	}
+	if problem := s.Target().Problem; problem != "" {
+		text += "; the last attempt failed: " + problem
 	}
 	return text
 }
