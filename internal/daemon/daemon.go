@@ -42,6 +42,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/reserve"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
@@ -98,6 +99,7 @@ type Daemon struct {
 	node          Node
 	remote        *rpc.Client
 	receivers     blocktransfer.Receivers
+	decoder       *decode.Decoder
 	shardIndex    *index.Index
 	adder         *adder.Adder
 	uploads       *upload.Service

@@ -14,11 +14,13 @@ import (
 
 // openShardIndex must precede the node, which relays through the index.
 func (d *Daemon) openShardIndex(g *worker.Group) {
+	d.decoder = d.newDecoder()
 	d.shardIndex = index.New(index.Deps{
 		Self:       d.ID(),
 		Pinset:     d.state,
 		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
 		Peers:      func() index.Peers { return d.blockSources() },
+		Stripes:    d.decoder,
 		FS:         d.seams.FS,
 		Dir:        filepath.Join(d.opts.Dir, "shard-index"),
 		Logger:     d.loggerFor("shard-index"),

@@ -32,12 +32,18 @@ type Peers interface {
 	Find(ctx context.Context, c cid.Cid, holders []peer.ID) (blocks.Block, error)
 }
 
+// Stripes reads from erasure-coded shards, some of which may be lost.
+type Stripes interface {
+	Manifest(ctx context.Context, of api.Stripe, position int) ([]byte, error)
+}
+
 // Deps are the dependencies of an Index. All are required.
 type Deps struct {
 	Self       peer.ID
 	Pinset     Pinset
 	LocalBlock func(context.Context, cid.Cid) ([]byte, error)
 	Peers      func() Peers
+	Stripes    Stripes
 	FS         vfs.FS
 	Dir        string
 	Logger     *slog.Logger

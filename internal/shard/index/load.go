@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -76,7 +77,7 @@ func (x *Index) compare(s *store, layout string) (missing []cid.Cid, err error) 
 		if err != nil {
 			return nil, err
 		}
-		if !indexed[shard.Cid.Cid] {
+		if !indexed[shard.Cid.Cid] && hasContent(shard) {
 			missing = append(missing, shard.Cid.Cid)
 		}
 		delete(indexed, shard.Cid.Cid)
@@ -85,6 +86,11 @@ func (x *Index) compare(s *store, layout string) (missing []cid.Cid, err error) 
 		err = cmp.Or(err, s.remove(place{layout, gone}))
 	}
 	return missing, err
+}
+
+// hasContent reports whether a shard has blocks of its pin, and not parity.
+func hasContent(shard api.Pin) bool {
+	return shard.Stripe == nil || slices.Index(shard.Stripe.Shards, shard.Cid) < shard.Stripe.Erasure.Data()
 }
 
 func (x *Index) loadShard(ctx context.Context, s *store, p place) error {
@@ -105,12 +111,15 @@ func (x *Index) loadShard(ctx context.Context, s *store, p place) error {
 func (x *Index) readManifest(ctx context.Context, c cid.Cid) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	if data, err := x.deps.LocalBlock(ctx, c); err == nil {
-		return data, nil
-	}
 	shard, _, err := x.deps.Pinset.Get(c)
 	if err != nil {
 		return nil, err
+	}
+	if shard.Stripe != nil {
+		return x.deps.Stripes.Manifest(ctx, *shard.Stripe, slices.Index(shard.Stripe.Shards, shard.Cid))
+	}
+	if data, err := x.deps.LocalBlock(ctx, c); err == nil {
+		return data, nil
 	}
 	b, err := x.deps.Peers().Find(ctx, c, shard.Allocations)
 	if err != nil {

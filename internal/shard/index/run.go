@@ -63,6 +63,12 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 			incomplete = append(incomplete, *pin.Sharding)
 		}
 		delete(unwanted, pin.Sharding.Layout)
+		if next := pin.Sharding.Next; next != nil {
+			if next.Shards > 0 && !unwanted[next.Layout].complete {
+				incomplete = append(incomplete, *pin.Sharding.Target())
+			}
+			delete(unwanted, next.Layout)
+		}
 	}
 	for _, layout := range slices.Sorted(maps.Keys(unwanted)) {
 		err = cmp.Or(err, x.drop(ctx, layout))
