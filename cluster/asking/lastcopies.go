@@ -9,27 +9,57 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // unfinished are the statuses of a holder without a complete copy.
 const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError | api.StatusUnexpectedlyUnpinned
 
 // LastCopies yields, once each, the pins of the given unreachable peers for which no other live
-// peer has a complete copy. Pins of which those peers are known to have no block are omitted.
+// peer has a complete copy. Pins of which those peers are known to have no block are omitted, and so
+// are coded shards that the other peers can rebuild.
 //
 // It reads only their allocations and the other peers' unfinished pins, so it stays cheap when most
 // pins have other copies.
 func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
+		var shards []api.Pin
 		for pin, err := range c.withoutLiveCopy(ctx, of) {
 			if err == nil && !slices.ContainsFunc(of, func(id peer.ID) bool { return c.peers.MayHave(id, pin) }) {
 				continue
 			}
-			if !yield(pin, err) {
+			if err == nil && pin.Stripe != nil {
+				shards = append(shards, pin)
+			} else if !yield(pin, err) || err != nil {
 				return
 			}
+			if len(shards) == stripesPerQuery {
+				if !c.yieldUnrebuildable(ctx, shards, of, yield) {
+					return
+				}
+				shards = nil
+			}
+		}
+		c.yieldUnrebuildable(ctx, shards, of, yield)
+	}
+}
+
+// stripesPerQuery is the number of stripes that LastCopies asks about at once.
+const stripesPerQuery = 128
+
+// yieldUnrebuildable yields the coded shards that cannot be rebuilt without the given peers.
+func (c *Statuses) yieldUnrebuildable(ctx context.Context, shards []api.Pin, of []peer.ID, yield func(api.Pin, error) bool) (more bool) {
+	rebuildable, err := siblings.Rebuildable(ctx, c.state, c, shards, of...)
+	if err != nil {
+		yield(api.Pin{}, err)
+		return false
+	}
+	for _, shard := range shards {
+		if !rebuildable[shard.Cid] && !yield(shard, nil) {
+			return false
 		}
 	}
+	return true
 }
 
 // withoutLiveCopy yields the pins allocated to the given peers that no other live peer has completely.

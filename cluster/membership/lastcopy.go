@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -51,7 +52,9 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	var atRisk []string
 	counted := owner.Set{}
 	died := false // the peer died during the check
+	var noSpare error
 	check := func(pins []api.Pin) bool {
+		rebuildable, _ := siblings.Rebuildable(ctx, c.deps.State, c.deps.Statuses, pins, id) // none, if it fails
 		infos := c.deps.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{})
 		if ctx.Err() != nil {
 			return false // the check timed out, so the statuses mean nothing
@@ -63,20 +66,23 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 				return false
 			}
 			searching := own.State() == copies.Fetching && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
-			if !searching && !inShards(pins[i]) && hasBestCopy(info, id, c.deps.State.Version()) && counted.Add(pins[i]) {
+			if !searching && !inShards(pins[i]) && !rebuildable[pins[i].Cid] && hasBestCopy(info, id, c.deps.State.Version()) && counted.Add(pins[i]) {
 				atRisk = append(atRisk, owner.Of(c.deps.State, pins[i]).Cid.String())
 			}
 		}
-		return len(atRisk) == 0 // stop at the first batch that has a pin at risk
+		noSpare = c.checkSparePeer(id, pins)
+		return len(atRisk) == 0 && noSpare == nil // stop at the first batch that has a pin at risk
 	}
 	err := inBatches(c.deps.State.Select(ctx, api.PinFilter{Peer: id}), check)
-	if err == nil && len(atRisk) == 0 && !died {
+	if err == nil && len(atRisk) == 0 && !died && noSpare == nil {
 		err = inBatches(c.movedAway(ctx, id), check)
 	}
 	switch {
 	case died, api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil:
 		return c.checkLastCopiesOffline(ctx, id)
 	case len(atRisk) > 0:
+	case noSpare != nil:
+		return noSpare
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 		return api.Errorf(api.CodeConflict, "%s has too many pins to verify within %s that each has a copy on another peer. "+
 			"Drain it first with 'cluster-ctl peers drain --wait %s', or risk losing pins with 'cluster-ctl peers rm --force'",
@@ -92,6 +98,25 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	}
 	return api.Errorf(api.CodeConflict, "no other live peer has a complete copy of these pins of %s: %s. "+
 		"Drain it first with 'cluster-ctl peers drain --wait %s', or lose them with 'cluster-ctl peers rm --force'", id, cids, id)
+}
+
+// checkSparePeer rejects the removal of a live peer if the stripe of one of its pins would stay degraded.
+func (c *Seats) checkSparePeer(id peer.ID, pins []api.Pin) error {
+	var usable, live []peer.ID
+	for _, other := range c.deps.Peers.Members() {
+		if view, _ := c.deps.Peers.View(other); other != id && !view.State.Lost() && !c.deps.Peers.Draining(other) {
+			if live = append(live, other); view.Report.FreeBytes > 0 {
+				usable = append(usable, other)
+			}
+		}
+	}
+	for _, pin := range pins {
+		if pin.Stripe != nil && pin.AllocatedTo(id) && !siblings.Fit(c.deps.State, pin, usable, live) {
+			return api.Errorf(api.CodeConflict, "cannot remove %s: %s. 'cluster-ctl peers rm --force' leaves the pin degraded",
+				c.deps.Peers.Called(id), siblings.NoSpare(pin, owner.Of(c.deps.State, pin).Cid))
+		}
+	}
+	return nil
 }
 
 // checkLastCopiesOffline rejects the removal of an unreachable peer that may have the last copy of some

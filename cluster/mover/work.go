@@ -39,7 +39,7 @@ type Work struct {
 // Task is a pin to move.
 type Task struct {
 	Pin  api.Pin
-	Live int // copies on live peers; across all sources, the lowest goes first
+	Live int // copies on live peers, or the shards that a stripe can still lose; across all sources, the lowest goes first
 	// Copied reports that a live peer has a complete copy. Bytes is its size, or 0 if unknown.
 	Copied bool
 	Bytes  uint64

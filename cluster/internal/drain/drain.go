@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -143,6 +144,9 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 	for pin, err := range d.State.Select(ctx, api.PinFilter{Peer: id}) {
 		if err != nil {
 			return err
+		}
+		if pin.Stripe != nil && !siblings.Fit(d.State, pin, usable, live) {
+			return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, siblings.NoSpare(pin, owner.Of(d.State, pin).Cid))
 		}
 		if pin.IsEverywhere() || pin.ReplicationFactorMin <= len(usable) {
 			continue

@@ -26,6 +26,10 @@ func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, err
 		return adaptation{next: pin}, err
 	}
 	adapted.next.Sharding = pin.Sharding
+	if floor := pin.Sharding.RootHolders(); floor > 0 && adapted.changes { // the state machine would raise it again
+		adapted.next.ReplicationFactorMax = max(adapted.next.ReplicationFactorMax, floor)
+		adapted.changes = adapted.claims != nil || !adapted.next.Same(pin.PinOptions)
+	}
 	return adapted, err
 }
 

@@ -59,7 +59,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 			}
 			consider, resting := s.Pins.Consider(), s.Peers.Resting()
 			for _, pin := range page {
-				if !pin.Places() || pin.IsEverywhere() {
+				if !s.handles(pin) {
 					continue
 				}
 				decision, err := consider(pin)
@@ -83,6 +83,18 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 	}
 }
 
+// handles reports whether a pin has constraints or is a coded shard, whose stripe survives the loss of a failure
+// domain only if it is spread evenly. A shard with an absent or suspected holder is left to repair.
+func (s *constraintSource) handles(pin api.Pin) bool {
+	if pin.Stripe == nil {
+		return pin.Places() && !pin.IsEverywhere()
+	}
+	return !s.Peers.Suspected(pin.Cid, pin.Allocations) && !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
+		view, known := s.Peers.View(id)
+		return !known || view.State != api.PeerUp || s.Peers.Draining(id)
+	})
+}
+
 // move hands a pin over to peers that satisfy its constraints.
 func (s *constraintSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	return s.Relocator.HandOver(ctx, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin, spend) },
@@ -91,7 +103,7 @@ func (s *constraintSource) move(ctx context.Context, task mover.Task, spend func
 
 // addHolders adds holders that satisfy the constraints. It returns the pin and the holders to release.
 func (s *constraintSource) addHolders(ctx context.Context, pin api.Pin, spend func(uint64)) (api.Pin, []peer.ID, error) {
-	unconstrained := func(pin api.Pin) bool { return !pin.Cid.Defined() || pin.IsEverywhere() || !pin.Places() }
+	unconstrained := func(pin api.Pin) bool { return !pin.Cid.Defined() || !s.handles(pin) }
 	current, err := s.Relocator.Reallocate(ctx, pin.Cid, unconstrained, spend)
 	if err != nil && (!errors.Is(err, agreement.ErrNothingToDo) || unconstrained(current)) {
 		return api.Pin{}, nil, err

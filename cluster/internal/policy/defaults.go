@@ -99,9 +99,9 @@ func needsMove(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision
 }
 
 // spread returns the placement of a pin under the policy's SpreadBy. It skips pins with their own
-// constraints, which constraintSource handles, and MFS roots, which stay on their peer.
+// constraints and coded shards, which constraintSource handles, and MFS roots, which stay on their peer.
 func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), pin api.Pin) (allocator.Decision, error) {
-	if pin.IsEverywhere() || pin.Places() || pin.IsFiles() || len(order.SpreadBy) == 0 {
+	if pin.IsEverywhere() || pin.Places() || pin.Stripe != nil || pin.IsFiles() || len(order.SpreadBy) == 0 {
 		return allocator.Decision{}, nil
 	}
 	pin.SpreadBy = order.SpreadBy

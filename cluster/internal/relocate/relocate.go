@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -40,8 +41,12 @@ type Relocator struct {
 	LimitBytes bool // the mover limits bytes per second, so it needs a pin's size before the move
 }
 
-// PinCommand returns a command that writes pin if its revision is still expect.
+// PinCommand returns a command that writes pin if its revision is still expect. A coded shard with one
+// holder loses the priority that repair gave its rebuild.
 func (r *Relocator) PinCommand(pin api.Pin, expect uint64) state.PinCommand {
+	if pin.Stripe != nil && pin.Priority == api.PriorityHigh && len(pin.Allocations) == 1 {
+		pin.Priority = owner.Of(r.State, pin).Priority
+	}
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: agreement.NewRequestID(), At: r.Wall()}
 }
 
@@ -163,6 +168,9 @@ const (
 // The blocks of a holder that abandoned the pin go with the next GC, so only its shallow copies must be
 // copied.
 func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int) (Verdict, string) {
+	if len(others) < wanted && pin.Stripe != nil {
+		return Stuck, "there is no spare peer: each shard of a stripe needs its own; restart the peers that are down, or add peers"
+	}
 	if len(others) < wanted {
 		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
 			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
@@ -209,6 +217,9 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, size uint64) uint64 {
 	if after.RootOnly() {
 		return 0
+	}
+	if after.Stripe != nil { // its only holder may be lost
+		size = after.ShardSize
 	}
 	added := uint64(0)
 	for _, id := range after.Allocations {

@@ -160,7 +160,7 @@ func (e *excessSource) recheck(pin api.Pin) {
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
 func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() {
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() && pin.Stripe == nil {
 		return nil, 0, false // package policy handles pins with constraints
 	}
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
@@ -205,6 +205,10 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 			e.recheck(current) // the statuses are of an older revision
 		}
 		if current.Revision != pin.Revision || spare <= 0 {
+			return nil, agreement.ErrNothingToDo
+		}
+		if current.Stripe != nil && !copies.In(info).HasCopy() { // it is not known yet which holder will succeed
+			e.recheck(current)
 			return nil, agreement.ErrNothingToDo
 		}
 		drop, err := chooseExcess(holders, spare, copies.In(info).ForPlacement)

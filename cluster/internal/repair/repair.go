@@ -62,7 +62,8 @@ type Repairer struct {
 	replaced   replacedPeers
 	shortages  shortages
 	lastCopies lastCopies
-	stuckAlert atomic.Pointer[[]api.Condition] // the alert about pins that no holder can fetch; nil if there are none
+	failing    atomic.Pointer[map[api.Cid]bool] // see failingShards
+	stuckAlert atomic.Pointer[[]api.Condition]  // the alert about pins that no holder can fetch; nil if there are none
 }
 
 // Sources returns the sources of repair's moves for a new leadership term.

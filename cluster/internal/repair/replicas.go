@@ -82,6 +82,15 @@ func (l losses) held(pin api.Pin) int {
 	return held
 }
 
+// excluded returns the lost peers whose replicas may be replaced.
+func (l losses) excluded() map[peer.ID]bool {
+	out := map[peer.ID]bool{}
+	for id, loss := range l {
+		out[id] = loss.urgency > noPins
+	}
+	return out
+}
+
 // affects reports whether a pin must be moved off one of the peers in due.
 func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
 	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
@@ -193,6 +202,9 @@ func (r *replicaSource) work(why string, lost losses, done func(failed int)) *mo
 		AtOnce: repairParallel, Totals: totals,
 		Move: func(ctx context.Context, task mover.Task, spend func(uint64)) error {
 			pin, err := r.reallocate(ctx, task, spend)
+			if errors.Is(err, api.ErrNotEnoughPeers) && r.freeSparePeer(ctx, task.Pin, lost) {
+				pin, err = r.reallocate(ctx, task, spend)
+			}
 			for id, loss := range lost {
 				if !loss.since.IsZero() { // a removed peer does not return
 					r.replaced.add(id)
@@ -238,6 +250,9 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 		}
 	})
 	work.Tasks = r.withStatus(lost, mover.FewestFirst(r.Relocator.PinsOf(due), func(pin api.Pin) (int, bool) {
+		if pin.Stripe != nil {
+			return r.shardDue(pin, lost)
+		}
 		live := lost.live(pin)
 		return live, lost.affects(pin, live, due)
 	}))
@@ -286,14 +301,16 @@ func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend f
 		if !exists {
 			return nil, agreement.ErrNothingToDo
 		}
-		excluded, left := map[peer.ID]bool{}, current
-		for id, loss := range r.lost() {
-			excluded[id] = loss.urgency > noPins
+		lost, left, copied := r.lost(), current, task.Copied && current.Revision == task.Pin.Revision
+		if current.Stripe != nil {
+			return r.replaceShard(ctx, current, lost, copied)
+		}
+		for id, loss := range lost {
 			if loss.empty {
 				left.Allocations = slices.DeleteFunc(slices.Clone(left.Allocations), func(of peer.ID) bool { return of == id })
 			}
 		}
-		command, err := r.Pins.Replace(ctx, left, excluded, task.Copied && current.Revision == task.Pin.Revision)
+		command, err := r.Pins.Replace(ctx, left, lost.excluded(), copied)
 		if errors.Is(err, agreement.ErrNothingToDo) && len(left.Allocations) < len(current.Allocations) {
 			return r.Relocator.PinCommand(left, current.Revision), nil
 		}
@@ -317,7 +334,7 @@ func (r *replicaSource) withStatus(lost losses, tasks taskList) taskList {
 				r.markCopied(ctx, lost, batch)
 				candidates, _ := r.Pins.Look(nil)
 				for _, task := range batch {
-					if (lost.canDropLost(task) || needsReplicas(task, candidates)) && !yield(task, nil) {
+					if (lost.canDropLost(task) || needsReplicas(task.Pin, lost.live(task.Pin), candidates) || needsPriority(task)) && !yield(task, nil) {
 						return false
 					}
 				}
@@ -343,7 +360,7 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 	var pins []api.Pin
 	var of []*mover.Task
 	for i := range tasks {
-		if tasks[i].Live > 0 {
+		if lost.live(tasks[i].Pin) > 0 {
 			pins, of = append(pins, tasks[i].Pin), append(of, &tasks[i])
 		}
 	}
@@ -363,14 +380,14 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 // maximum and one is complete; or one is complete and the lost peer was removed; or the lost peer
 // had no unique data.
 func (l losses) canDropLost(task mover.Task) bool {
-	return task.Copied && task.Live >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
+	return task.Copied && l.live(task.Pin) >= task.Pin.ReplicationFactorMax || slices.ContainsFunc(task.Pin.Allocations, func(id peer.ID) bool {
 		loss, lost := l[id]
 		return lost && (loss.empty || task.Copied && loss.since.IsZero())
 	})
 }
 
 // needsReplicas reports whether a pin is below its minimum, or below its maximum with a peer available.
-func needsReplicas(task mover.Task, candidates []allocator.Candidate) bool {
-	return task.Live < task.Pin.ReplicationFactorMin || task.Live < task.Pin.ReplicationFactorMax &&
-		slices.ContainsFunc(candidates, func(o allocator.Candidate) bool { return o.Usable && !o.Resting && !task.Pin.AllocatedTo(o.ID) })
+func needsReplicas(pin api.Pin, live int, candidates []allocator.Candidate) bool {
+	return live < pin.ReplicationFactorMin || live < pin.ReplicationFactorMax &&
+		slices.ContainsFunc(candidates, func(o allocator.Candidate) bool { return o.Usable && !o.Resting && !pin.AllocatedTo(o.ID) })
 }

@@ -36,6 +36,7 @@ func (r *Repairer) StuckConditions() []api.Condition {
 // WatchStuck keeps the alert about pins that no holder can fetch up to date until ctx ends.
 func (r *Repairer) WatchStuck(ctx context.Context) {
 	defer r.stuckAlert.Store(nil)
+	defer r.failing.Store(nil)
 	polls := r.Relocator.Watcher.Subscribe(watch.Options{Lazy: true})
 	defer polls.Close()
 	stop := r.Relocator.Watcher.OnStalled(func(news watch.Stalled) {
@@ -51,6 +52,7 @@ func (r *Repairer) WatchStuck(ctx context.Context) {
 		for _, u := range polls.Take() {
 			r.judgeStuck(stuck, polls, u)
 		}
+		r.setFailingShards(stuck)
 		own, tenants := countStuck(stuck, r.Relocator.Wall())
 		r.stuckAlert.Store(new(append(own.conditions(""), tenants.conditions(api.SubjectTenants)...)))
 		return nil
@@ -64,6 +66,7 @@ const stuckShare = "(stuck)"
 type stuckPin struct {
 	requested int64   // Unix seconds
 	tenant    bool    // only a tenant can change that
+	failing   bool    // see keepsFailing
 	root      api.Cid // of the user's pin, if this is its shard
 }
 
@@ -73,7 +76,7 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, polls *watch.Subscript
 	r.Relocator.NoteSize(u)
 	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
 	is := failing && summary.Stuck(r.Relocator.Wall().Add(-time.Since(u.Asked)))
-	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status)}
+	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status), failing: keepsFailing(summary)}
 	if root := owner.Of(r.State, u.Pin).Cid; root != c {
 		pin.root = root
 	}

@@ -20,6 +20,7 @@ const unprovenParallel = 8
 
 // unprovenSource adds a holder to pins with a replica that failed a storage proof. The suspect
 // holder keeps the pin until all others have proved theirs, because the failure may be spurious.
+// It also replaces the holder of a coded shard that keeps failing to fetch it.
 // See docs/internals/decisions/storage-proofs.md.
 type unprovenSource struct {
 	*Repairer
@@ -32,7 +33,7 @@ func (s *unprovenSource) Due() *mover.Work {
 	if time.Now().Before(s.nextRound) {
 		return nil
 	}
-	var tasks []mover.Task
+	tasks := s.failingTasks()
 	for _, doubt := range s.Peers.OwnDoubts() {
 		pin, wait, err := s.unprovenPin(doubt)
 		known := slices.ContainsFunc(tasks, func(t mover.Task) bool { return t.Pin.Cid.Equals(doubt.Cid.Cid) })
@@ -96,6 +97,9 @@ func (r *Repairer) underChallenge(pin api.Pin) bool {
 
 // move adds a holder to a pin or, if it has enough, releases those that failed storage proofs.
 func (s *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
+	if s.failingShards()[task.Pin.Cid] {
+		return s.replaceFailing(ctx, task.Pin, spend)
+	}
 	current, err := s.Relocator.Reallocate(ctx, task.Pin.Cid, nil, spend)
 	if !errors.Is(err, agreement.ErrNothingToDo) {
 		return err
@@ -138,7 +142,7 @@ func (r *Repairer) UnprovenStatus() (pins uint64, text []string) {
 				doubt.Since.UTC().Format(time.RFC3339), r.remedy(pin, wait)))
 		}
 	}
-	return pins, text
+	return pins, append(text, r.failingNotes()...)
 }
 
 // remedy describes the next step for a pin with a replica that failed storage proofs.

@@ -2,6 +2,7 @@ package siblings
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/ipfs/go-cid"
@@ -61,6 +62,13 @@ func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
 		}
 	}
 	return places >= width
+}
+
+// NoSpare gives the cause and the remedy if the stripe of pin, a shard of root, does not Fit.
+func NoSpare(pin api.Pin, root api.Cid) string {
+	return fmt.Sprintf("there is no spare peer for its shards of %s, whose erasure code %s needs %d peers. "+
+		"Add a peer, start those that are down, or give the pin a narrower code with 'cluster-ctl pin convert'",
+		root, pin.Stripe.Erasure, len(pin.Stripe.Shards))
 }
 
 // Rebuildable returns those of pins that are coded shards with enough complete siblings to rebuild them. Copies

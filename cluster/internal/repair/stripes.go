@@ -1,0 +1,103 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// stripeHealth is what the pinset and the leader's findings say about a stripe. It needs no query, so a peer that
+// has just restarted counts at once.
+type stripeHealth struct {
+	code api.Erasure
+	live int // shards whose oldest holder is neither lost nor known to fail; a newer one may still be rebuilding
+	held int // shards with any holder that is not lost
+}
+
+// healthOf returns the health of the stripe of a coded shard.
+func (r *Repairer) healthOf(pin api.Pin, lost losses) stripeHealth {
+	health := stripeHealth{code: pin.Stripe.Erasure}
+	for _, shard := range append(siblings.Of(r.State, pin), pin) {
+		if lost.live(shard) == 0 {
+			continue
+		}
+		health.held++
+		_, away := lost[shard.Allocations[0]]
+		if !away && !r.failingShards()[shard.Cid] && len(r.Peers.Doubted(shard.Cid, shard.Allocations[:1])) == 0 {
+			health.live++
+		}
+	}
+	return health
+}
+
+// margin returns how many more shards the stripe can lose. It takes the place of live copies in the mover's order.
+func (h stripeHealth) margin() int { return max(0, h.live-h.code.Data()) }
+
+// urgent reports whether repair must not wait for lost holders to return. With one parity shard it always
+// waits, or every restart would move shards (INV-CALM).
+func (h stripeHealth) urgent() bool { return h.margin() == 0 && h.code.Parity() > 1 }
+
+// shardDue returns the margin of a coded shard with a lost holder, and whether to repair it now.
+func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool) {
+	health := r.healthOf(pin, lost)
+	inGrace := func(id peer.ID) bool { return lost[id].urgency == belowMinimum }
+	// Nothing is gained by keeping a lost holder beside a complete one.
+	return health.margin(), health.urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
+}
+
+// needsPriority reports whether a task is a rebuild of a stripe without margin that does not go first yet.
+func needsPriority(task mover.Task) bool {
+	return task.Pin.Stripe != nil && task.Live == 0 && task.Pin.Priority != api.PriorityHigh
+}
+
+// replaceShard is Pins.Replace for a coded shard. A new holder of a stripe without margin fetches it first.
+func (r *replicaSource) replaceShard(ctx context.Context, pin api.Pin, lost losses, copied bool) (agreement.Command, error) {
+	health := r.healthOf(pin, lost)
+	// The blocks of a removed peer can return only on a new member, where a new holder would find them.
+	mayReturn := slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool { return !lost[id].since.IsZero() })
+	if lost.live(pin) == 0 && health.held < health.code.Data() && mayReturn {
+		return nil, api.Errorf(api.CodeNotEnoughPeers, "%w", alerts.Cause{Detail: fmt.Sprintf(
+			"shard %s cannot be rebuilt, because only %d shards of its stripe are on live peers and %d are needed; start the peers that are down",
+			pin.Cid, health.held, health.code.Data())})
+	}
+	command, err := r.Pins.Replace(ctx, pin, lost.excluded(), copied)
+	if moved, ok := command.(state.PinCommand); ok {
+		pin = moved.Pin
+	} else if !errors.Is(err, agreement.ErrNothingToDo) {
+		return nil, err
+	}
+	if health.margin() == 0 && len(pin.Allocations) > 1 && pin.Priority != api.PriorityHigh {
+		pin.Priority = api.PriorityHigh // until it has one holder again
+	} else if err != nil {
+		return nil, err
+	}
+	return r.Relocator.PinCommand(pin, pin.Revision), nil
+}
+
+// freeSparePeer takes a second live holder from a sibling that is complete without it, and reports whether it did.
+// Other sources would do so too, but they wait for maintenance, policy changes and their own moves.
+func (r *replicaSource) freeSparePeer(ctx context.Context, pin api.Pin, lost losses) bool {
+	for _, other := range siblings.Of(r.State, pin) {
+		holders := slices.DeleteFunc(slices.Clone(other.Allocations), func(id peer.ID) bool { _, away := lost[id]; return away })
+		if len(holders) < 2 || r.underChallenge(other) {
+			continue
+		}
+		info, err := r.Relocator.Status(ctx, other)
+		keep := slices.IndexFunc(holders, func(id peer.ID) bool { return copies.In(info).Holder(id).Complete() && !r.Peers.Draining(id) })
+		if err == nil && keep >= 0 && r.Relocator.Release(ctx, other, slices.Delete(holders, keep, keep+1)) == nil {
+			return true
+		}
+	}
+	return false
+}
