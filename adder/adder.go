@@ -252,6 +252,10 @@ func (a *Adder) Check(ctx context.Context, params api.AddParams, size uint64) er
 	switch api.CodeOf(err) {
 	case api.CodeInvalid, api.CodeForbidden, api.CodeOverQuota:
 		return err
+	case api.CodeNotEnoughPeers:
+		if params.Erasure != "" {
+			return err
+		}
 	}
 	return nil
 }

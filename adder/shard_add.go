@@ -29,9 +29,9 @@ func checkShardedAdd(params *api.AddParams) error {
 	case !params.InShards() || params.OnlyHash:
 		return nil
 	case params.NoPin:
-		return api.Errorf(api.CodeInvalid, "shards exist only as parts of a pin; omit shard or no-pin")
+		return api.Errorf(api.CodeInvalid, "shards exist only as parts of a pin; omit no-pin, or shard and erasure")
 	case params.Local:
-		return api.Errorf(api.CodeInvalid, "shards are written to many peers; omit shard or local")
+		return api.Errorf(api.CodeInvalid, "shards are written to many peers; omit local, or shard and erasure")
 	case params.Partial, params.ManyRoots:
 		return api.Errorf(api.CodeInvalid, "a sharded add takes one complete CAR with one root; "+
 			"add the parts with no-pin, and then use 'cluster-ctl pin add --shard'")
@@ -45,6 +45,9 @@ func errSeveralRoots() error {
 
 // retryAdvice says how to give a pin the copies that an add has waited for in vain.
 func retryAdvice(pin api.Pin) string {
+	if pin.RootOnly() && pin.Sharding.Erasure != "" {
+		return "add the content again with --erasure " + string(pin.Sharding.Erasure)
+	}
 	if pin.RootOnly() {
 		return "add the content again with --shard and at least the replication that it had"
 	}
@@ -71,7 +74,7 @@ func (a *Adder) storeSharded(ctx context.Context, upload *multipart.Reader, s *s
 	options := s.placementOptions()
 	options.ReplicationFactorMin = max(options.ReplicationFactorMin, placement.Min, 1)
 	options.ReplicationFactorMax = max(options.ReplicationFactorMax, options.ReplicationFactorMin, len(placement.Peers))
-	options.ShardSize = s.plan.params.ShardLimit()
+	options.ShardSize, options.Erasure = s.plan.params.ShardLimit(), s.plan.params.Erasure
 	s.placed, s.shards = true, a.newShardWriter(rand.Text(), options, s.memory)
 	defer s.shards.close()
 	release, err := a.leaseShards(ctx, s.shards.layout)
@@ -91,7 +94,7 @@ func (a *Adder) storeSharded(ctx context.Context, upload *multipart.Reader, s *s
 	if err := a.commit(ctx, s, nil, out.roots); err != nil {
 		return err
 	}
-	if w := s.shards; w.pinned > 1 && len(w.placed) <= options.ReplicationFactorMax {
+	if w := s.shards; options.Erasure == "" && w.pinned > 1 && len(w.placed) <= options.ReplicationFactorMax {
 		out.roots[0].Warning = cmp.Or(out.roots[0].Warning, "every holder has all shards, because there are no more suitable peers than replicas")
 	}
 	return nil
@@ -103,7 +106,7 @@ func (s *sink) sharding(root cid.Cid) *api.Sharding {
 		return nil
 	}
 	return &api.Sharding{Layout: s.shards.layout, ShardSize: s.shards.options.ShardSize, Shards: s.shards.pinned,
-		Blocks: s.blocks, Bytes: cmp.Or(s.meter.size(root), s.written)}
+		Erasure: s.shards.options.Erasure, Blocks: s.blocks, Bytes: cmp.Or(s.meter.size(root), s.written)}
 }
 
 // leaseShards keeps the leader from removing the shards of a layout until release is called.

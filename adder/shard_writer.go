@@ -17,16 +17,17 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
-// shardWriter fills one shard at a time, and pins each when it is full. It is not safe for concurrent use.
+// shardWriter fills one shard or stripe at a time, and pins each when it is full. It is not safe for concurrent use.
 type shardWriter struct {
 	adder   *Adder
 	memory  *reservation
 	layout  string
 	options api.PinOptions // with replication factors
 
-	open   *openShard // nil between shards
-	pinned uint64     // shards
-	bytes  uint64     // their size
+	open   *openShard  // nil between shards
+	stripe *openStripe // takes its place if the options have a code
+	pinned uint64      // shards
+	bytes  uint64      // their size
 	placed map[string]uint64
 	failed []peer.ID // the destinations that the last shard lost
 }
@@ -45,11 +46,15 @@ const bytesPerShardEntry = 256
 func (a *Adder) newShardWriter(layout string, options api.PinOptions, memory *reservation) *shardWriter {
 	return &shardWriter{adder: a, memory: memory, layout: layout, placed: map[string]uint64{}, options: api.PinOptions{
 		Mode: api.ModeRecursive, ReplicationFactorMin: options.ReplicationFactorMin, ReplicationFactorMax: options.ReplicationFactorMax,
-		Require: options.Require, Avoid: options.Avoid, SpreadBy: options.SpreadBy, Priority: options.Priority, ShardSize: options.ShardLimit()}}
+		Require: options.Require, Avoid: options.Avoid, SpreadBy: options.SpreadBy, Priority: options.Priority, ShardSize: options.ShardLimit(),
+		Erasure: options.Erasure}}
 }
 
 // put adds a block, whose data must not be modified afterwards.
 func (w *shardWriter) put(ctx context.Context, c cid.Cid, data []byte) error {
+	if w.options.Erasure != "" {
+		return w.putCoded(ctx, c, data)
+	}
 	if s := w.open; s != nil && (s.written+uint64(len(data)) > s.limit || len(s.entries) == manifest.MaxBlocks) {
 		if err := w.seal(ctx); err != nil {
 			return err
@@ -70,33 +75,52 @@ func (w *shardWriter) begin(ctx context.Context) error {
 	if w.open != nil {
 		return nil
 	}
-	deps := &w.adder.deps
-	placement, err := ops.PlaceShard.Call(caller.Self(ctx), deps.Operations, ops.PlaceShardRequest{Options: w.options, Placed: w.placed, Failed: w.failed})
+	placement, err := w.place(ctx)
 	if err != nil {
-		return api.Errorf(api.CodeOf(err), "cannot place a shard after %s were stored: %w", api.Bytes(w.bytes), err)
+		return err
 	}
-	release, err := deps.Lease(ctx)
+	if w.open, err = w.openOn(ctx, placement.Peers); err != nil {
+		return err
+	}
+	w.open.limit, w.open.minimum = placement.Bytes, w.options.ReplicationFactorMin
+	return w.open.check(ctx)
+}
+
+func (w *shardWriter) place(ctx context.Context) (ops.ShardPlacement, error) {
+	request := ops.PlaceShardRequest{Options: w.options, Placed: w.placed, Failed: w.failed}
+	placement, err := ops.PlaceShard.Call(caller.Self(ctx), w.adder.deps.Operations, request)
+	if err != nil && w.bytes > 0 {
+		err = api.Errorf(api.CodeOf(err), "cannot place a shard after %s were stored: %w", api.Bytes(w.bytes), err)
+	}
+	return placement, err
+}
+
+// openOn opens the streams of one shard.
+func (w *shardWriter) openOn(ctx context.Context, peers []peer.ID) (*openShard, error) {
+	release, err := w.adder.deps.Lease(ctx)
 	if err != nil {
-		return api.Errorf(api.CodeOf(err), "protect a shard from garbage collection: %w", err)
+		return nil, api.Errorf(api.CodeOf(err), "protect a shard from garbage collection: %w", err)
 	}
-	s := w.adder.newSink(plan{params: api.AddParams{PinOptions: w.options}, wall: deps.Wall}, w.memory)
-	s.placed, s.minimum = true, w.options.ReplicationFactorMin
-	for _, id := range placement.Peers {
+	s := w.adder.newSink(plan{params: api.AddParams{PinOptions: w.options}, wall: w.adder.deps.Wall}, w.memory)
+	s.placed, s.plan.params.Erasure = true, ""
+	for _, id := range peers {
 		s.open(ctx, id)
 	}
-	w.open = &openShard{sink: s, limit: placement.Bytes, abort: func() {
+	return &openShard{sink: s, abort: func() {
 		for _, t := range s.targets {
 			t.cancel(nil)
 		}
 		s.close()
 		release()
-	}}
-	return s.check(ctx)
+	}}, nil
 }
 
 // seal pins the open shard, and waits until it has as many copies as an add needs (INV-COPIES). Without an open
 // shard it pins an empty one, so that content without stored blocks has a layout too.
 func (w *shardWriter) seal(ctx context.Context) error {
+	if w.options.Erasure != "" {
+		return w.sealStripe(ctx)
+	}
 	if err := w.begin(ctx); err != nil {
 		return err
 	}
@@ -136,8 +160,12 @@ func notPinned(err error) error {
 	return api.Errorf(api.CodeUnavailable, "cannot store a shard: %s", err.Error())
 }
 
-// close gives up the open shard, if there is one.
+// close gives up the open shard or stripe, if there is one.
 func (w *shardWriter) close() {
+	if w.stripe != nil {
+		w.stripe.abort()
+		w.stripe = nil
+	}
 	if w.open != nil {
 		w.open.abort()
 		w.memory.release(len(w.open.entries) * bytesPerShardEntry)
@@ -152,7 +180,7 @@ func (a *Adder) StoreShards(ctx context.Context, pin api.Pin, source iter.Seq2[b
 		return err
 	}
 	options := pin.PinOptions
-	if options.ShardSize = pin.Sharding.ShardSize; pin.IsEverywhere() {
+	if options.ShardSize, options.Erasure = pin.Sharding.ShardSize, pin.Sharding.Erasure; pin.IsEverywhere() {
 		options.ReplicationFactorMin, options.ReplicationFactorMax = 1, writeack.Wanted(options)
 	}
 	memory := &reservation{lease: a.budget.Lease(cmp.Or(pin.Namespace, api.DefaultNamespace))}

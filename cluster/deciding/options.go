@@ -179,13 +179,13 @@ func (c *Decider) applyDefaults(options *api.PinOptions, current api.Pin, now ti
 	if options.Mode == "" {
 		options.Mode = api.ModeRecursive
 	}
-	lo, hi := c.defaultFactors(*options)
+	lo, hi := c.defaultFactors(withCodedFactors(*options))
 	if err := api.ValidateFactors(lo, hi); err != nil {
 		return err
 	}
 	options.ReplicationFactorMin, options.ReplicationFactorMax = lo, hi
-	if options.Shard { // inherited options may rule it out
-		if err := options.Validate(); err != nil {
+	if options.InShards() {
+		if err := c.checkShardOptions(options); err != nil {
 			return err
 		}
 	}

@@ -177,6 +177,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	if req.Force {
 		current.Protect = false
 	}
+	req.Options = withCodedFactors(req.Options)
 	options, have = req.Options, current.Allocations
 	var from api.Inherited
 	if req.Revision == 0 { // a request with a revision already carries the inherited options
@@ -208,7 +209,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	case !req.Force:
 		err = checkModeCovers(current, options.Mode)
 	}
-	options.Shard = false
+	options.Shard, options.Erasure = false, ""
 	return options, open, have, err
 }
 

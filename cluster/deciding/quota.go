@@ -43,7 +43,7 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 		}
 	}
 	if explicit && !by.May(api.ScopeAdmin) {
-		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options))
+		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options), sharding.CheckCode(namespace, options.Erasure))
 	}
 	return namespace, nil
 }

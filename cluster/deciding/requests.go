@@ -47,6 +47,13 @@ func fewer(a, b int) int {
 // pinWarning names the requested options that the resulting pin of the caller's namespace does not have,
 // with the cause and the remedy. It returns "" if there is none.
 func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
+	if asked.Erasure != "" || result.Pin.Sharding.RootHolders() > 0 { // the code sets the factors
+		if warning := shardWarning(asked, &result.Pin); warning != "" {
+			return warning
+		}
+		rest := *asked
+		rest.ReplicationFactorMax, asked = 0, &rest
+	}
 	kept := overridden(asked, &result.Pin.PinOptions)
 	if len(kept) == 0 {
 		return shardWarning(asked, &result.Pin)

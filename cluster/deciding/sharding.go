@@ -19,7 +19,7 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 	if set.Pin.IsShard() && !req.Reallocate {
 		return nil, api.Errorf(api.CodeInvalid, "%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
 	}
-	if set.Pin.Sharding == nil && !req.Options.Shard && !req.Options.PinUpdate.Defined() {
+	if set.Pin.Sharding == nil && !req.Options.InShards() && !req.Options.PinUpdate.Defined() {
 		return nil, nil
 	}
 	asked, current, baseLayout := req.Options, set.Pin, ""
@@ -32,20 +32,44 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 			baseLayout = base.Sharding.Layout
 		}
 	}
-	r := sharding.Request{Current: current, Built: req.Shards, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
+	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
 		Owner:    sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
 		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
 		Replaces: func() bool { return c.replacesLayout(ctx, req, current) }}
 	var change *state.ShardingChange
 	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
-	if asked.Shard && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
+	if asked.InShards() && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
 		if change = r.Change(); change != nil {
 			change.To.Base = cmp.Or(baseLayout, change.To.Base)
 			after.Sharding = change.To
 		}
 	}
-	next.Shard = after.RootOnly()
+	if next.Shard = after.RootOnly(); next.ReplicationFactorMax > 0 {
+		next.ReplicationFactorMax = max(next.ReplicationFactorMax, after.Sharding.RootHolders())
+	}
+	if target := after.Sharding.Target(); change != nil && target.Erasure != "" && target.Shards == 0 {
+		decision, err := by.place(ctx, sharding.StripeRequest(req.Cid, *next, target.Erasure))
+		return change, sharding.CheckStripe(target.Erasure, decision, err)
+	}
 	return change, nil
+}
+
+// withCodedFactors makes a request for an erasure code ask for the replicas that the code equals. Those apply if
+// the pin has or gets another form.
+func withCodedFactors(options api.PinOptions) api.PinOptions {
+	if options.Erasure != "" {
+		options.ReplicationFactorMax = max(options.ReplicationFactorMax, options.Erasure.Copies())
+	}
+	return options
+}
+
+// checkShardOptions checks a request for shards once it has inherited its other options.
+func (c *Decider) checkShardOptions(options *api.PinOptions) error {
+	if peers := len(c.members()); peers < options.Erasure.Width() {
+		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d peers, but the cluster has %d; add peers, or choose a code with fewer shards",
+			options.Erasure, options.Erasure.Width(), peers)
+	}
+	return options.Validate()
 }
 
 // replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
@@ -53,9 +77,12 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
 	wanted := writeack.Wanted(current.PinOptions)
 	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
-		if err != nil || len(shard.Allocations) < wanted {
+		if err != nil || len(shard.Allocations)+req.Shards.Erasure.Parity() < wanted {
 			return false
 		}
+	}
+	if current.Sharding.Erasure != "" || req.Shards.Erasure != "" { // while it is readable, it is repaired or converted
+		wanted = 1
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
 	return err == nil && (info.Sharding == nil || info.Sharding.Survives+1 < wanted)
@@ -64,13 +91,18 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 // shardWarning says how the form of a pin differs from what a request asked for, or returns "".
 func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 	switch whole := pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining; {
-	case whole && asked.Shard:
+	case whole && asked.InShards():
 		return fmt.Sprintf("%s stays in whole copies. An administrator can shard it with 'cluster-ctl pin convert'.", pin.Cid)
 	case whole:
 	case pin.IsEverywhere():
 		return fmt.Sprintf("%s is sharded, so only its root goes on every peer, and its shards keep their replication. "+
 			"'cluster-ctl pin convert --to whole' makes whole copies.", pin.Cid)
-	case asked.Shard && asked.ShardSize != 0 && asked.ShardSize != pin.Sharding.ShardSize:
+	case asked.Erasure != "" && asked.Erasure != pin.Sharding.Target().Erasure:
+		return fmt.Sprintf("%s keeps its present shards. 'cluster-ctl pin convert' gives it erasure code %s, or says why it cannot.", pin.Cid, asked.Erasure)
+	case pin.Sharding.Erasure != "" && pin.Sharding.Next == nil && asked.Erasure == "" && (asked.Shard || asked.ReplicationFactorMax != 0):
+		return fmt.Sprintf("%s has erasure code %s, which counts as %d replicas. 'cluster-ctl pin convert' changes its form.",
+			pin.Cid, pin.Sharding.Erasure, pin.Sharding.Erasure.Copies())
+	case asked.InShards() && asked.ShardSize != 0 && asked.ShardSize != pin.Sharding.Target().ShardSize:
 		return fmt.Sprintf("%s keeps its shards of %s.", pin.Cid, api.Bytes(pin.Sharding.ShardSize))
 	}
 	return ""

@@ -40,6 +40,7 @@ func (d *Daemon) shardBuilder() *build.Builder {
 		Sources: func(pin api.Pin) []peer.AddrInfo { return peering.Holders(d.monitor.View(), d.ID(), pin) },
 		Stream:  stream,
 		Store:   d.adder.StoreShards,
+		Verify:  d.verifyStripe,
 		Report: func(ctx context.Context, report ops.BuildReport) error {
 			_, err := ops.ReportBuild.Call(caller.Self(ctx), d.cluster.Operations(), report)
 			return err

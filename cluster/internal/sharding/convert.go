@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -29,7 +30,7 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, 
 		case req.To == ops.ToWhole:
 			return l.toWhole(set.Pin, Owns(by, set.Claims))
 		}
-		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize)
+		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize, req.Erasure)
 	})
 	if err != nil {
 		return api.Pin{}, err
@@ -48,7 +49,7 @@ func errShared(id api.Cid) error {
 
 func isWhole(pin api.Pin) bool { return pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining }
 
-func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uint64) (agreement.Command, error) {
+func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uint64, code api.Erasure) (agreement.Command, error) {
 	options := pin.PinOptions
 	options.Shard, options.ShardSize = true, size
 	if err := cmp.Or(options.Validate(), CheckSize(caller.Of(ctx), options)); err != nil {
@@ -57,12 +58,22 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 	switch {
 	case pin.IsFiles():
 		return nil, api.Errorf(api.CodeInvalid, "%s is the MFS tree of a peer, whose versions share their blocks, so it cannot be sharded", pin.Cid)
-	case pin.Sharding != nil && size != 0 && size != pin.Sharding.ShardSize:
+	case pin.Sharding != nil && code != pin.Sharding.Target().Erasure, pin.Sharding == nil && code != "":
+		if !owner {
+			return nil, errShared(pin.Cid)
+		}
+		if err := l.checkCode(ctx, pin, code); err != nil {
+			return nil, err
+		}
+		if pin.Sharding != nil {
+			return l.toCode(pin, *newLayout(cmp.Or(size, max(pin.Sharding.ShardSize, MinSize(caller.Of(ctx)))), code))
+		}
+	case pin.Sharding != nil && size != 0 && size != pin.Sharding.Target().ShardSize:
 		return nil, api.Errorf(api.CodeConflict, "%s already has shards of %s; for another size, convert it to whole copies first",
-			pin.Cid, api.Bytes(pin.Sharding.ShardSize))
+			pin.Cid, api.Bytes(pin.Sharding.Target().ShardSize))
 	}
 	status := sync.OnceValue(func() api.GlobalPinInfo { return l.statusOf(ctx, pin).Info() })
-	if change := (Request{Current: pin, Holders: status, Owner: owner, ShardSize: options.ShardLimit()}).Change(); change != nil {
+	if change := (Request{Current: pin, Holders: status, Owner: owner, ShardSize: options.ShardLimit(), Erasure: code}).Change(); change != nil {
 		return l.withSharding(pin, change.To), nil
 	}
 	if isWhole(pin) {
@@ -71,7 +82,37 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 	return nil, nil
 }
 
-func (l *Leader) toWhole(pin api.Pin, owner bool) (agreement.Command, error) {
+// checkCode refuses the conversion of a pin to a code that it cannot have.
+func (l *Leader) checkCode(ctx context.Context, pin api.Pin, code api.Erasure) error {
+	if code == "" || pin.Sharding != nil && pin.Sharding.Erasure == code { // a conversion can always be cancelled
+		return nil
+	}
+	if by := caller.Of(ctx); !by.May(api.ScopeAdmin) {
+		namespace, _ := l.State.Namespace(by.In())
+		if err := CheckCode(namespace, code); err != nil {
+			return err
+		}
+	}
+	needed, err := l.neededCopies(pin)
+	if err == nil && needed > code.Copies() {
+		err = api.Errorf(api.CodeConflict, "erasure code %s is as safe as %d replicas, but %s is pinned with %d; "+
+			"lower its replication first, or use more parity shards", code, code.Copies(), pin.Cid, needed)
+	}
+	return cmp.Or(err, l.checkPeers(ctx, pin, code))
+}
+
+func (l *Leader) toCode(pin api.Pin, layout api.Sharding) (agreement.Command, error) {
+	to := recode(*pin.Sharding, layout)
+	if to == nil {
+		return nil, api.Errorf(api.CodeConflict, "%s is still %s; wait until that has ended, and convert it then", pin.Cid, copies.DescribeSharding(pin.Sharding))
+	}
+	return l.withSharding(pin, to), nil
+}
+
+func (l *Leader) toWhole(pin api.Pin, owner bool) (_ agreement.Command, err error) {
+	if pin.ReplicationFactorMax, err = l.ownMaximum(pin); err != nil {
+		return nil, err
+	}
 	switch {
 	case isWhole(pin):
 		return nil, nil

@@ -54,6 +54,7 @@ func (l *Leader) Bindings() []operation.Binding {
 		ops.LeaseShards.Bind(operation.NoResponse(l.lease)),
 		ops.PlaceShard.Bind(l.place),
 		ops.PinShard.Bind(l.pinShard),
+		ops.PinStripe.Bind(operation.NoResponse(l.pinStripe)),
 		ops.ReportBuild.Bind(operation.NoResponse(l.reportBuild)),
 	}
 }

@@ -59,9 +59,12 @@ func (r *recentWrites) byPeer() map[peer.ID]uint64 {
 	return bytes
 }
 
-// place chooses the holders of the next shard. If it would get too few, it waits for current reports.
+// place chooses the holders of the next shard or stripe. If it would get too few, it waits for current reports.
 func (l *Leader) place(ctx context.Context, req ops.PlaceShardRequest) (ops.ShardPlacement, error) {
 	req.Options = api.PinOptions{Require: l.Defaults.Require, Avoid: l.Defaults.Avoid}.Under(req.Options)
+	if width := req.Options.Erasure.Width(); width > 0 {
+		req.Options.ReplicationFactorMin, req.Options.ReplicationFactorMax = width, width
+	}
 	for start := time.Now(); ; {
 		candidates, undecided := l.Pins.Look(nil)
 		recent, tight := l.written.byPeer(), false
@@ -94,6 +97,14 @@ func choose(candidates []allocator.Candidate, spreadBy []string, req ops.PlaceSh
 		err = api.Errorf(api.CodeNoSpace, "a shard needs %s with at least %s free; free space ('cluster-ctl ipfs gc'), or add peers",
 			english.Plural(request.Min, "usable peer", ""), api.Bytes(request.Room()))
 	}
+	if code := req.Options.Erasure; code != "" {
+		decision, err = forStripe(code, decision, err)
+		if others := without(candidates, req.Failed); err == nil && len(others) < len(candidates) { // whatever the spread
+			if placement, err := choose(others, spreadBy, req); err == nil {
+				return placement, nil
+			}
+		}
+	}
 	bytes := req.Options.ShardLimit()
 	for _, c := range candidates {
 		if slices.Contains(decision.Allocations, c.ID) {
@@ -124,9 +135,12 @@ func leastLoaded(candidates []allocator.Candidate, req ops.PlaceShardRequest) (i
 }
 
 // inherit returns the options of a shard with the replication and placement of from. A pin on every peer
-// leaves the replication as it is.
-func inherit(shard, from api.PinOptions) api.PinOptions {
-	if from.ReplicationFactorMin != api.Everywhere {
+// leaves the replication as it is, and a shard of a stripe has one copy.
+func inherit(pin api.Pin, from api.PinOptions) api.PinOptions {
+	shard := pin.PinOptions
+	if pin.Stripe != nil {
+		shard.ReplicationFactorMin, shard.ReplicationFactorMax = 1, 1
+	} else if from.ReplicationFactorMin != api.Everywhere {
 		shard.ReplicationFactorMin, shard.ReplicationFactorMax = from.ReplicationFactorMin, from.ReplicationFactorMax
 	}
 	shard.Require, shard.Avoid, shard.SpreadBy, shard.Priority = from.Require, from.Avoid, from.SpreadBy, from.Priority
@@ -135,28 +149,11 @@ func inherit(shard, from api.PinOptions) api.PinOptions {
 
 func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin, error) {
 	err := l.update(ctx, req.Cid, func(current api.Pin) (agreement.Command, error) {
-		if used, err := l.inUse(req.Layout); err != nil || !used || current.Revision != 0 && current.ShardOf != req.Layout {
-			return nil, cmp.Or(err, errAbandoned())
-		}
-		if current.Revision != 0 { // by an earlier attempt
-			return nil, nil
-		}
-		shard := api.Pin{Cid: req.Cid, Type: api.TypeShard, ShardOf: req.Layout, MaxDepth: -1,
-			PinOptions: inherit(api.PinOptions{Mode: api.ModeRecursive, ShardSize: req.Options.ShardSize}, req.Options)}
-		if root, exists, err := l.State.PinOfLayout(req.Layout); err != nil {
+		if isNew, err := l.admit(req.Layout, current); !isNew {
 			return nil, err
-		} else if exists { // its options may have changed since the build began, and been passed down already
-			shard.PinOptions = inherit(shard.PinOptions, root.PinOptions)
 		}
-		for _, id := range req.Holders {
-			if _, member, _ := l.State.Member(id); member {
-				shard.Allocations = append(shard.Allocations, id)
-			}
-		}
-		if len(shard.Allocations) == 0 {
-			return nil, api.Errorf(api.CodeUnavailable, "the peers that a shard was written to have since been removed; try again")
-		}
-		return state.PinCommand{Pin: shard, At: l.Wall()}, nil
+		shard, err := l.newShard(req, nil)
+		return state.PinCommand{Pin: shard, At: l.Wall()}, err
 	})
 	if err != nil {
 		return api.Pin{}, err
@@ -167,6 +164,35 @@ func (l *Leader) pinShard(ctx context.Context, req ops.PinShardRequest) (api.Pin
 		err = errAbandoned()
 	}
 	return shard, err
+}
+
+// admit reports whether a layout takes a new shard. Without an error, false means that an earlier attempt has pinned it.
+func (l *Leader) admit(layout string, current api.Pin) (bool, error) {
+	if used, err := l.inUse(layout); err != nil || !used || current.Revision != 0 && current.ShardOf != layout {
+		return false, cmp.Or(err, errAbandoned())
+	}
+	return current.Revision == 0, nil
+}
+
+// newShard returns the pin of a shard. stripe may be nil.
+func (l *Leader) newShard(req ops.PinShardRequest, stripe *api.Stripe) (api.Pin, error) {
+	shard := api.Pin{Cid: req.Cid, Type: api.TypeShard, ShardOf: req.Layout, Stripe: stripe, MaxDepth: -1,
+		PinOptions: api.PinOptions{Mode: api.ModeRecursive, ShardSize: req.Options.ShardSize}}
+	shard.PinOptions = inherit(shard, req.Options)
+	if root, exists, err := l.State.PinOfLayout(req.Layout); err != nil {
+		return shard, err
+	} else if exists { // its options may have changed since the build began, and been passed down already
+		shard.PinOptions = inherit(shard, root.PinOptions)
+	}
+	for _, id := range req.Holders {
+		if _, member, _ := l.State.Member(id); member {
+			shard.Allocations = append(shard.Allocations, id)
+		}
+	}
+	if len(shard.Allocations) == 0 {
+		return shard, api.Errorf(api.CodeUnavailable, "the peers that a shard was written to have since been removed; try again")
+	}
+	return shard, nil
 }
 
 func errAbandoned() error {

@@ -24,7 +24,7 @@ func MinSize(by api.Caller) uint64 {
 
 // CheckSize refuses a shard size that the caller may not choose.
 func CheckSize(by api.Caller, options api.PinOptions) error {
-	if options.Shard && options.ShardLimit() < MinSize(by) {
+	if options.InShards() && options.ShardLimit() < MinSize(by) {
 		return api.Errorf(api.CodeForbidden, "only administrators can choose a shard-size below %s", api.Bytes(MinSize(by)))
 	}
 	return nil
@@ -43,6 +43,7 @@ type Request struct {
 	Owner   bool                     // see Owns
 
 	ShardSize uint64
+	Erasure   api.Erasure   // empty asks for replicated shards, but leaves a coded pin as it is
 	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
 	// Replaces reports whether Built may take the place of the pin's finished layout: that has fewer copies than a
 	// write waits for, and the add has made enough.
@@ -55,6 +56,9 @@ func (r Request) Change() *state.ShardingChange {
 	change := state.ShardingChange{}
 	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Replaces()) {
 		change.To, change.Leased = r.afterAdd(), true
+	} else if now != nil && r.Owner && r.Erasure != "" && r.Erasure != now.Target().Erasure {
+		change.To = recode(*now, *cmp.Or(r.Built, newLayout(r.ShardSize, r.Erasure)))
+		change.Leased = r.Built != nil && change.To != nil && change.To.Next != nil
 	} else {
 		change.To = r.afterRequest()
 	}
@@ -77,7 +81,7 @@ func (r Request) afterAdd() *api.Sharding {
 }
 
 func (r Request) afterRequest() *api.Sharding {
-	now := cmp.Or(r.Current.Sharding, newLayout(r.ShardSize))
+	now := cmp.Or(r.Current.Sharding, newLayout(r.ShardSize, r.Erasure))
 	switch {
 	case r.Current.RootOnly():
 		return nil
@@ -103,11 +107,19 @@ func (r Request) hasNoWholeCopy() bool {
 		reports.Any(func(h copies.Holder) bool { return h.Reason == api.ReasonTooLarge || h.Reason == api.ReasonDiskFull })
 }
 
-func newLayout(shardSize uint64) *api.Sharding {
-	return &api.Sharding{Layout: rand.Text(), ShardSize: shardSize}
+func newLayout(shardSize uint64, code api.Erasure) *api.Sharding {
+	return &api.Sharding{Layout: rand.Text(), ShardSize: shardSize, Erasure: code}
 }
 
 func inState(s api.Sharding, state api.ShardingState) *api.Sharding {
-	s.State, s.Problem = state, ""
+	s.State, s.Problem, s.Next = state, "", nil
 	return &s
+}
+
+// restarted returns the form in which the Target of now is built again.
+func restarted(now api.Sharding) *api.Sharding {
+	old := now.Target()
+	to := inState(*newLayout(old.ShardSize, old.Erasure), old.State)
+	to.Base, to.Problem = cmp.Or(old.Base, old.Layout), old.Problem // the other shards may have the only copy of their blocks
+	return withTarget(now, *to)
 }

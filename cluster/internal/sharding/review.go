@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
 const (
@@ -25,21 +26,32 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 		return cmp.Or(err, errAbandoned())
 	}
 	return l.update(ctx, root.Cid, func(pin api.Pin) (agreement.Command, error) {
-		if pin.Sharding == nil || pin.Sharding.Layout != report.Layout || pin.Sharding.Shards > 0 {
+		target := pin.Sharding.Target()
+		if target == nil || target.Layout != report.Layout || !owner.NeedsBuilder(target) {
 			return nil, nil
 		}
-		next := *pin.Sharding
-		if next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); next.Problem == "" {
+		next := *target
+		switch next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); {
+		case report.WrongParity:
+			l.Logger.Error("the parity of a conversion is wrong, and is computed again", "cid", pin.Cid, "err", next.Problem)
+			return l.withSharding(pin, restarted(*withTarget(*pin.Sharding, next))), nil
+		case next.Problem != "":
+		case report.Verified:
+			next.Verified = next.Shards > 0
+		case next.Shards == 0:
 			shards, err := l.shardsOf(report.Layout)
 			if err != nil {
 				return nil, err
 			}
-			next.Shards, next.Blocks, next.Bytes, next.Base = uint64(len(shards)), report.Blocks, report.Bytes, ""
+			next.Shards, next.Blocks, next.Bytes = uint64(len(shards)), report.Blocks, report.Bytes
 		}
-		if next == *pin.Sharding {
+		if !owner.NeedsBuilder(&next) {
+			next.Base = ""
+		}
+		if next == *target {
 			return nil, nil
 		}
-		return l.withSharding(pin, &next), nil
+		return l.withSharding(pin, withTarget(*pin.Sharding, next)), nil
 	})
 }
 
@@ -53,14 +65,18 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 			return err
 		}
 		exists[pin.Sharding.Layout] = true
-		if aligned[pin.Sharding.Layout] != pin.Revision || !pin.RootOnly() || !pin.Sharding.Complete() || exceedsLimit(pin) {
+		if aligned[pin.Sharding.Layout] != pin.Revision || !pin.RootOnly() || !pin.Sharding.Target().Complete() || exceedsLimit(pin) || mayLackParity(pin) {
 			due = append(due, pin)
 		}
 	}
 	maps.DeleteFunc(aligned, func(layout string, _ uint64) bool { return !exists[layout] })
 	for _, pin := range due {
 		if layout := pin.Sharding.Layout; aligned[layout] != pin.Revision {
-			err := l.eachShard(ctx, layout, func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) })
+			align := func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) }
+			err := l.eachShard(ctx, layout, align)
+			if next := pin.Sharding.Next; err == nil && next != nil {
+				err = l.eachShard(ctx, next.Layout, align)
+			}
 			if err == nil {
 				aligned[layout] = pin.Revision
 			} else if !errors.Is(err, api.ErrConflict) {
@@ -75,8 +91,8 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 // align gives a shard the options of its pin. The holders stay, and repair adds, moves or removes copies.
 func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 	shard, exists, err := l.State.Get(id.Cid)
-	options := inherit(shard.PinOptions, root.PinOptions)
-	if err == nil && root.IsEverywhere() { // the claims that name a number of replicas still get it
+	options := inherit(shard, root.PinOptions)
+	if err == nil && root.IsEverywhere() && shard.Stripe == nil { // the claims that name a number of replicas still get it
 		var claims []api.Claim
 		claims, err = l.State.ClaimsOn(root.Cid.Cid)
 		for _, claim := range claims {
@@ -100,7 +116,10 @@ func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
 		if current.Revision != pin.Revision {
 			return nil, nil
 		}
-		return l.withSharding(pin, to), nil
+		if to.RootHolders() < pin.Sharding.RootHolders() {
+			pin.ReplicationFactorMax, err = l.ownMaximum(current)
+		}
+		return l.withSharding(pin, to), err
 	})
 }
 
@@ -110,7 +129,9 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 	now := *pin.Sharding
 	if now.State == api.ShardsJoining || pin.Mode.MaxDepth() >= 0 {
 		whole := l.statusOf(ctx, pin)
-		if ready = whole.MinimumReached(); ready {
+		if ready = whole.MinimumReached(); ready && now.Erasure != "" {
+			ready = mayReplaceStripes(whole, now.Erasure)
+		} else if ready {
 			ready, _, err = l.everyShard(ctx, now.Layout, whole.MayReplace)
 		}
 		return nil, ready, err
@@ -118,46 +139,62 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 	if some, err := l.hasShards(now.Layout); !some {
 		return nil, false, err
 	}
-	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused || now.Complete() {
-		return inState(*newLayout(now.ShardSize), api.ShardsBuilding), refused, err
+	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
+		return inState(*newLayout(now.ShardSize, now.Erasure), api.ShardsBuilding), refused, err
 	}
-	if ready, err := l.shardsReady(ctx, pin); err != nil || ready {
-		return inState(now, api.ShardsStored), ready, err
+	target := *now.Target()
+	if to, err := l.saferForm(ctx, pin); err != nil || to != nil || target.Complete() {
+		return to, to != nil, err
 	}
-	to = inState(*newLayout(now.ShardSize), now.State)
-	to.Base = cmp.Or(now.Base, now.Layout) // the other shards may have the only copy of their blocks
-	ready, err = l.lostShard(ctx, pin)
-	return to, ready, err
+	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {
+		return inState(target, api.ShardsStored), ready, err
+	}
+	ready, err = l.lostShard(ctx, pin, target)
+	return restarted(now), ready, err
 }
 
-// shardsReady reports whether a pin needs nothing but its shards.
-func (l *Leader) shardsReady(ctx context.Context, pin api.Pin) (bool, error) {
-	if pin.Sharding.Shards == 0 {
+// mayReplaceStripes reports whether a pin or shard has as many complete copies as a code equals, or all that it asks for.
+func mayReplaceStripes(s copies.Summary, code api.Erasure) bool {
+	return s.MinimumReached() && (s.Complete >= code.Copies() || !s.Pin.IsEverywhere() && s.Complete >= s.Pin.ReplicationFactorMax)
+}
+
+// shardsReady reports whether a pin needs nothing but the shards of a layout.
+func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
+	if layout.Shards == 0 {
 		return false, nil
+	}
+	if layout.Erasure != "" {
+		return l.stripesReady(ctx, pin, layout)
 	}
 	var whole copies.Summary
 	if !pin.RootOnly() {
 		whole = l.statusOf(ctx, pin)
 	}
-	ready, found, err := l.everyShard(ctx, pin.Sharding.Layout, func(shard copies.Summary) bool {
-		return shard.For(inherit(shard.Pin.PinOptions, pin.PinOptions)).MayReplace(whole)
+	ready, found, err := l.everyShard(ctx, layout.Layout, func(shard copies.Summary) bool {
+		shard = shard.For(inherit(shard.Pin, pin.PinOptions))
+		return shard.MayReplace(whole) && mayReplaceStripes(shard, pin.Sharding.Erasure)
 	})
-	return ready && found >= pin.Sharding.Shards && ctx.Err() == nil, err
+	return ready && found >= layout.Shards && ctx.Err() == nil, err
 }
 
 // lostShard reports whether a build that has stopped has a shard whose manifest none of its holders can find, as
 // after a restart and a GC just before it was pinned. That layout can never be complete.
-func (l *Leader) lostShard(ctx context.Context, pin api.Pin) (lost bool, err error) {
-	failed := func(h copies.Holder) bool { return h.State() == copies.Failed }
-	if pin.Sharding.Shards == 0 && pin.Sharding.Problem == "" && (!pin.RootOnly() || !l.statusOf(ctx, pin).Any(failed)) {
+func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding) (lost bool, err error) {
+	if layout.Shards == 0 && layout.Problem == "" && (layout.State != api.ShardsBuilding || l.statusOf(ctx, pin).Failed == 0) {
 		return false, nil
 	}
-	_, _, err = l.everyShard(ctx, pin.Sharding.Layout, func(shard copies.Summary) bool {
-		empty := shard.Count(func(h copies.Holder) bool { return failed(h) && h.Reason == api.ReasonOfSilence(0) })
-		lost = empty >= max(len(shard.Pin.Allocations), 1)
+	if layout.Erasure != "" {
+		return l.lostStripe(ctx, layout)
+	}
+	_, _, err = l.everyShard(ctx, layout.Layout, func(shard copies.Summary) bool {
+		lost = failedEverywhere(shard, api.ReasonOfSilence(0))
 		return !lost
 	})
 	return lost, err
+}
+
+func failedEverywhere(shard copies.Summary, reason api.PinReason) bool {
+	return shard.Count(func(h copies.Holder) bool { return h.State() == copies.Failed && h.Reason == reason }) >= max(len(shard.Pin.Allocations), 1)
 }
 
 // everyShard reports whether the copies of each shard of a layout are ok, and if so how many shards there are.

@@ -19,7 +19,7 @@ var All = []operation.Declaration{
 	Audit, RecordAudit,
 	SetBackupSchedule, RemoveBackupSchedule, RunBackupSchedule, BackupStatus,
 	ChangeRecord,
-	Convert, LeaseShards, PlaceShard, PinShard, ReportBuild,
+	Convert, LeaseShards, PlaceShard, PinShard, PinStripe, ReportBuild,
 	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,
 	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,

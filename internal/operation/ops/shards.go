@@ -28,15 +28,17 @@ type ConvertRequest struct {
 var Convert = operation.Op[ConvertRequest, api.Pin]{
 	Name: "Pins.Convert", Roles: operation.Members, Since: api.ShardingSince,
 	Method: "POST", Path: "/pins/{cid}/convert", Scope: api.ScopePin, Reach: route.OneNamespace, Strict: true,
-	Summary: "Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards or into whole copies. " +
+	Summary: "Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards, erasure-coded shards or whole copies. " +
 		"The old form stays until the new one is complete.",
 	Params: param.List[ConvertRequest]{
 		param.Path("cid", param.Cid, func(r *ConvertRequest) *api.Cid { return &r.Cid }),
-		param.Query("to", param.Text, func(r *ConvertRequest) *string { return &r.To }, "`shards` or `whole` (required)"),
+		param.Query("to", param.Text, func(r *ConvertRequest) *string { return &r.To }, "`shards`, `erasure` or `whole` (required)"),
+		param.Query("erasure", param.Type[api.Erasure]{Kind: route.Text, Parse: api.ParseErasure, Format: param.NonZero[api.Erasure]},
+			func(r *ConvertRequest) *api.Erasure { return &r.Erasure }, "the code for `to=erasure`, such as `4+2`"),
 		param.Query("shard-size", param.Size, func(r *ConvertRequest) *uint64 { return &r.ShardSize }, "the bytes in each shard; default: `128MiB`"),
 	},
 	Validate: validateConvert, Example: "to=shards",
-	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeConflict, api.CodeNotEnoughPeers, api.CodeUnsupported),
+	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeConflict, api.CodeNotEnoughPeers, api.CodeOverQuota, api.CodeUnsupported),
 	Sample: api.Pin{Cid: deniedSample, Type: api.TypeData, MaxDepth: -1, Timestamp: trashSampleTime, Allocations: []peer.ID{},
 		PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2, Mode: api.ModeRecursive},
 		Sharding:   &api.Sharding{State: api.ShardsSplitting, Layout: "KX3Q7TZ2MV5HNB4WJD6YRPL2CA", ShardSize: api.DefaultShardSize}},
@@ -44,12 +46,16 @@ var Convert = operation.Op[ConvertRequest, api.Pin]{
 
 func validateConvert(r ConvertRequest) error {
 	switch {
-	case r.To != ToShards && r.To != ToWhole:
-		return api.Errorf(api.CodeInvalid, "cannot convert a pin to %.32q; the forms are shards and whole", r.To)
+	case r.To != ToShards && r.To != ToErasure && r.To != ToWhole:
+		return api.Errorf(api.CodeInvalid, "cannot convert a pin to %.32q; the forms are shards, erasure and whole", r.To)
+	case r.To == ToErasure && r.Erasure == "":
+		return api.Errorf(api.CodeInvalid, "the erasure code is missing; give one, such as erasure=4+2")
+	case r.To != ToErasure && r.Erasure != "":
+		return api.Errorf(api.CodeInvalid, "the form %s has no erasure code; omit it, or convert to erasure", r.To)
 	case r.To == ToWhole && r.ShardSize != 0:
 		return api.Errorf(api.CodeInvalid, "whole copies have no shard-size; omit it")
 	}
-	return (&api.PinOptions{Shard: true, ShardSize: r.ShardSize}).Validate()
+	return (&api.PinOptions{Shard: true, ShardSize: r.ShardSize, Erasure: r.Erasure}).Validate()
 }
 
 // LeaseRequest is the request of LeaseShards. Without Begin and End it renews the lease.
@@ -66,7 +72,7 @@ var LeaseShards = operation.Op[LeaseRequest, operation.None]{
 
 // PlaceShardRequest is the request of PlaceShard.
 type PlaceShardRequest struct {
-	Options api.PinOptions    // with replication factors, and with the desired size as ShardSize
+	Options api.PinOptions    // with replication factors or a code, and with the desired size as ShardSize
 	Placed  map[string]uint64 // the bytes of the layout on each peer, by its ID as text
 	Failed  []peer.ID         // the peers that could not store the previous shard
 }
@@ -77,7 +83,7 @@ type ShardPlacement struct {
 	Bytes uint64 // the size that they have room for, at most the desired one
 }
 
-// PlaceShard chooses the holders of a new shard.
+// PlaceShard chooses the holders of a new shard, or one for each shard of a new stripe.
 var PlaceShard = operation.Op[PlaceShardRequest, ShardPlacement]{
 	Name: "Shards.Place", Roles: operation.Members, Since: api.ShardingSince, Scope: api.ScopeAdmin, ReadOnly: true,
 	Summary: "Chooses the peers to which the next shard is written.",
@@ -97,11 +103,28 @@ var PinShard = operation.Op[PinShardRequest, api.Pin]{
 	Summary: "Pins a shard whose blocks have been written.",
 }
 
+// PinStripeRequest is the request of PinStripe.
+type PinStripeRequest struct {
+	Stripe  api.Stripe
+	Layout  string
+	Options api.PinOptions
+	Holders []peer.ID // of each shard, even if it failed to store it
+	Sizes   []uint64
+}
+
+// PinStripe adds all shards of a stripe to a layout.
+var PinStripe = operation.Op[PinStripeRequest, operation.None]{
+	Name: "Shards.PinStripe", Roles: operation.Members, Since: api.ErasureSince, Scope: api.ScopeAdmin, ReadBack: true,
+	Summary: "Pins the shards of a stripe whose blocks have been written.",
+}
+
 // BuildReport is the request of ReportBuild. Without a Problem, every block of the pin is in a shard.
 type BuildReport struct {
 	Layout        string
 	Blocks, Bytes uint64
 	Problem       string
+	Verified      bool `codec:",omitempty"` // the stored parity has been test-decoded
+	WrongParity   bool `codec:",omitempty"` // that test has failed, so the layout must be built again
 }
 
 // ReportBuild records the outcome of an attempt to divide a pin into shards.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -25,6 +26,7 @@ import (
 // Pinset is this peer's copy of the pinset.
 type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
+	Shards(layout string) iter.Seq2[api.Pin, error]
 	ShardedPins() iter.Seq2[api.Pin, error]
 }
 
@@ -44,8 +46,10 @@ type Builder struct {
 	// Sources returns the IPFS nodes of a pin's other holders and origins.
 	Sources func(api.Pin) []peer.AddrInfo
 	// Stream reads blocks from anywhere without storing them.
-	Stream   func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
-	Store    func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
+	Stream func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
+	Store  func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
+	// Verify test-decodes the stored parity of a stripe, and fails with decode.ErrParity if it is wrong.
+	Verify   func(ctx context.Context, stripe api.Stripe, progress func()) error
 	Report   func(context.Context, ops.BuildReport) error
 	StatusOf func(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	Memory   *share.Pool
@@ -60,7 +64,7 @@ var errSuperseded = errors.New("the pin has changed, or another holder builds it
 // builderOf returns the holder that is to build the shards of a pin, or "" if there are none to build. Peers may
 // disagree for a moment, which costs only a redundant shard.
 func (b *Builder) builderOf(pin api.Pin) peer.ID {
-	if pin.Sharding == nil || pin.Sharding.Shards > 0 || pin.Mode.MaxDepth() >= 0 {
+	if !owner.NeedsBuilder(pin.Sharding) || pin.Mode.MaxDepth() >= 0 {
 		return ""
 	}
 	live := b.Live()
@@ -122,8 +126,7 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 	defer cancel(nil)
 	watcher.Go(func() {
 		for backoff.Sleep(ctx, pollInterval) {
-			now, _, err := b.Pinset.Get(pin.Cid.Cid)
-			if err == nil && (b.builderOf(now) != b.Self || now.Sharding.Layout != pin.Sharding.Layout || now.Sharding.State != pin.Sharding.State) {
+			if b.superseded(pin) {
 				cancel(errSuperseded)
 			} else if !t.waiting.Load() {
 				progress(0, 0)
@@ -148,6 +151,13 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 		return t.err
 	}
 	return storageError(err)
+}
+
+// superseded reports whether the layout that pin had as its Target is no longer up to this peer.
+func (b *Builder) superseded(pin api.Pin) bool {
+	now, _, err := b.Pinset.Get(pin.Cid.Cid)
+	now.Sharding = now.Sharding.Target()
+	return err == nil && (b.builderOf(now) != b.Self || now.Sharding.Layout != pin.Sharding.Layout || now.Sharding.State != pin.Sharding.State)
 }
 
 // storageError keeps the tracker from taking another peer's failure for one of its own node or disk.

@@ -3,6 +3,7 @@ package build
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
 
@@ -24,12 +27,13 @@ const (
 
 // conversion is the schedule of one pin in the state splitting.
 type conversion struct {
-	pause time.Duration
-	due   time.Time
+	pause    time.Duration
+	due      time.Time
+	verified map[api.Cid]bool // the stripes that earlier attempts have test-decoded, by their first shard
 }
 
-// Run builds the shards of the pins in the state splitting until ctx is cancelled. The tracker has no part in
-// that, because their whole copies stay pinned meanwhile.
+// Run builds the layouts in the state splitting until ctx is cancelled. The tracker has no part in that, because
+// their pins stay pinned in the old form meanwhile.
 func (b *Builder) Run(ctx context.Context) {
 	var splits sync.WaitGroup
 	defer splits.Wait()
@@ -42,8 +46,13 @@ func (b *Builder) Run(ctx context.Context) {
 		for _, pin := range due {
 			if !busy[pin.Namespace] && len(busy) < maxSplits {
 				busy[pin.Namespace] = true
+				c := schedule[pin.Sharding.Layout]
+				if c.verified == nil {
+					c.verified = map[api.Cid]bool{}
+					schedule[pin.Sharding.Layout] = c
+				}
 				splits.Go(func() {
-					b.split(ctx, pin)
+					b.split(ctx, pin, c.verified)
 					ended <- pin
 				})
 			}
@@ -52,7 +61,7 @@ func (b *Builder) Run(ctx context.Context) {
 		case pin := <-ended:
 			delete(busy, pin.Namespace)
 			pause := min(max(2*schedule[pin.Sharding.Layout].pause, minRetry), maxRetry)
-			schedule[pin.Sharding.Layout] = conversion{pause, time.Now().Add(pause)}
+			schedule[pin.Sharding.Layout] = conversion{pause, time.Now().Add(pause), schedule[pin.Sharding.Layout].verified}
 		case <-time.After(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute)):
 		case <-ctx.Done():
 			return
@@ -67,7 +76,7 @@ func (b *Builder) duePins(schedule map[string]conversion) (due []api.Pin, _ erro
 		if err != nil {
 			return nil, err
 		}
-		if pin.Sharding.State == api.ShardsSplitting && b.builderOf(pin) == b.Self {
+		if pin.Sharding = pin.Sharding.Target(); pin.Sharding.State == api.ShardsSplitting && b.builderOf(pin) == b.Self {
 			if open[pin.Sharding.Layout] = true; !time.Now().Before(schedule[pin.Sharding.Layout].due) {
 				due = append(due, pin)
 			}
@@ -81,15 +90,43 @@ func (b *Builder) duePins(schedule map[string]conversion) (due []api.Pin, _ erro
 }
 
 // split makes one attempt, and records its failure in the pin.
-func (b *Builder) split(ctx context.Context, pin api.Pin) {
+func (b *Builder) split(ctx context.Context, pin api.Pin, verified map[api.Cid]bool) {
 	attempt, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(splitPatience, func() { cancel(errors.New("no reachable peer has the rest of the content")) })
 	defer stall.Stop()
-	err := b.build(attempt, pin, b.Sources(pin), func(uint64, uint64) { stall.Reset(splitPatience) }, nil)
+	var err error
+	if pin.Sharding.Shards == 0 {
+		err = b.build(attempt, pin, b.Sources(pin), func(uint64, uint64) { stall.Reset(splitPatience) }, nil)
+	}
+	if err == nil && pin.Sharding.Erasure != "" {
+		err = b.verify(attempt, pin, verified, func() { stall.Reset(splitPatience) })
+	}
 	if err == nil || errors.Is(err, errSuperseded) || ctx.Err() != nil {
 		return
 	}
-	b.Logger.Warn("cannot divide a pin into shards; its whole copies stay", "cid", pin.Cid, "err", err)
-	_ = b.Report(ctx, ops.BuildReport{Layout: pin.Sharding.Layout, Problem: err.Error()}) // the next attempt reports again
+	b.Logger.Warn("cannot divide a pin into shards; its old form stays", "cid", pin.Cid, "err", err)
+	report := ops.BuildReport{Layout: pin.Sharding.Layout, Problem: err.Error(), WrongParity: errors.Is(err, decode.ErrParity)}
+	_ = b.Report(ctx, report) // the next attempt reports again
+}
+
+// verify test-decodes every stripe of a pin's layout, since hashes cannot reveal miscalculated parity (INV-FORM).
+func (b *Builder) verify(ctx context.Context, pin api.Pin, verified map[api.Cid]bool, progress func()) error {
+	stripes, err := owner.Stripes(b.Pinset.Shards(pin.Sharding.Layout))
+	if err != nil {
+		return err
+	}
+	for _, stripe := range stripes {
+		if b.superseded(pin) {
+			return errSuperseded
+		}
+		if verified[stripe.Shards[0]] {
+			continue
+		}
+		if err := b.Verify(ctx, stripe, progress); err != nil {
+			return fmt.Errorf("test-decode the parity: %w", err)
+		}
+		verified[stripe.Shards[0]] = true
+	}
+	return b.Report(ctx, ops.BuildReport{Layout: pin.Sharding.Layout, Verified: true})
 }

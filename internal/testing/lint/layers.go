@@ -61,7 +61,7 @@ var layers = []layer{
 	{pkg: "pintracker", may: storage, why: whyComponent},
 	{pkg: "monitor", why: whyComponent},
 	{pkg: "adder", may: []string{"internal/content/dagbuild", "internal/content/dag", "internal/content/reuse", "internal/replica/writeack",
-		"internal/shard/manifest"}, why: whyComponent},
+		"internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
 	{pkg: "node", why: whyComponent, may: with(storage,
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
@@ -98,7 +98,7 @@ var layers = []layer{
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof"), why: whyUseCase},
 
-	{pkg: "internal/shard/build", may: []string{"internal/content/dag", "node/contract"}, why: whyFeature},
+	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "node/contract"}, why: whyFeature},
 
 	{pkg: "restapi", may: []string{"internal/http/httpx", "internal/spool"}, why: whyHandler},
 	{pkg: "ipfsproxy", may: []string{"internal/content/dag", "internal/http/httpx", "internal/spool", "internal/content/kuborpc", "internal/replica/replace", "internal/replica/writeack"}, why: whyHandler},
