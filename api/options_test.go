@@ -68,7 +68,7 @@ func TestMaxSize(t *testing.T) {
 // it is not set.
 func TestEachOption(t *testing.T) {
 	every := apitest.EveryOption(t)
-	every.Shard = true
+	every.Shard, every.Erasure = true, "4+2"
 	plain, err := json.Marshal(api.Pin{})
 	if err != nil {
 		t.Fatal(err)

@@ -67,6 +67,7 @@ func TestOptionsThatAPeerWouldIgnoreAreRefused(t *testing.T) {
 	}{
 		{"first release", &versionedPeer{}, protect, "protect"},
 		{"second release", &versionedPeer{readsSize: true}, protect, ""},
+		{"no erasure coding", &versionedPeer{capabilities: advertised}, api.PinOptions{Erasure: "4+2"}, "erasure"},
 		{"advertised", &versionedPeer{capabilities: advertised}, protect, ""},
 		{"not advertised", &versionedPeer{capabilities: advertised}, api.PinOptions{Protect: true, MaxSize: 5}, "max-size"},
 	} {

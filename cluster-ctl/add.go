@@ -107,7 +107,7 @@ func (p *program) addParams(c *cli.Context) (api.AddParams, error) {
 	params.Local, params.NoPin = c.Bool("local"), c.Bool("no-pin")
 	params.Partial = params.Format == "car" && !c.Bool("complete") && !params.InShards()
 	if err == nil && params.InShards() && (params.Local || params.NoPin) {
-		err = usagef("--shard pins the content on several peers; remove it, or --local and --no-pin")
+		err = usagef("--shard and --erasure pin the content on several peers; remove them, or --local and --no-pin")
 	}
 	params.StreamChannels = !c.Bool("no-stream")
 	return params, err

@@ -207,8 +207,8 @@ func (p *program) pinOptions(c *cli.Context) (api.PinOptions, error) {
 	if c.IsSet("replication") && (c.IsSet("replication-min") || c.IsSet("replication-max")) {
 		return api.PinOptions{}, usagef("--replication sets both the minimum and the maximum; remove --replication-min and --replication-max")
 	}
-	if c.IsSet("shard-size") && !c.IsSet("shard") {
-		return api.PinOptions{}, usagef("--shard-size has no effect without --shard; add that flag")
+	if c.IsSet("shard-size") && !c.IsSet("shard") && !c.IsSet("erasure") {
+		return api.PinOptions{}, usagef("--shard-size has no effect without --shard or --erasure; add one of them")
 	}
 	q := url.Values{}
 	for _, option := range api.Options {

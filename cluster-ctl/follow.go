@@ -33,7 +33,7 @@ func followWaitFlags() []cli.Flag {
 
 func followAddCommand(p *program) *cli.Command {
 	applies := func(o *api.Option) bool {
-		return !slices.Contains([]string{"mode", "user_allocations", "expire_at", "protect", "max_size", "shard", "shard_size"}, o.Key)
+		return !slices.Contains([]string{"mode", "user_allocations", "expire_at", "protect", "max_size", "shard", "shard_size", "erasure"}, o.Key)
 	}
 	return &cli.Command{
 		Name:      "add",

@@ -26,6 +26,9 @@ func TestEveryOptionHasItsFlag(t *testing.T) {
 			if p.Keyed() {
 				value = "KEY=" + value
 			}
+			if p.Flag == "erasure" { // see TestErasureFlag
+				continue
+			}
 			if p.Flag == "shard" { // it excludes other options
 				value = "false"
 			}

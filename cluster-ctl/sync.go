@@ -51,7 +51,8 @@ func syncFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "force", Usage: "unpin older versions even if they are protected, or the directory has no files"},
 		&cli.StringFlag{Name: "publish", Usage: "point the IPNS name with this `LABEL` to the new version; see 'name create'"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "change nothing; show the CID, the bytes to send, the versions to unpin, and why the run would fail"},
-	}, flagsNamed(addFlags(), "quieter", "hidden", "wait", "wait-timeout"), pinFlags("name", "mode", "max-depth", "r", "max-size", "shard", "shard-size"),
+	}, flagsNamed(addFlags(), "quieter", "hidden", "wait", "wait-timeout"),
+		pinFlags("name", "mode", "max-depth", "r", "max-size", "shard", "shard-size", "erasure"),
 		flagsNamed(dagFlags(), "layout", "chunker", "raw-leaves", "cid-version", "hash"))
 }
 

@@ -81,9 +81,15 @@ func (c *call) fileMode(params *api.AddParams) (os.FileMode, error) {
 func (c *call) pinParams(params *api.AddParams) error {
 	params.OnlyHash = c.flag("only-hash", false)
 	params.NoPin = params.OnlyHash || !c.flag("pin", true) || c.flag("no-pin", false)
-	params.Shard = params.Shard && !params.OnlyHash
+	if params.OnlyHash {
+		params.Shard, params.Erasure = false, ""
+	}
 	if params.InShards() && c.has("to-files") {
-		return unsupported("shard", "MFS keeps whole copies of its files; omit shard or to-files")
+		name := "shard"
+		if params.Erasure != "" {
+			name = "erasure"
+		}
+		return unsupported(name, "MFS keeps whole copies of its files; omit "+name+" or to-files")
 	}
 	if !c.has("pin-name") {
 		return nil

@@ -236,7 +236,7 @@ func (c *call) pinOptions(now time.Time) (api.PinOptions, error) {
 	}
 	if c.flag("shard", false) {
 		values.Set("shard", "true")
-	} else {
+	} else if values.Get("erasure") == "" {
 		values.Del("shard-size") // clients of IPFS Cluster always send one
 	}
 	return api.ReadPinOptions(values, now)

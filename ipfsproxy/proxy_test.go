@@ -335,7 +335,7 @@ func TestAddParams(t *testing.T) {
 			}
 		})
 	}
-	for _, query := range []string{"nocopy=true", "shard=true&to-files=/a", "mode=sideways"} {
+	for _, query := range []string{"nocopy=true", "shard=true&to-files=/a", "erasure=4+2&to-files=/a", "erasure=4", "mode=sideways"} {
 		t.Run(query, func(t *testing.T) {
 			s := newSetup(t)
 			got := s.upload(t, "/api/v0/add?"+query)
@@ -575,6 +575,16 @@ func TestPinThatIsTooLarge(t *testing.T) {
 	s := newSetup(t)
 	if got := s.post(t, "/api/v0/pin/add?timeout=10s&max-size=5&arg="+emptyFile); got.status != 500 || !strings.Contains(got.body, "exceeds its max-size") {
 		t.Errorf("%s", got)
+	}
+}
+
+func TestAddErasure(t *testing.T) {
+	for query, code := range map[string]api.Erasure{"erasure=4+2": "4+2", "erasure=4%2B2&shard=false": "4+2", "erasure=4+2&only-hash=true": ""} {
+		s := newSetup(t)
+		got := s.upload(t, "/api/v0/add?shard-size=1048576&"+query)
+		if p := s.adder.params; got.status != 200 || p.Erasure != code || p.ShardSize != 1<<20 {
+			t.Errorf("%s: %s\nadded with %+v", query, got, p)
+		}
 	}
 }
 

@@ -220,6 +220,10 @@ func (e *encoder) sharding(p *api.Pin) {
 		e.raw(`,"shard_of":`)
 		e.text(p.ShardOf)
 	}
+	if p.Stripe != nil {
+		e.raw(`,"stripe":`)
+		e.value(p.Stripe)
+	}
 }
 
 // namespace writes the "namespace" member of a JSON object, unless name is empty.

@@ -29,6 +29,7 @@ func TestEncoderMatchesEncodingJSON(t *testing.T) {
 		status.OtherNamespaces = pick(g, nil, []string{"ann", "bob"})
 		sharding := api.Sharding{State: api.ShardsStored, Layout: "a1", Shards: 3, Problem: g.text()}
 		pin.Shard, pin.Sharding, pin.ShardOf = pick(g, false, true), pick(g, nil, &sharding), pick(g, "", "a1")
+		pin.Erasure, pin.Stripe = pick[api.Erasure](g, "", "4+2"), pick(g, nil, &api.Stripe{Erasure: "2+1", Shards: []api.Cid{g.cid()}})
 		status.Sharding = pick(g, nil, &api.ShardStatus{Sharding: sharding, Survives: -1, Worst: []api.Cid{g.cid()}})
 		note(unseen, pin)
 		note(unseen, status)

@@ -183,6 +183,8 @@ func TestAddRefusals(t *testing.T) {
 		{"format=car&wrap-with-directory=true", contentType, 400, "wrap-with-directory"},
 		{"pin-update=x", contentType, 400, "pin-update"},
 		{"shard=true&no-pin=true", contentType, 400, "omit shard"},
+		{"erasure=4+2&local=true", contentType, 400, "omit shard and erasure"},
+		{"erasure=4", contentType, 400, "such as 4+2"},
 		{"nocopy=true", contentType, 501, "parameter nocopy"},
 	} {
 		resp, got := ask(t, &fake.Service{}, "POST", "/add?"+tc.query, tc.contentType, body)

@@ -64,7 +64,7 @@ var AddParams = slices.Concat(dagParams, outputParams, storeParams, param.List[a
 
 // AddPartial is a parameter of POST /add whose default depends on a header.
 var AddPartial = param.List[bool]{param.Query("partial", param.Bool, param.Whole,
-	"accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard` or the header `X-Stream-End`").
+	"accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard`, `erasure` or the header `X-Stream-End`").
 	Ignorable()} // an older peer refuses only a CAR that is a part
 
 // readLifetime keeps the relative form of the pin option expire-in, which counts from the end of the upload.
@@ -120,7 +120,7 @@ func checkAdd(p *api.AddParams, _ param.Source) error {
 	case p.Format == "car" && p.Wrap:
 		return api.Errorf(api.CodeInvalid, "parameter wrap-with-directory cannot be used with format=car, which has its own root")
 	case p.InShards() && !p.OnlyHash && (p.NoPin || p.Local):
-		return api.Errorf(api.CodeInvalid, "a sharded add pins its content on several peers; omit shard, or no-pin and local")
+		return api.Errorf(api.CodeInvalid, "a sharded add pins its content on several peers; omit shard and erasure, or no-pin and local")
 	case p.CidVersion == 0 && p.HashFun != "sha2-256":
 		return api.Errorf(api.CodeInvalid, "parameter hash invalid: cid-version 0 supports only sha2-256; use cid-version=1")
 	}

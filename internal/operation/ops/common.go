@@ -27,14 +27,14 @@ var namespaceOrAll = param.Checked(func(name string) error {
 // PinOptions are the parameters of the table api.Options.
 var PinOptions = param.Shared("pin options", pinOptions())
 
-// unshardedOptions returns options that refuse shard, for content that is kept in versions.
+// unshardedOptions returns options that refuse shard and erasure, for content that is kept in versions.
 func unshardedOptions(options param.Param[api.PinOptions]) param.Param[api.PinOptions] {
 	read := options.Read
 	options.Read = func(o *api.PinOptions, from param.Source) error {
 		if err := read(o, from); err != nil || !o.InShards() {
 			return err
 		}
-		return api.Errorf(api.CodeInvalid, "versions share their blocks, so they cannot be sharded; omit the parameter shard")
+		return api.Errorf(api.CodeInvalid, "versions share their blocks, so they cannot be sharded; omit the parameter shard or erasure")
 	}
 	return options
 }

@@ -27,7 +27,7 @@ var (
 var AddFollow = operation.Op[api.FollowSpec, api.Follow]{
 	Method: "POST", Path: "/follows/ipns/{follow}", Scope: api.ScopePin, Reach: route.OneNamespace,
 	Summary: "Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; " +
-		"`mode`, expiry, `protect`, `pin-update`, `shard` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.",
+		"`mode`, expiry, `protect`, `pin-update`, `shard`, `erasure` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.",
 	Errors: route.WithCodes(followErrors, api.CodeNotEnoughPeers, api.CodeOverQuota), Example: "keep=3&max-size=10GiB",
 	Params: param.List[api.FollowSpec]{
 		param.Path("follow", ipnsName, func(r *api.FollowSpec) *string { return &r.Name }),

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -76,4 +77,13 @@ func DescribeShards(s api.ShardStatus) string {
 		text += "; the last attempt failed: " + problem
 	}
 	return text
+}
+
+// DescribePosition says which shard of its stripe a coded shard is.
+func DescribePosition(shard api.Pin) string {
+	code, kind, number := shard.Stripe.Erasure, "data", slices.Index(shard.Stripe.Shards, shard.Cid)+1
+	if number > code.Data() {
+		kind, number = "parity", number-code.Data()
+	}
+	return fmt.Sprintf("%s shard %d of a %s stripe", kind, number, code)
 }
