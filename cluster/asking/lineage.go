@@ -194,7 +194,7 @@ func (c *Lineage) list(ctx context.Context, q api.BelowQuery, visit func(root, b
 }
 
 // search finds the local pins that contain the sought blocks. A block that is not stored here
-// cannot belong to one.
+// cannot belong to one, unless that is erasure-coded.
 func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root, below cid.Cid) bool) error {
 	cids := make([]cid.Cid, 0, len(q.Sought))
 	for _, one := range q.Sought {
@@ -204,14 +204,16 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 	if err != nil {
 		return err
 	}
-	left := map[cid.Cid]bool{}
+	left, absent := map[cid.Cid]bool{}, []cid.Cid(nil)
 	for i, one := range cids {
 		if has[i] {
 			left[one] = true
+		} else {
+			absent = append(absent, one)
 		}
 	}
 	if len(left) == 0 {
-		return nil
+		return c.searchShards(ctx, q.Namespace, left, absent, visit)
 	}
 	wanted := func(pin api.Pin) bool { return !q.Whole || pin.Mode == api.ModeRecursive }
 	more := true
@@ -221,13 +223,13 @@ func (c *Lineage) search(ctx context.Context, q api.BelowQuery, visit func(root,
 		}
 		delete(left, below)
 		c.rememberRoot(root)
-		more = visit(root, below) && len(left) > 0
-		return more
+		more = visit(root, below)
+		return more && len(left) > 0
 	})
 	if err != nil || !more {
 		return err
 	}
-	return c.searchShards(ctx, q.Namespace, left, visit)
+	return c.searchShards(ctx, q.Namespace, left, absent, visit)
 }
 
 // roots yields this peer's pins that can have descendants. Recent matches come first, because

@@ -86,10 +86,10 @@ func (c *Statuses) RecoverAll(ctx context.Context, local bool) iter.Seq2[api.Glo
 					info.PinInfoShort = c.adjustForLag(member, pin, info)
 				}
 				if layout := pin.ShardOf; layout != "" {
-					if pin, exists, err = c.state.PinOfLayout(layout); err != nil || !exists || layouts[layout] {
+					if pin, exists, err = c.state.PinOfLayout(layout); err != nil || !exists || layouts[pin.Sharding.Layout] {
 						continue
 					}
-					layouts[layout] = true
+					layouts[pin.Sharding.Layout] = true
 				}
 				global := pin.GlobalInfo()
 				global.PeerMap[member.String()] = info.PinInfoShort

@@ -39,7 +39,8 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 	if pin.Sharding.Erasure == "" {
 		err = s.each(ctx, pin.Sharding.Layout, shards.Add)
 	} else {
-		err = s.eachStripe(ctx, pin.Sharding.Layout, shards.AddStripe)
+		statusOf := func(pins []api.Pin) []api.GlobalPinInfo { return s.statusOf(ctx, pins) }
+		err = copies.EachStripe(ctx, s.c.state, pin.Sharding.Layout, statusOf, shards.AddStripe)
 	}
 	var nextFound uint64
 	if next := pin.Sharding.Next; err == nil && next != nil {
@@ -87,30 +88,6 @@ func (s *shardSurvey) each(ctx context.Context, layout string, visit func(copies
 			visit(copies.Of(shards[i], info))
 		}
 	})
-}
-
-// eachStripe calls visit with the status of every stripe of a layout.
-func (s *shardSurvey) eachStripe(ctx context.Context, layout string, visit func(copies.Stripe)) error {
-	var batch []api.Stripe
-	flush := func() error {
-		stripes, err := copies.OfStripes(batch, s.c.state.Get, func(shards []api.Pin) []api.GlobalPinInfo { return s.statusOf(ctx, shards) })
-		for _, stripe := range stripes {
-			visit(stripe)
-		}
-		batch = batch[:0]
-		return err
-	}
-	for shard, err := range s.c.state.Shards(layout) {
-		if err == nil && shard.Stripe != nil && slices.Index(shard.Stripe.Shards, shard.Cid) == 0 {
-			if batch = append(batch, *shard.Stripe); (len(batch)+1)*len(shard.Stripe.Shards) > shardBatch {
-				err = flush()
-			}
-		}
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-	}
-	return flush()
 }
 
 // statusOf returns the reports of the holders of each shard.
@@ -197,7 +174,7 @@ func (c *Statuses) recoverShards(ctx context.Context, id api.Cid, local bool) er
 	if !local {
 		members = c.peers.Members()
 	}
-	return c.shardBatches(ctx, pin.Sharding.Layout, func(shards []api.Pin) {
+	recoverBatch := func(shards []api.Pin) {
 		survey.callHolders(members, shards, func(i int, held []api.Pin) error {
 			for some := range slices.Chunk(held, shardRecoveries) {
 				if err := c.recoverEach(ctx, members[i], some); err != nil {
@@ -206,7 +183,16 @@ func (c *Statuses) recoverShards(ctx context.Context, id api.Cid, local bool) er
 			}
 			return nil
 		})
-	})
+	}
+	for _, layout := range layoutsOf(pin) {
+		err = cmp.Or(err, c.shardBatches(ctx, layout, recoverBatch))
+	}
+	return err
+}
+
+// layoutsOf returns the layout of a sharded pin, and the next one if it has one.
+func layoutsOf(pin api.Pin) []string {
+	return slices.Compact([]string{pin.Sharding.Layout, pin.Sharding.Target().Layout})
 }
 
 // recoverEach makes a member recover pins in parallel. It fails only if every call does.

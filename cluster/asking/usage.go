@@ -141,7 +141,7 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 			pin, _, err = pinIn(c.state, filter.Namespace, info.Cid.Cid)
 		}
 		if err == nil && pin.Sharding != nil && pin.Mode.MaxDepth() < 0 {
-			err = survey.addShardCopies(ctx, pin.Sharding.Layout, &out, at)
+			err = survey.addShardCopies(ctx, pin, &out, at)
 		}
 		if err != nil {
 			return api.Usage{}, err

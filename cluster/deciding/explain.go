@@ -56,7 +56,7 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	for i := range out.Former {
 		out.Former[i].PeerName = c.deps.Peers.NameOf(out.Former[i].Peer)
 	}
-	err = c.explainShards(&out, status.Sharding)
+	err = c.explainShards(ctx, &out, status.Sharding)
 	return out, err
 }
 

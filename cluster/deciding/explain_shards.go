@@ -1,14 +1,20 @@
 package deciding
 
 import (
+	"context"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // explainShards adapts the explanation of a sharded pin or of a shard.
-func (c *Decider) explainShards(e *api.Explanation, shards *api.ShardStatus) error {
+func (c *Decider) explainShards(ctx context.Context, e *api.Explanation, shards *api.ShardStatus) error {
 	if shards != nil {
-		e.Summary = copies.DescribeShards(*shards) + "; " + e.Summary
+		domains, err := c.describeDomains(ctx, e, shards)
+		if err != nil {
+			return err
+		}
+		e.Summary = copies.DescribeShards(*shards) + domains + "; " + e.Summary
 	}
 	for i, p := range e.Peers {
 		switch {
@@ -23,6 +29,11 @@ func (c *Decider) explainShards(e *api.Explanation, shards *api.ShardStatus) err
 	}
 	if !e.Pin.IsShard() {
 		return nil
+	}
+	if e.Pin.Stripe != nil {
+		if err := c.explainStripe(ctx, e); err != nil {
+			return err
+		}
 	}
 	owner := "an add in progress or a removed pin"
 	pin, exists, err := c.deps.State.PinOfLayout(e.Pin.ShardOf)

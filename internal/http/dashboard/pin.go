@@ -72,6 +72,9 @@ func (v *request) pinStatus() error {
 			data.Others = append(data.Others, p)
 		}
 	}
+	if sharding := explanation.Pin.Sharding; sharding != nil {
+		info.Sharding = &api.ShardStatus{Sharding: *sharding}
+	}
 	data.pinSummary = summarize(info, time.Now())
 	data.Denied = v.denyRule(ctx, header.Pin.Cid)
 	how := header.view("pin")

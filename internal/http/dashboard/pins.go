@@ -42,6 +42,9 @@ func summarize(info api.GlobalPinInfo, now time.Time) pinSummary {
 	s := pinSummary{Complete: reports.Complete, Bytes: reports.Size}
 	s.Holders = reports.Count(func(h copies.Holder) bool { return h.Status != api.StatusUnpinned })
 	failing := reports.Any(func(h copies.Holder) bool { return h.Trusted().Match(api.StatusError | api.StatusUnexpectedlyUnpinned) })
+	if shards := info.Sharding; shards != nil && shards.State == api.ShardsStored && s.Complete > 0 && s.Complete < shards.Erasure.Copies() {
+		failing = true // a stripe that can be read reports no error
+	}
 	switch {
 	case s.Holders == 0:
 		s.Status = badge{toneNeutral, "unknown"}
