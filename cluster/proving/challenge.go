@@ -3,6 +3,7 @@ package proving
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"sync"
 	"time"
 
@@ -30,7 +31,9 @@ func (p *Prover) newChallenge(ctx context.Context, pin api.Pin) api.Challenge {
 	}
 	ctx, cancel := context.WithTimeout(ctx, descentTimeout)
 	defer cancel()
-	if from, err := proof.RandomStart(ctx, pin.Cid.Cid, p.deps.Node.LocalBlock); err == nil && from.Defined() {
+	if pin.Stripe != nil {
+		in.From = p.manifestOf(ctx, pin)
+	} else if from, err := proof.RandomStart(ctx, pin.Cid.Cid, p.deps.Node.LocalBlock); err == nil && from.Defined() {
 		in.From = api.NewCid(from)
 	}
 	return in
@@ -110,7 +113,10 @@ func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 	// Read the sampled blocks only after the holders have answered: the read fetches and stores missing
 	// blocks, which would let this peer pass its own challenge. It does not occupy one of p.slots,
 	// because it may wait for blocks that no peer has.
-	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); err != nil {
+	if out.Blocks, err = proof.Sample(ctx, out.Cid.Cid, out.Mode, out.Nonce, p.sampleReader(pin)); errors.Is(err, errWithheld) {
+		p.judgeWithheld(ctx, pin, out.Peers, result, err)
+		return out, result, nil
+	} else if err != nil {
 		return out, nil, err
 	}
 	proven, err := proof.Verify(out)
@@ -154,6 +160,9 @@ func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byt
 			if _, err := p.deps.Tracker.Recover(pin.Cid.Cid); err != nil {
 				p.deps.Logger.Warn("a block of a pinned CID is unreadable, and the repair of its pin cannot be started", "cid", pin.Cid, "block", c, "err", err)
 			}
+		}
+		if pin.Stripe != nil {
+			return p.shardBlock(ctx, pin, c)
 		}
 		return p.deps.Node.Block(ctx, c)
 	}

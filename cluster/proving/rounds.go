@@ -51,6 +51,7 @@ func (p *Prover) round(ctx context.Context) error {
 		if err != nil || !found {
 			return err
 		}
+		pin = p.challengedFor(pin)
 		others := slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return id == p.deps.Self || !pin.AllocatedTo(id) })
 		if len(others) == 0 {
 			return nil

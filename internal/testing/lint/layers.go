@@ -96,7 +96,7 @@ var layers = []layer{
 	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
 	{pkg: "cluster/internal/repair", may: with(mover, "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},
-	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof"), why: whyUseCase},
+	{pkg: "cluster/proving", may: with(useCase, "internal/replica/proof", "internal/shard/stripe"), why: whyUseCase},
 
 	{pkg: "internal/shard/build", may: []string{"internal/shard/decode", "internal/content/dag", "node/contract"}, why: whyFeature},
 
