@@ -8,6 +8,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -52,4 +53,27 @@ func (n *Node) storesBlocks(command string, args []string) bool {
 		c, err := cid.Decode(root)
 		return err == nil && n.config.Sharded(c)
 	})
+}
+
+// ChargeShard applies PinMost and FetchRate to a shard whose blocks the caller gets itself, and counts what it
+// has received as fetched. waiting is called periodically, from any goroutine, while FetchRate delays the return.
+func (n *Node) ChargeShard(ctx context.Context, shard api.Pin, received api.Amount, waiting func()) error {
+	o, ctx, done, err := n.ops.begin(ctx, "fetch "+shard.Cid.String())
+	if err != nil {
+		return err
+	}
+	defer done()
+	limit, _, err := o.sizeLimits(ctx, n.config.PinMost, &shard)
+	if err != nil {
+		return withCause(ctx, err)
+	}
+	if limit > 0 && shard.ShardSize > limit {
+		return api.Errorf(api.CodeTooLarge, "the shard exceeds this peer's size limit of %s (pins.max_size); use a smaller shard-size", api.Bytes(limit)).Exceeding(api.LimitOfPeer)
+	}
+	n.counters.fetchedBlocks.Add(received.Blocks)
+	n.counters.fetchedBytes.Add(received.Bytes)
+	tokens := n.limiter.NewReservation(isBackground(shard))
+	defer tokens.Close()
+	tokens.Received(int(received.Bytes))
+	return withCause(ctx, tokens.Wait(ctx, 0, waiting))
 }

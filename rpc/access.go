@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/libp2p/go-libp2p-gorpc"
+	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -98,6 +98,7 @@ var accessRules = map[string]rule{
 	"Relay.Logout":              {roles: members, doc: "ends a session of the dashboard"},
 	"Workers.List":              {roles: members, doc: "lists the peer's background workers"},
 	"Disks.Control":             {roles: members, doc: "lists the peer's disks, retires one or takes one into use"},
+	"Fetches.Locate":            {roles: members, doc: "names the erasure-coded shards that have some blocks, if this peer holds the root of their pin"},
 	"Fetches.Receivers":         {roles: members, doc: "names the peers through which recent pins were requested, if this peer decided them as the leader"},
 	"Fetches.State":             {roles: members, doc: "reports whether the peer is downloading a pin from outside the cluster"},
 	"Debug.Files":               {roles: members, doc: "streams the peer's profiles, redacted settings and state for a debug bundle"},

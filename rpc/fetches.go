@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -30,9 +31,16 @@ func (c *Client) FetchState(ctx context.Context, to peer.ID, of api.FetchQuery) 
 	return call[api.FetchQuery, api.FetchState](ctx, c, to, serviceFetches, "State", of)
 }
 
+// CodedShards asks a holder of erasure-coded pins which shards have some of the blocks. A peer of an earlier
+// version returns CodeUnsupported.
+func (c *Client) CodedShards(ctx context.Context, to peer.ID, wanted []api.Cid) ([]api.Cid, error) {
+	return call[[]api.Cid, []api.Cid](ctx, c, to, serviceFetches, "Locate", wanted)
+}
+
 const serviceFetches = "Fetches"
 
 type fetchesService struct {
+	locate   func([]api.Cid) []api.Cid
 	receiver func(api.Cid) peer.ID
 	state    func(context.Context, api.FetchQuery) (api.FetchState, error)
 }
@@ -57,4 +65,14 @@ func (s *fetchesService) State(ctx context.Context, of api.FetchQuery, out *Repl
 		return out.set(api.FetchState{}, nil)
 	}
 	return out.set(s.state(ctx, of))
+}
+
+func (s *fetchesService) Locate(_ context.Context, cids []api.Cid, out *Reply[[]api.Cid]) error {
+	switch {
+	case len(cids) > maxWanted || slices.Contains(cids, api.Cid{}):
+		return out.set(nil, api.Errorf(api.CodeInvalid, "the request has an empty CID, or too many; send at most %d", maxWanted))
+	case s.locate == nil:
+		return out.set(nil, nil)
+	}
+	return out.set(s.locate(cids), nil)
 }

@@ -134,6 +134,8 @@ type Services struct {
 	Receiver func(api.Cid) peer.ID
 	// FetchState returns the state of this peer's fetch of some content. It may be nil.
 	FetchState func(context.Context, api.FetchQuery) (api.FetchState, error)
+	// Locate returns the erasure-coded shards that this peer's index lists for some of the blocks. It may be nil.
+	Locate func([]api.Cid) []api.Cid
 	// Debug returns this peer's files for a debug bundle. It may be nil.
 	Debug func(ctx context.Context, profile time.Duration) iter.Seq2[api.BundleFile, error]
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p-gorpc"
+	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
@@ -138,7 +138,7 @@ func (s Services) objects(roleOf func(peer.ID) Role) map[string]any {
 		serviceFollows:    &followsService{handler: s.Follows},
 		serviceWorkers:    &workersService{list: s.Workers},
 		serviceDisks:      &disksService{control: s.Disks},
-		serviceFetches:    &fetchesService{receiver: s.Receiver, state: s.FetchState},
+		serviceFetches:    &fetchesService{receiver: s.Receiver, state: s.FetchState, locate: s.Locate},
 		serviceDebug:      &debugService{files: s.Debug},
 		serviceOperations: &operationsService{registry: s.Operations, roleOf: roleOf, tracing: s.Tracing},
 		serviceReuse:      &reuseService{handler: s.Reuse},

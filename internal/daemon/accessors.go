@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpserver"
 	"github.com/holdfast-ipfs/holdfast/internal/util/kube"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -30,6 +31,9 @@ func (d *Daemon) Adder() *adder.Adder { return d.adder }
 
 // Pinset returns the peer's copy of the pinset. It is valid once Ready is closed.
 func (d *Daemon) Pinset() *state.Pinset { return d.state }
+
+// ReadMembers starts a read of related blocks from the other members. It is valid once the node runs.
+func (d *Daemon) ReadMembers() contract.Reading { return d.blockSources().NewSession() }
 
 // CreateToken creates a join token that is valid for ttl.
 func (d *Daemon) CreateToken(ctx context.Context, ttl time.Duration) (join.IssuedToken, error) {

@@ -124,9 +124,11 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 			d.monitor.WithView(func(views []api.PeerView) { id = blocktransfer.PeerOfNode(views, node) })
 			return id
 		},
-		Holders: d.holdersOfBlock,
-		Zone:    blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
-		View:    d.monitor.View,
+		Holders:    d.holdersOfBlock,
+		Stripes:    d.readStripes,
+		LostShards: d.lostShards,
+		Zone:       blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
+		View:       d.monitor.View,
 	}
 }
 

@@ -36,7 +36,7 @@ func (d *Daemon) openNode(contract.Wanted) (Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Elsewhere = func() contract.Reading { return d.blockSources().NewSession() }
+	c.Elsewhere = d.ReadMembers
 	c.Current = d.gc.CheckExternal
 	c.AfterGC = d.readCache.Clear
 	d.openDownloadDenylists()

@@ -371,6 +371,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 
 		Receiver:   d.receivers.Of,
 		FetchState: d.localFetchState,
+		Locate:     d.shardIndex.Coded,
 		Operations: d.cluster.Operations(),
 	}, d.roleOf)
 }

@@ -43,6 +43,7 @@ func readSessions(sources blocktransfer.Peers) func() contract.Reading {
 // belowRoot makes the holders of root, if it is defined, those of the blocks that are not pins themselves.
 func belowRoot(sources blocktransfer.Peers, root cid.Cid) blocktransfer.Peers {
 	if holdersOf := sources.Holders; holdersOf != nil && root.Defined() {
+		sources.Root = root
 		sources.Holders = func(c api.Cid) []peer.ID {
 			if holders := holdersOf(c); len(holders) > 0 {
 				return holders

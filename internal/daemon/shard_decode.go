@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/decode"
 )
 
@@ -29,4 +30,12 @@ func (d *Daemon) newDecoder() *decode.Decoder {
 // verifyStripe test-decodes the stored parity of a stripe. The error matches decode.ErrParity if that is wrong.
 func (d *Daemon) verifyStripe(ctx context.Context, stripe api.Stripe, progress func()) error {
 	return d.decoder.Verify(ctx, stripe, progress)
+}
+
+func (d *Daemon) readStripes() blocktransfer.StripeReader {
+	return d.decoder.NewSession(d.shardIndex.Locate).Read
+}
+
+func (d *Daemon) lostShards(c, root cid.Cid) string {
+	return d.decoder.Describe(d.shardIndex.Lost(c, root))
 }

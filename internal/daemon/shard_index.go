@@ -21,9 +21,12 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
 		Peers:      func() index.Peers { return d.blockSources() },
 		Stripes:    d.decoder,
-		FS:         d.seams.FS,
-		Dir:        filepath.Join(d.opts.Dir, "shard-index"),
-		Logger:     d.loggerFor("shard-index"),
+		CodedOn: func(ctx context.Context, id peer.ID, wanted []api.Cid) ([]api.Cid, error) {
+			return d.remote.CodedShards(ctx, id, wanted)
+		},
+		FS:     d.seams.FS,
+		Dir:    filepath.Join(d.opts.Dir, "shard-index"),
+		Logger: d.loggerFor("shard-index"),
 	})
 	g.AtStop("shard index", d.shardIndex.Close)
 }

@@ -46,7 +46,7 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 		pin.MaxSize = 0 // an existing pin is repaired regardless of its size
 	}
 	n.disk.mu.Unlock()
-	err = n.fetch(ctx, w, holders, func(blocks, bytes uint64) error {
+	err = n.fetch(ctx, w, n.sourceOf(pin, holders), func(blocks, bytes uint64) error {
 		progress(blocks, bytes)
 		if pin.MaxSize > 0 && bytes > uint64(pin.MaxSize) {
 			return api.Errorf(api.CodeTooLarge, "pin exceeds its max-size of %s", pin.MaxSize).Exceeding(api.LimitOfPin)
@@ -81,7 +81,7 @@ func (n *Node) protect(ctx context.Context, c cid.Cid) (func(fetched bool), erro
 	}, nil
 }
 
-func (n *Node) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo, progress func(blocks, bytes uint64) error,
+func (n *Node) fetch(ctx context.Context, w *dag.Walk, get source, progress func(blocks, bytes uint64) error,
 	more func(context.Context) error) error {
 	for root, asked := true, false; ; root = false {
 		c, ok := w.Next()
@@ -103,7 +103,7 @@ func (n *Node) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo, 
 		}
 		if !local {
 			had, _ := w.Progress()
-			data, err := n.await(ctx, c, holders, had)
+			data, err := get(ctx, c, had)
 			if err != nil {
 				return err
 			}
@@ -125,6 +125,27 @@ func (n *Node) fetch(ctx context.Context, w *dag.Walk, holders []peer.AddrInfo, 
 				return err
 			}
 		}
+	}
+}
+
+// source is await for one pin.
+type source func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error)
+
+func (n *Node) sourceOf(pin api.Pin, holders []peer.AddrInfo) source {
+	await := func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error) { return n.await(ctx, c, holders, had) }
+	if pin.Sharding == nil || n.config.Elsewhere == nil {
+		return await
+	}
+	members := n.config.Elsewhere()
+	return func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error) {
+		if _, stored := n.config.World.find(n.disk.id, n.sources(holders), dag.Key(c)); !stored {
+			for b, err := range members(ctx, []cid.Cid{c}) {
+				if err == nil {
+					return b.RawData(), nil
+				}
+			}
+		}
+		return await(ctx, c, had)
 	}
 }
 

@@ -39,6 +39,8 @@ type Config struct {
 	LeaseLinger  time.Duration
 	// Wanted supplies additional GC roots, as in the embedded node.
 	Wanted contract.Wanted
+	// Elsewhere, if set, supplies the blocks of sharded pins that no reachable node has.
+	Elsewhere func() contract.Reading
 	// Opening is how long the node takes to open.
 	Opening time.Duration
 	// Fault, if set, is called before every operation and before every write within a fetch. Its error

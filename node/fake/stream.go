@@ -15,6 +15,7 @@ import (
 
 // Stream behaves like that of the embedded node.
 func (n *Node) Stream(_ context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading {
+	get := n.sourceOf(pin, holders)
 	return func(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 		return func(yield func(blocks.Block, error) bool) {
 			ctx, done, err := n.begin(ctx, "fetch", pin.Cid.Cid)
@@ -27,7 +28,7 @@ func (n *Node) Stream(_ context.Context, pin api.Pin, holders []peer.AddrInfo) c
 				if slices.Contains(wanted[:i], c) {
 					continue
 				}
-				if b, err := n.streamBlock(ctx, c, holders); !yield(b, err) || err != nil {
+				if b, err := n.streamBlock(ctx, c, get); !yield(b, err) || err != nil {
 					return
 				}
 			}
@@ -35,12 +36,12 @@ func (n *Node) Stream(_ context.Context, pin api.Pin, holders []peer.AddrInfo) c
 	}
 }
 
-func (n *Node) streamBlock(ctx context.Context, c cid.Cid, holders []peer.AddrInfo) (blocks.Block, error) {
+func (n *Node) streamBlock(ctx context.Context, c cid.Cid, get source) (blocks.Block, error) {
 	for ctx.Err() == nil {
 		if b, local, err := n.local(c); local || err != nil {
 			return b, err
 		}
-		if data, err := n.await(ctx, c, holders, 0); err == nil {
+		if data, err := get(ctx, c, 0); err == nil {
 			return blocks.NewBlockWithCid(data, c)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 // Gather fetches blocks of unrelated pins. It asks one peer after another for all that are still missing,
 // beginning with the holders of the pins, and calls deliver for each block until that returns false.
+// It decodes the rest if they are in stripes.
 // certain reports that every other member has answered, so none has a block that was not delivered.
 func (p Peers) Gather(ctx context.Context, wanted []cid.Cid, pins []api.Cid, deliver func(blocks.Block) bool) (certain bool) {
 	var holders []peer.ID
@@ -38,6 +39,9 @@ func (p Peers) Gather(ctx context.Context, wanted []cid.Cid, pins []api.Cid, del
 				return false
 			}
 		}
+	}
+	if len(missing) > 0 && p.Stripes != nil && p.Stripes()(ctx, missing, deliver) != nil {
+		return false
 	}
 	return certain
 }

@@ -1,11 +1,13 @@
 package blocktransfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -27,6 +29,12 @@ type Peers struct {
 	ByNode func(peer.ID) peer.ID
 	// Holders, if set, returns the peers to which a CID or its shard is allocated, or nil if they are unknown.
 	Holders func(api.Cid) []peer.ID
+	// Stripes, if set, starts a read of related blocks from erasure-coded stripes.
+	Stripes func() StripeReader
+	// LostShards, if set, lists unavailable shards that may have a block below root.
+	LostShards func(c, root cid.Cid) string
+	// Root, if defined, is the root of what sessions read. Otherwise their first block is.
+	Root cid.Cid
 	// Zone is this peer's zone. Unless it is the zero value, View must return the members' reports.
 	Zone Zone
 	View func() []api.PeerView
@@ -55,14 +63,21 @@ func (p Peers) StateOfNode(ctx context.Context, node peer.ID, of api.FetchQuery)
 // last successful peer first and then the others in searchOrder. Blocks arrive in any order, and an
 // error ends the sequence. Its code is CodeNotFound only if every peer confirmed that it lacks a block.
 func (p Peers) NewSession() func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] {
-	r := &session{peers: p}
+	r := &session{peers: p, root: p.Root}
+	if p.Stripes != nil {
+		r.stripes = p.Stripes()
+	}
 	return r.read
 }
 
 type session struct {
-	peers Peers
+	peers    Peers
+	stripes  StripeReader // may be nil
+	striped  atomic.Bool  // the stripes are tried first
+	searches atomic.Int64
 
 	mu      sync.Mutex
+	root    cid.Cid
 	source  peer.ID   // the peer that had the last blocks, if any
 	holders []peer.ID // of the last pinned CID that was searched for, usually the root of the read
 	earlier []peer.ID // former sources, to which a read of shards often returns
@@ -73,33 +88,24 @@ const maxEarlier = 3
 
 func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.Block, error] {
 	return func(yield func(blocks.Block, error) bool) {
-		missing := slices.Clone(wanted)
-		emit := func(b blocks.Block) bool {
-			missing = slices.DeleteFunc(missing, b.Cid().Equals)
-			return yield(b, nil)
-		}
-		for len(missing) > 0 {
+		for q := (&request{missing: slices.Clone(wanted), yield: yield}); len(q.missing) > 0; {
+			if r.striped.Load() && !q.triedStripes && ctx.Err() == nil {
+				r.fromStripes(ctx, q)
+				continue
+			}
 			tried := r.last()
-			if tried != "" {
-				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(missing)) {
-					if err != nil {
+			if tried != "" && q.lost == nil {
+				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(q.missing)) {
+					if err != nil || !q.emit(b) {
 						break // other peers may have the rest
-					}
-					if !emit(b) {
-						return
 					}
 				}
 			}
-			if len(missing) == 0 {
+			if len(q.missing) == 0 {
 				return
 			}
-			b, source, err := r.peers.search(ctx, missing[0], r.holdersFor(missing[0]), tried)
-			if err != nil {
+			if err := r.findNext(ctx, q, tried); err != nil {
 				yield(nil, err)
-				return
-			}
-			r.remember(source)
-			if !emit(b) {
 				return
 			}
 		}
@@ -114,6 +120,7 @@ func (r *session) holdersFor(c cid.Cid) []peer.ID {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.root = cmp.Or(r.root, c)
 	if len(allocated) > 0 && !slices.Equal(allocated, r.holders) {
 		r.holders = allocated
 		return allocated

@@ -164,13 +164,22 @@ func (d *Decoder) errLost(of api.Stripe, positions []int) error {
 }
 
 func (d *Decoder) describe(of api.Stripe, positions ...int) string {
-	var shards []string
+	var shards []api.Cid
 	for _, position := range positions {
+		shards = append(shards, of.Shards[position])
+	}
+	return d.Describe(shards)
+}
+
+// Describe lists shards with their holders.
+func (d *Decoder) Describe(ids []api.Cid) string {
+	var shards []string
+	for _, shard := range ids {
 		var names []string
-		for _, id := range d.holders(of.Shards[position]) {
+		for _, id := range d.holders(shard) {
 			names = append(names, d.deps.Name(id))
 		}
-		shards = append(shards, fmt.Sprintf("%s on %s", of.Shards[position], cmp.Or(strings.Join(names, " and "), "no peer")))
+		shards = append(shards, fmt.Sprintf("%s on %s", shard, cmp.Or(strings.Join(names, " and "), "no peer")))
 	}
 	return strings.Join(shards, ", ")
 }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/klauspost/reedsolomon"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/manifest"
@@ -24,6 +26,10 @@ type Stripe struct {
 	shards  []*shard // nil for those without a manifest
 	byHash  []ref
 	opened  time.Time
+
+	mu       sync.Mutex
+	holders  [][]peer.ID
+	lookedUp time.Time
 }
 
 // ref is a block's shard, and its index there.
@@ -84,6 +90,30 @@ func (s *Stripe) find(c cid.Cid) (ref, bool) {
 		return ref{}, false
 	}
 	return s.byHash[i], true
+}
+
+func (s *Stripe) has(c cid.Cid) bool {
+	_, found := s.find(c)
+	return found
+}
+
+// holdersAge is how long reads of single blocks share one lookup of the holders.
+const holdersAge = 100 * time.Millisecond
+
+// liveHolders returns, by position, the holders that are not known to be down. The caller must not modify them.
+func (s *Stripe) liveHolders(maxAge time.Duration) [][]peer.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.lookedUp) < maxAge {
+		return s.holders
+	}
+	d := s.decoder
+	up := append(d.deps.Peers().Available(), d.deps.Self)
+	s.holders, s.lookedUp = nil, time.Now()
+	for _, shard := range s.of.Shards {
+		s.holders = append(s.holders, slices.DeleteFunc(d.holders(shard), func(id peer.ID) bool { return !slices.Contains(up, id) }))
+	}
+	return s.holders
 }
 
 // errUnlisted names the shards that should have the unreadable manifests. It is nil if there are none.

@@ -7,6 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/multiformats/go-multihash"
+
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -65,12 +69,12 @@ func (s *Stripe) newTransfer(interactive bool) *transfer {
 
 // beginWindow returns the context for the requests of a window, and a function that ends them.
 func (t *transfer) beginWindow(ctx context.Context) (context.Context, func()) {
-	d := t.decoder
-	up := d.deps.Peers().Available()
-	for position, id := range t.of.Shards {
-		t.sources[position] = slices.DeleteFunc(append(d.holders(id), t.strays[position]...), func(id peer.ID) bool {
-			return id != d.deps.Self && !slices.Contains(up, id)
-		})
+	var maxAge time.Duration
+	if t.interactive {
+		maxAge = holdersAge
+	}
+	for position, holders := range t.liveHolders(maxAge) {
+		t.sources[position] = slices.Concat(t.strays[position], holders)
 	}
 	t.noteSlow()
 	t.previous, t.arrivals = t.arrivals, map[blockKey]*arrival{}
@@ -99,6 +103,11 @@ func (t *transfer) arrival(r ref) *arrival {
 	a := t.previous[key]
 	if !a.usable() && t.interactive {
 		a = t.decoder.blocks.get(key)
+	}
+	if key.hash[0] == multihash.IDENTITY { // no store keeps such a block
+		a = &arrival{done: make(chan struct{})}
+		a.block, _ = dag.Identity(t.cid(r))
+		close(a.done)
 	}
 	if !a.usable() {
 		return nil

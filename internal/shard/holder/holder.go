@@ -37,16 +37,22 @@ type Node struct {
 	Build       FetchFunc
 	LoadIndex   func(ctx context.Context, layout string, progress func()) error
 	NoteGarbage func()
+	Rebuilder   Rebuilder
 }
 
 // Fetch gets what this peer must have of pin. For a sharded pin it reports the size of the entire content.
 func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, progress func(blocks, bytes uint64),
 	more func(context.Context) error) error {
 	shards := pin.Sharding
-	if shards.Complete() {
-		n.copyRoot(ctx, pin.Cid.Cid)
+	if shards.Complete() && n.copyRoot(ctx, pin.Cid.Cid) != nil && shards.Erasure != "" {
+		_ = n.LoadIndex(ctx, shards.Layout, func() { progress(0, 0) }) // no other peer may know the stripe of the root
+		if err := n.copyRoot(ctx, pin.Cid.Cid); pin.RootOnly() && api.ReasonOf(err) == api.ReasonIncomplete {
+			return err
+		}
 	}
 	switch {
+	case pin.Stripe != nil:
+		return n.fetchCoded(ctx, pin, holders, progress, more)
 	case !pin.RootOnly():
 		return n.Node.Fetch(ctx, pin, holders, progress, more)
 	case !shards.Complete():
@@ -67,16 +73,18 @@ func (n *Node) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInfo, 
 }
 
 // copyRoot gets the root block from a shard, since a fetch would first wait for the pin's other holders. It
-// leaves errors to that fetch.
-func (n *Node) copyRoot(ctx context.Context, root cid.Cid) {
+// leaves errors of the store to that fetch.
+func (n *Node) copyRoot(ctx context.Context, root cid.Cid) error {
 	if _, err := n.Store.LocalBlock(ctx, root); api.CodeOf(err) != api.CodeNotFound {
-		return
+		return nil
 	}
 	for block, err := range n.NewSession()(ctx, []cid.Cid{root}) {
-		if err == nil {
-			_ = n.Store.PutBlocks(ctx, []blocks.Block{block})
+		if err != nil {
+			return err
 		}
+		_ = n.Store.PutBlocks(ctx, []blocks.Block{block})
 	}
+	return nil
 }
 
 // Pin pins what this peer stores of pins.

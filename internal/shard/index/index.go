@@ -27,6 +27,8 @@ type Pinset interface {
 
 // Peers reads verified blocks from other members.
 type Peers interface {
+	// Available returns those that are not known to be down.
+	Available() []peer.ID
 	FromHolders(ctx context.Context, c cid.Cid, holders []peer.ID) (blocks.Block, error)
 	// Find asks the holders first, and then the other members.
 	Find(ctx context.Context, c cid.Cid, holders []peer.ID) (blocks.Block, error)
@@ -35,6 +37,7 @@ type Peers interface {
 // Stripes reads from erasure-coded shards, some of which may be lost.
 type Stripes interface {
 	Manifest(ctx context.Context, of api.Stripe, position int) ([]byte, error)
+	Block(ctx context.Context, c cid.Cid, shards []api.Cid, direct func(context.Context) (blocks.Block, error)) (blocks.Block, error)
 }
 
 // Deps are the dependencies of an Index. All are required.
@@ -44,6 +47,7 @@ type Deps struct {
 	LocalBlock func(context.Context, cid.Cid) ([]byte, error)
 	Peers      func() Peers
 	Stripes    Stripes
+	CodedOn    func(context.Context, peer.ID, []api.Cid) ([]api.Cid, error) // Coded of another peer
 	FS         vfs.FS
 	Dir        string
 	Logger     *slog.Logger
@@ -54,6 +58,7 @@ type Index struct {
 	deps  Deps
 	store atomic.Pointer[store] // nil until it is needed; written under mu
 	wake  chan struct{}         // capacity 1
+	roots codedRoots
 
 	mu      sync.Mutex
 	layouts map[string]*layoutState // those in store
@@ -172,17 +177,30 @@ func (x *Index) Layouts(c cid.Cid) (layouts []string) {
 }
 
 // Holders returns the current holders of loaded shards that have a block.
-func (x *Index) Holders(c cid.Cid) (holders []peer.ID) {
+func (x *Index) Holders(c cid.Cid) []peer.ID {
+	holders, _ := x.sources(c)
+	return holders
+}
+
+// sources is like Holders, and also returns those of the shards that are erasure-coded.
+func (x *Index) sources(c cid.Cid) (holders []peer.ID, coded []api.Cid) {
 	_, places := x.find(c)
 	for _, p := range places {
 		shard, _, _ := x.deps.Pinset.Get(p.shard) // a missing shard has no holders
-		holders = append(holders, shard.Allocations...)
+		if holders = append(holders, shard.Allocations...); shard.Stripe != nil {
+			coded = append(coded, shard.Cid)
+		}
 	}
 	slices.Sort(holders)
-	return slices.Compact(holders)
+	return slices.Compact(holders), coded
 }
 
-// Block reads a verified block from the other holders of its shard.
+// Block reads a verified block from the other holders of its shard, or decodes it.
 func (x *Index) Block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	return x.deps.Peers().FromHolders(ctx, c, x.Holders(c))
+	holders, coded := x.sources(c)
+	direct := func(ctx context.Context) (blocks.Block, error) { return x.deps.Peers().FromHolders(ctx, c, holders) }
+	if len(coded) == 0 {
+		return direct(ctx)
+	}
+	return x.deps.Stripes.Block(ctx, c, coded, direct)
 }

@@ -57,6 +57,8 @@ func (w *world) ShardedPins() iter.Seq2[api.Pin, error] {
 	return w.where(func(p api.Pin) bool { return p.Sharding != nil })
 }
 
+func (w *world) Available() []peer.ID { return []peer.ID{"a", "b"} }
+
 func (w *world) Changed() <-chan struct{} { return nil }
 
 func (w *world) FromHolders(ctx context.Context, c cid.Cid, holders []peer.ID) (blocks.Block, error) {

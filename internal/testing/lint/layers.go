@@ -66,9 +66,10 @@ var layers = []layer{
 		"internal/content/dag", "internal/denylist", "internal/http/httpx/forwarded", "internal/http/httpx/recorder", "internal/content/kuborpc", "internal/p2p/muxer", "internal/p2p/ring",
 		"internal/content/peerread", "internal/content/readahead", "internal/content/reuse", "internal/content/site")},
 
-	{pkg: "internal/shard/decode", may: []string{"internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
+	{pkg: "internal/shard/decode", may: []string{"internal/content/dag", "internal/shard/manifest", "internal/shard/stripe"}, why: whyComponent},
 	{pkg: "internal/shard/index", may: with(storage, "internal/shard/manifest"), why: whyComponent},
-	{pkg: "internal/shard/holder", may: []string{"pintracker", "internal/content/dag"}, why: "it adapts the node for the tracker"},
+	{pkg: "internal/shard/holder", may: []string{"pintracker", "internal/content/dag", "internal/shard/decode", "internal/shard/manifest",
+		"internal/shard/stripe"}, why: "it adapts the node for the tracker"},
 	{pkg: "internal/shard/manifest", why: "the format is pure"},
 	{pkg: "internal/shard/stripe", may: []string{"internal/shard/manifest"}, why: "the format is pure"},
 

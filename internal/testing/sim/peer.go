@@ -165,6 +165,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		Node: func(wanted contract.Wanted) (daemon.Node, error) {
 			node, err := fake.New(fake.Config{World: p.world.nodes, Disk: p.Disk, Wanted: wanted, Opening: p.world.options.NodeStartDelay,
 				LeaseLinger: p.world.options.LeaseLinger,
+				Elsewhere:   func() contract.Reading { return proc.daemon.ReadMembers() },
 				Fault: func(op fake.Op) error {
 					if op.Name == "put" || op.Name == "write" {
 						time.Sleep(p.world.options.WriteDelay)
