@@ -99,7 +99,7 @@ func (t *tx) claim(op *statepb.ClaimOp, s *txPin) (Result, error) {
 		return Result{Err: refused}, nil
 	}
 	if op.Pin != nil {
-		op.Pin.ShardOf, op.Pin.Stripe = nil, nil
+		op.Pin.ShardOf = nil
 		if result, err := t.setSharding(s, old, op.Pin, op.Sharding); result.Err != nil || err != nil {
 			return result, err
 		}

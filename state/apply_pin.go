@@ -64,8 +64,10 @@ func (t *tx) checkPin(c cid.Cid, pin, old *statepb.Pin, claims []*statepb.Claim)
 		return api.Errorf(api.CodeInvalid, "pin %s: %w", c, err)
 	}
 	// Command version 1 did not have this check, and replaying old log entries must give the same result.
-	if id, gone := findNonMember(pin, old, t.members.all, t.g.numbers); gone && layout.EnabledVersion(t.meta) >= 2 {
-		return api.Errorf(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id)
+	// An imported shard of a stripe keeps its holders, which may have yet to join.
+	exempt := t.version() < 2 || old == nil && pin.Stripe != nil
+	if id, gone := findNonMember(pin, old, t.members.all, t.g.numbers); gone && !exempt {
+		return errNonMember(c, id)
 	}
 	if len(pin.Allocations) == 0 && pin.ReplicationMin != api.Everywhere {
 		return api.Errorf(api.CodeInvalid, "pin %s has no allocations", c)
@@ -127,6 +129,10 @@ func (t *tx) unpin(op *statepb.UnpinOp, s *txPin) (Result, error) {
 	t.audit.add(op.By, api.DefaultNamespace, op.At, s.cidBytes(), nil)
 	t.pinRemoved(s.cidBytes(), layout.ClaimRef{Namespace: api.DefaultNamespace}, old, op.By, op.At)
 	return t.success(c, old), t.pins.remove(s)
+}
+
+func errNonMember(c cid.Cid, id peer.ID) *api.Error {
+	return api.Errorf(api.CodeConflict, "cannot allocate pin %s to %s, which is not a member of the cluster", c, id)
 }
 
 func notPinned(c cid.Cid) Result {

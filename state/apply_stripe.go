@@ -52,6 +52,9 @@ func (t *tx) checkNewShard(s *txPin, pin *statepb.Pin, earlier []*statepb.Pin) (
 	if refused := t.checkPin(s.c, pin, nil, nil); refused != nil {
 		return Result{Err: refused}, nil
 	}
+	if id, gone := findNonMember(pin, nil, t.members.all, t.g.numbers); gone {
+		return Result{Err: errNonMember(s.c, id)}, nil
+	}
 	for _, sibling := range earlier {
 		for _, id := range sibling.Allocations {
 			if allocates(pin, peer.ID(id)) {

@@ -36,7 +36,8 @@ func goldenCommands(t testing.TB) map[string][]goldenCommand {
 	return map[string][]goldenCommand{"v1": goldenCommands1(), "v2": goldenCommands2(t), "v3": goldenCommands3(t), "v4": goldenCommands4(), "v5": goldenCommands5(), "v6": goldenCommands6(), "v7": goldenCommands7(t),
 		"v8": goldenCommands8(), "v9": goldenCommands9(), "v10": goldenCommands10(), "v11-records": goldenRecordCommands(),
 		"v11-replace": goldenReplaceCommands(), "v12-customers": goldenCustomerCommands(), "v13-names": goldenNameChargeCommands(),
-		"v14-trash": goldenTrashCommands(), "v15-trash": goldenPendingTrashCommands(), "v16-shards": goldenShardCommands()}
+		"v14-trash": goldenTrashCommands(), "v15-trash": goldenPendingTrashCommands(), "v16-shards": goldenShardCommands(),
+		"v17-stripes": goldenStripeCommands()}
 }
 
 func goldenCommands2(t testing.TB) []goldenCommand {

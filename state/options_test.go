@@ -43,7 +43,7 @@ func TestEveryOptionIsKept(t *testing.T) {
 	}
 	before := hashOf(plain)
 	for _, option := range api.Options {
-		if one := plain; option.Key != "user_allocations" && option.Key != "shard" { // these apply to one request only
+		if one := plain; option.Key != "user_allocations" && option.Key != "shard" && option.Key != "erasure" { // these apply to one request only
 			option.Copy(&one.PinOptions, &every)
 			if hashOf(one) == before {
 				t.Errorf("INV-HASH: %s makes no difference", option.Key)

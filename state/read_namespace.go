@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/internal/listing"
+	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // defaultNamespace describes the default namespace, which has no stored record. Its guard against
@@ -151,28 +152,27 @@ func (r *reader) DumpAll(ctx context.Context, now time.Time, to Dumper) error {
 
 func dumpNamespaces(snapshot pebble.Reader, now time.Time, each func(api.Namespace, []api.DailyUsage) error) error {
 	return layout.Scan(snapshot, []byte{layout.PrefixNamespace}, func(key, _ []byte) error {
-		name := string(key[1:])
-		held, err := layout.LoadNamespace(snapshot, trash.Of(trash.Owner(name)))
-		if err != nil {
-			return err
+		name, records := trash.Owner(string(key[1:])), map[string]*statepb.Namespace{}
+		if trash.Is(string(key[1:])) && name != api.DefaultNamespace {
+			return nil
 		}
-		if trash.Is(name) {
-			namespace := defaultNamespace()
-			if namespace.Trash = layout.TrashFromProto(held); name != trash.Of(namespace.Name) || namespace.Trash == (api.Trash{}) {
-				return nil
+		for _, record := range []string{name, trash.Of(name)} {
+			stored, err := layout.LoadNamespace(snapshot, record)
+			if err != nil {
+				return err
 			}
-			return each(namespace, nil)
+			records[record] = stored
 		}
-		stored, err := layout.LoadNamespace(snapshot, name)
-		if err != nil {
-			return err
+		namespace := describe(name, (&namespaceTable{stored: records}).get)
+		if namespace == defaultNamespace() {
+			return nil
+		} else if name == api.DefaultNamespace {
+			return each(namespace, nil)
 		}
 		days, err := dailyUsage(snapshot, name, time.Time{}, now)
 		if err != nil {
 			return err
 		}
-		namespace := layout.NamespaceFromProto(name, stored)
-		namespace.Trash = layout.TrashFromProto(held)
 		return each(namespace, days)
 	})
 }

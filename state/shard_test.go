@@ -86,7 +86,7 @@ func TestMalformedShardingIsRefused(t *testing.T) {
 func TestOptionShardIsNotInCommands(t *testing.T) {
 	plain := putSharded(1, 0, nil)
 	asked := plain
-	asked.Pin.Shard = true
+	asked.Pin.Shard, asked.Pin.Erasure = true, "4+2"
 	same(t, "version", asked.Version(), 1)
 	same(t, "command", asked.Encode(), plain.Encode())
 }

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -198,9 +199,12 @@ func assertPin(t testing.TB, got, want api.Pin) {
 }
 
 func pinText(p api.Pin) string {
-	sharding := p.Sharding
-	p.Sharding = nil // its address would be printed
-	return fmt.Sprintf("%+v %+v %v %v %v %+v", p, sharding, p.Timestamp.Unix(), p.ExpireAt.Unix(), p.MaxDepth, p.PinOptions)
+	var sharding []byte
+	if p.Sharding != nil || p.Stripe != nil {
+		sharding = must(json.Marshal(p))
+	}
+	p.Sharding, p.Stripe = nil, nil // their addresses would be printed
+	return fmt.Sprintf("%+v %s %v %v %v %+v", p, sharding, p.Timestamp.Unix(), p.ExpireAt.Unix(), p.MaxDepth, p.PinOptions)
 }
 
 func TestListingByPeer(t *testing.T) {
