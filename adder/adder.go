@@ -160,7 +160,7 @@ func (a *Adder) Add(ctx context.Context, upload *multipart.Reader, params api.Ad
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	store := a.store
-	if params.InShards() && !params.OnlyHash {
+	if plan = a.withDefaultCode(ctx, plan); plan.params.InShards() && !params.OnlyHash {
 		store = a.storeSharded // each shard has its own protection
 	} else if !params.OnlyHash {
 		release, err := a.deps.Lease(ctx)
@@ -335,7 +335,7 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
 			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(), Written: s.written,
-				Size: s.meter.size(root.Cid.Cid), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
+				Size: a.sizeOf(ctx, s, root, len(roots)), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
 				request.Allocations = nil
 			}

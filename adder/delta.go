@@ -23,7 +23,7 @@ func (im *carImporter) completeInPlace(ctx context.Context, root cid.Cid) (missi
 	s, params := im.sink, &im.plan.params
 	peers := s.adder.deps.Reuse
 	// Several roots may share most blocks, which a survey of each would walk again.
-	if peers == nil || params.OnlyHash || params.Shard || params.Mode.MaxDepth() >= 0 || len(im.roots) > 1 {
+	if peers == nil || params.OnlyHash || params.InShards() || params.Mode.MaxDepth() >= 0 || len(im.roots) > 1 {
 		return cid.Undef, false, nil
 	}
 	if missing, err := im.links.complete(root, 0, im.copyStored); err != nil || missing.Defined() { // the output needs its size

@@ -14,6 +14,8 @@ type plan struct {
 	car    bool
 	format dagbuild.Format // unless car is set
 	wall   func() time.Time
+
+	byDefault bool // params.Erasure is that of the namespace, so the pin does not ask for it
 }
 
 // newPlan validates params. All errors have api.CodeInvalid.
@@ -44,6 +46,9 @@ func newPlan(params api.AddParams, wall func() time.Time) (plan, error) {
 // options returns the pin options, with ExpireIn counted from now, since the upload may have taken long.
 func (p *plan) options() api.PinOptions {
 	options := p.params.PinOptions
+	if p.byDefault {
+		options.Erasure = ""
+	}
 	if p.params.ExpireIn > 0 {
 		options.ExpireAt = p.wall().Add(p.params.ExpireIn)
 	}

@@ -52,7 +52,7 @@ func (im *importer) run(ctx context.Context, upload *multipart.Reader) error {
 			}
 			continue
 		}
-		if count > 1 && im.plan.params.Shard {
+		if count > 1 && im.plan.params.InShards() {
 			return errSeveralRoots()
 		}
 		im.mode, im.mtime = entries.Node().Mode(), entries.Node().ModTime()

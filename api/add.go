@@ -42,6 +42,9 @@ type AddParams struct {
 	// ExpireAt was computed from it. If it is 0, ExpireAt is used unchanged.
 	ExpireIn time.Duration
 	Unixfs   UnixfsParams
+	// ExpectedSize, unless 0, says that the upload has one root and about that many bytes. It can then be written
+	// in the erasure code of its namespace, instead of being converted afterwards.
+	ExpectedSize uint64
 }
 
 // UnixfsParams holds the UnixFS options that only the Kubo RPC API exposes. The zero value matches

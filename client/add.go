@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
@@ -16,7 +17,7 @@ import (
 func (c *Client) Add(ctx context.Context, body io.Reader, contentType string, params api.AddParams,
 	emit func(api.AddedOutput) error) error {
 	k := call{method: http.MethodPost, path: "/add", query: ops.AddParams.Values(params),
-		upload: &upload{r: body}, contentType: contentType, optional: ops.AddPartial.Ignorable()}
+		upload: &upload{r: body}, contentType: contentType, optional: slices.Concat(ops.AddParams.Ignorable(), ops.AddPartial.Ignorable())}
 	maps.Copy(k.query, ops.AddPartial.Values(params.Partial))
 	if !params.StreamChannels {
 		return c.addBuffered(ctx, k, emit)

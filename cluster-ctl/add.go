@@ -160,11 +160,10 @@ type addRun struct {
 	last    api.AddedOutput
 }
 
-// measure checks the paths. It sums their sizes only if a progress bar is shown, because that stats every
-// file.
+// measure checks the paths, and sums their sizes unless one is a stream.
 func (a *addRun) measure() (err error) {
 	unknown := slices.ContainsFunc(a.files.Paths, func(path string) bool { return isStream(path) || strings.Contains(path, "://") })
-	if unknown || a.quiet || a.quieter || !a.Draws() {
+	if unknown {
 		a.total = -1
 		return a.files.Check()
 	}
@@ -200,6 +199,9 @@ func (a *addRun) run(ctx context.Context, params api.AddParams) error {
 
 func (a *addRun) send(ctx context.Context, params api.AddParams, emit func(api.AddedOutput) error) error {
 	if !a.resume {
+		if a.total >= api.MinShardSize { // no namespace codes less
+			params.ExpectedSize = uint64(a.total)
+		}
 		return a.cluster.AddPaths(ctx, a.files, params, emit)
 	}
 	root, err := a.addResumable(ctx, params)

@@ -85,10 +85,10 @@ func namespaceCreateCommand(p *program) *cli.Command {
 func namespaceUpdateCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "update",
-		Usage:     "Change the quota, the trash or the unpin guard of a namespace",
+		Usage:     "Change the quota, the trash, the erasure code or the unpin guard of a namespace",
 		ArgsUsage: "NAME",
 		Description: "Settings without a flag stay as they are. A limit below the current usage removes no pins; it only refuses new " +
-			"ones. The namespace default has only --trash.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
+			"ones. The namespace default has only --trash and the erasure flags.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
 			"  cluster-ctl namespace update acme --max-pins 0 --unpin-guard=false\n  cluster-ctl namespace update default --trash 7d",
 		Flags: namespaceSettingFlags(),
 		Action: func(c *cli.Context) error {
@@ -209,6 +209,9 @@ func namespaceSettingFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "unpin-guard", Usage: "require confirmation of mass unpins; --unpin-guard=false turns that off"},
 		&cli.StringFlag{Name: "trash", Usage: "keep unpinned pins for `DURATION`, such as 7d, for 'cluster-ctl trash restore' (0: no trash); " +
 			"they count toward the quota, and those already in the trash keep their time"},
+		&cli.StringFlag{Name: "erasure", Usage: "store large new pins in erasure code `K+M`, such as 4+2, unless they ask for a form, " +
+			"replication or holders (off: in whole copies)"},
+		&cli.StringFlag{Name: "erasure-min-size", DefaultText: "64MiB", Usage: "the `SIZE` from which --erasure applies"},
 	}
 }
 
@@ -217,12 +220,10 @@ func parseNamespaceChange(c *cli.Context) (name string, change api.NamespaceChan
 	if name, err = namespaceArg(c); err != nil {
 		return "", change, err
 	}
-	if c.IsSet("max-bytes") {
-		size, err := syntax.Size(c.String("max-bytes"))
-		if err != nil {
-			return "", change, usagef("--max-bytes: %v", err)
+	if c.IsSet("erasure") {
+		if change.Erasure, err = ops.ParseDefaultErasure(c.String("erasure")); err != nil {
+			return "", change, usagef("--erasure: %v, or off", err)
 		}
-		change.MaxBytes = &size
 	}
 	if c.IsSet("trash") {
 		seconds, err := ops.ParseTrashRetention(c.String("trash"))
@@ -234,8 +235,22 @@ func parseNamespaceChange(c *cli.Context) (name string, change api.NamespaceChan
 	if c.IsSet("unpin-guard") {
 		change.UnpinGuard = new(c.Bool("unpin-guard"))
 	}
-	return name, change, cmp.Or(limitFlag(c, "max-pins", &change.MaxPins), limitFlag(c, "max-pending", &change.MaxPending),
+	return name, change, cmp.Or(sizeSetting(c, "max-bytes", &change.MaxBytes), sizeSetting(c, "erasure-min-size", &change.ErasureMinSize),
+		limitFlag(c, "max-pins", &change.MaxPins), limitFlag(c, "max-pending", &change.MaxPending),
 		limitFlag(c, "max-rate", &change.MaxRate), limitFlag(c, "max-replication", &change.MaxReplication))
+}
+
+// sizeSetting parses a flag into setting, if it is set.
+func sizeSetting(c *cli.Context, name string, setting **uint64) error {
+	if !c.IsSet(name) {
+		return nil
+	}
+	size, err := syntax.Size(c.String(name))
+	if err != nil {
+		return usagef("--%s: %v", name, err)
+	}
+	*setting = &size
+	return nil
 }
 
 // limitFlag parses a flag into limit, if it is set.

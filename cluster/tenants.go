@@ -6,13 +6,14 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // CreateNamespace creates a namespace. Like the other operations on namespaces and tokens, it takes the
 // caller from ctx and fails with unsupported while the cluster has peers of an earlier version. Errors:
 // invalid; forbidden; conflict, if it exists.
 func (c *Cluster) CreateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	if err := c.allowsTrash(ctx, change); err != nil {
+	if err := c.allowsSettings(ctx, change); err != nil {
 		return api.Namespace{}, err
 	}
 	return ask(ctx, c, ops.CreateNamespace, ops.NamespaceRequest{Name: name, Change: change})
@@ -21,29 +22,40 @@ func (c *Cluster) CreateNamespace(ctx context.Context, name string, change api.N
 // UpdateNamespace changes the settings of a namespace. A lower quota removes no pins. Errors: invalid,
 // forbidden, not_found.
 func (c *Cluster) UpdateNamespace(ctx context.Context, name string, change api.NamespaceChange) (api.Namespace, error) {
-	if err := c.allowsTrash(ctx, change); err != nil {
+	if err := c.allowsSettings(ctx, change); err != nil {
 		return api.Namespace{}, err
 	}
 	return ask(ctx, c, ops.UpdateNamespace, ops.NamespaceRequest{Name: name, Change: change})
 }
 
+// allowsSettings refuses a change until all peers know its settings. An older leader would ignore them.
+func (c *Cluster) allowsSettings(ctx context.Context, change api.NamespaceChange) error {
+	if version := (state.PutNamespaceCommand{Change: change}).Version(); version > api.NamespacesSince {
+		return c.agreement.AllowsVersion(ctx, version)
+	}
+	return nil
+}
+
 // ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
 // because they are computed from its pins. It may suspend the namespace, but never resumes it,
-// and never turns its trash off. Of the default namespace it takes only the trash. Errors: invalid, forbidden.
+// and never turns its trash or erasure code off. Of the default namespace it takes only these. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
 	req := ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
 		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
 			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}}
-	if namespace.Name == api.DefaultNamespace && namespace.Trash != (api.Trash{}) {
-		if req = (ops.NamespaceRequest{Name: namespace.Name}); namespace.Trash.RetentionSeconds == 0 {
+	if namespace.Name == api.DefaultNamespace && (namespace.Trash != api.Trash{} || namespace.Erasure != "" || namespace.ErasureMinSize > 0) {
+		if req = (ops.NamespaceRequest{Name: namespace.Name}); namespace.Trash.RetentionSeconds == 0 && namespace.Erasure == "" {
 			return nil
 		}
 	}
 	if namespace.Trash.RetentionSeconds > 0 {
 		req.Change.TrashSeconds = &namespace.Trash.RetentionSeconds
 	}
-	err := c.allowsTrash(ctx, req.Change)
+	if namespace.Erasure != "" {
+		req.Change.Erasure, req.Change.ErasureMinSize = &namespace.Erasure, &namespace.ErasureMinSize
+	}
+	err := c.allowsSettings(ctx, req.Change)
 	if err == nil {
 		err = tell(ctx, c, ops.ImportNamespace, req)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -26,7 +27,7 @@ func (l Leader) commit(ctx context.Context, cmd agreement.Command) error {
 
 func (l Leader) putNamespace(mode state.PutMode) operation.Handler[ops.NamespaceRequest, api.Namespace] {
 	return func(ctx context.Context, req ops.NamespaceRequest) (api.Namespace, error) {
-		if err := checkSettings(req, mode); err != nil {
+		if err := cmp.Or(checkSettings(req, mode), l.checkErasure(req.Change, mode)); err != nil {
 			return api.Namespace{}, err
 		}
 		cmd := state.PutNamespaceCommand{Mode: mode, Name: req.Name, Change: req.Change,
@@ -49,17 +50,35 @@ func (l Leader) removeNamespace(ctx context.Context, req ops.NamespaceRemoval) e
 	return l.commit(ctx, state.RemoveNamespaceCommand{Name: req.Name, By: caller.Of(ctx), RequestID: operation.RequestID(ctx), At: l.deps.Wall()})
 }
 
-// checkSettings refuses the settings that a namespace cannot have. The default one has only a trash.
+// checkSettings refuses the settings that a namespace cannot have. The default one has only a trash and an erasure code.
 func checkSettings(req ops.NamespaceRequest, mode state.PutMode) error {
+	ofDefault := api.NamespaceChange{TrashSeconds: req.Change.TrashSeconds, Erasure: req.Change.Erasure, ErasureMinSize: req.Change.ErasureMinSize}
 	switch seconds := req.Change.TrashSeconds; {
 	case seconds != nil && *seconds > api.MaxTrashSeconds:
 		return api.Errorf(api.CodeInvalid, "a trash cannot keep pins for %d seconds; the limit is ten years", *seconds)
-	case req.Name != api.DefaultNamespace || seconds == nil || mode == state.PutCreate:
+	case req.Name != api.DefaultNamespace || ofDefault == api.NamespaceChange{} || mode == state.PutCreate:
 		return checkChangeable(req.Name)
-	case req.Change != api.NamespaceChange{TrashSeconds: seconds}:
-		return api.Errorf(api.CodeInvalid, "the trash is the only setting of the default namespace; omit the others")
+	case req.Change != ofDefault:
+		return api.Errorf(api.CodeInvalid, "the trash and the erasure code are the only settings of the default namespace; omit the others")
 	}
 	return nil
+}
+
+// checkErasure refuses an erasure code that the cluster cannot store. An import may precede the other peers.
+func (l Leader) checkErasure(change api.NamespaceChange, mode state.PutMode) error {
+	var code api.Erasure
+	if change.Erasure != nil && *change.Erasure != api.ErasureOff {
+		code = *change.Erasure
+	}
+	if err := defaultcode.Check(code, *cmp.Or(change.ErasureMinSize, new(uint64))); err != nil || mode == state.PutImport {
+		return err
+	}
+	members, err := l.deps.State.Members()
+	if err == nil && len(members) < code.Width() {
+		err = api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d peers, but the cluster has %d; add peers, or choose a code with fewer shards",
+			code, code.Width(), len(members))
+	}
+	return err
 }
 
 func checkChangeable(namespace string) error {

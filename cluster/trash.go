@@ -142,11 +142,3 @@ func partly(done api.TrashResult, err error) error {
 	}
 	return api.Errorf(api.CodeUnknownOutcome, "stopped after %d entries of the trash; repeat the request for the rest: %w", done.Pins, err)
 }
-
-// allowsTrash refuses a change of the trash setting until all peers know it. An older leader would ignore it.
-func (c *Cluster) allowsTrash(ctx context.Context, change api.NamespaceChange) error {
-	if change.TrashSeconds == nil {
-		return nil
-	}
-	return c.agreement.AllowsVersion(ctx, api.TrashSince)
-}

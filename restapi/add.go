@@ -25,6 +25,9 @@ func (s *server) add(w http.ResponseWriter, r *http.Request, q *query) {
 		return
 	}
 	params.RequestID = id
+	if params.Wrap && params.ExpectedSize == 0 && r.ContentLength >= api.MinShardSize { // without Wrap, it may have several roots
+		params.ExpectedSize = uint64(r.ContentLength)
+	}
 	body, err := r.MultipartReader()
 	if err != nil {
 		s.fail(w, r, api.Errorf(api.CodeInvalid, "the body must be multipart/form-data with one part per file: %w", err))

@@ -14,8 +14,9 @@ import (
 
 // Namespace writes one line with the usage and settings of a namespace.
 func Namespace(w io.Writer, n api.Namespace) {
+	settings := labelled(" | Trash: ", trashState(n.Trash)) + labelled(" | Erasure: ", defaultCode(n))
 	if n.Name == api.DefaultNamespace {
-		fmt.Fprintf(w, "%s | no quota; see 'cluster-ctl usage'%s\n", n.Name, labelled(" | Trash: ", trashState(n.Trash)))
+		fmt.Fprintf(w, "%s | no quota; see 'cluster-ctl usage'%s\n", n.Name, settings)
 		return
 	}
 	line := Name(n.Name) + " | " + usageAndQuota(n.Usage, n.Quota)
@@ -25,7 +26,15 @@ func Namespace(w io.Writer, n api.Namespace) {
 	if n.Suspended() {
 		line += " | Suspended since " + utc(n.Suspension.Since) + ": " + cell(n.Suspension.Reason)
 	}
-	fmt.Fprintln(w, line+labelled(" | Trash: ", trashState(n.Trash)))
+	fmt.Fprintln(w, line+settings)
+}
+
+// defaultCode describes the erasure code of a namespace, such as "4+2 from 64 MiB", or returns "".
+func defaultCode(n api.Namespace) string {
+	if n.Erasure == "" {
+		return ""
+	}
+	return Name(string(n.Erasure)) + " from " + humanize.IBytes(n.ErasureFrom())
 }
 
 // NamespaceContent summarizes the pins of a namespace, such as "3 pins, 1.5 GiB".

@@ -35,7 +35,7 @@ func NamespaceListing() Listing[api.Namespace] {
 
 func namespaceNotes(n api.Namespace) []string {
 	if n.Name == api.DefaultNamespace {
-		return []string{"no quota; see 'cluster-ctl usage'" + labelled(", trash ", trashState(n.Trash))}
+		return []string{"no quota; see 'cluster-ctl usage'" + labelled(", trash ", trashState(n.Trash)) + labelled(", erasure ", defaultCode(n))}
 	}
 	guard := ""
 	if n.UnpinGuard {
@@ -43,7 +43,8 @@ func namespaceNotes(n api.Namespace) []string {
 	}
 	suspension := labelled("suspended since "+utc(n.Suspension.Since)+": ", Name(n.Suspension.Reason))
 	return []string{joinSet(", ", labelled("max requests per second ", limit(uint64(n.Quota.MaxRate))),
-		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, labelled("trash ", trashState(n.Trash)), suspension)}
+		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, labelled("trash ", trashState(n.Trash)),
+		labelled("erasure ", defaultCode(n)), suspension)}
 }
 
 func namespaceFields() []Field[api.Namespace] {
@@ -70,6 +71,8 @@ func namespaceFields() []Field[api.Namespace] {
 		{"trash_seconds", func(n api.Namespace) string { return limit(n.Trash.RetentionSeconds) }},
 		{"trash_pins", func(n api.Namespace) string { return Number(n.Trash.Pins) }},
 		{"trash_bytes", func(n api.Namespace) string { return Number(n.Trash.Bytes) }},
+		{"erasure", func(n api.Namespace) string { return string(n.Erasure) }},
+		{"erasure_min_size", func(n api.Namespace) string { return limit(n.ErasureMinSize) }},
 	}
 }
 

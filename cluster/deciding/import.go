@@ -203,6 +203,7 @@ func (c *Decider) placeImport(ctx context.Context, pin api.Pin, named []peer.ID,
 	} else if len(have) == 0 {
 		have = slices.DeleteFunc(filterMembers(named, members), c.deps.Peers.Draining)
 	}
+	pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, pin.Sharding.RootHolders())
 	lo, hi := min(pin.ReplicationFactorMin, max(len(members), 1)), pin.ReplicationFactorMax
 	if lo <= len(have) && len(have) <= hi && len(have) >= min(len(named), hi) {
 		return have, nil

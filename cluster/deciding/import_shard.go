@@ -3,7 +3,10 @@ package deciding
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
@@ -32,14 +35,28 @@ func (c *Decider) planShardImport(ctx context.Context, line *api.BulkLine, curre
 	}
 	shard, err := c.importedPin(line, current, now)
 	shard.Type, shard.ShardOf, shard.Inherited = api.TypeShard, line.Import.ShardOf, api.Inherited{}
-	if err == nil && !shard.IsEverywhere() {
+	if shard.Stripe = line.Import.Stripe; err == nil && shard.Stripe != nil {
+		shard.ReplicationFactorMin, shard.ReplicationFactorMax = 1, 1
+		shard.Allocations, err = c.placeInStripe(ctx, shard, line.Import.Allocations, by)
+	} else if err == nil && !shard.IsEverywhere() {
 		shard.Allocations, err = c.placeImport(ctx, shard, line.Import.Allocations, current, by)
 	}
 	return state.PinCommand{Pin: shard, RequestID: line.RequestID, At: now}, err
 }
 
+// placeInStripe chooses the holders of an imported shard of a stripe. The exported ones stay even if they are not
+// members: they may yet join with the only copy, and another peer may be that of a shard which is imported later.
+func (c *Decider) placeInStripe(ctx context.Context, shard api.Pin, named []peer.ID, by placer) ([]peer.ID, error) {
+	request := c.requestFor(shard)
+	if free := slices.DeleteFunc(slices.Clone(named), request.HasSibling); len(free) > 0 { // INV-STRIPE
+		return free, nil
+	}
+	decision, err := by.place(ctx, request)
+	return decision.Allocations, err
+}
+
 // importedForm sets the Sharding of next, which replaces current, and returns the change or nil. A pin of the
-// entire DAG keeps its form.
+// entire DAG keeps its form. A conversion to a next layout is not imported.
 //
 // A layout with a lease has just been written from a content backup. If that had every block, it replaces other
 // shards. It is stored as unfinished, so that a holder checks and measures it.
@@ -55,8 +72,9 @@ func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pi
 	if replaces := leased && saved.Complete() && current.RootOnly(); err != nil || !isNew && !replaces {
 		return nil, err
 	}
-	if next.Sharding = saved; saved.Complete() && saved.Shards == 0 {
-		next.Sharding = &api.Sharding{State: api.ShardsBuilding, Layout: saved.Layout, ShardSize: saved.ShardSize}
+	next.Sharding = new(*saved)
+	if next.Sharding.Next = nil; saved.Complete() && saved.Shards == 0 {
+		next.Sharding = &api.Sharding{State: api.ShardsBuilding, Layout: saved.Layout, ShardSize: saved.ShardSize, Erasure: saved.Erasure}
 	}
 	return &state.ShardingChange{To: next.Sharding, Leased: leased}, nil
 }

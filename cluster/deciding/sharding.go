@@ -19,9 +19,10 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 	if set.Pin.IsShard() && !req.Reallocate {
 		return nil, api.Errorf(api.CodeInvalid, "%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
 	}
-	if set.Pin.Sharding == nil && !req.Options.InShards() && !req.Options.PinUpdate.Defined() {
-		return nil, nil
+	if set.Pin.Sharding == nil && !req.Options.InShards() && !req.Options.PinUpdate.Defined() && req.Shards == nil {
+		return c.defaultForm(req, set, next, by), nil
 	}
+	byDefault := req.Shards != nil && !req.Options.InShards() // the add took its namespace's code, which converts no existing pin
 	asked, current, baseLayout := req.Options, set.Pin, ""
 	if asked.PinUpdate.Defined() && current.Revision == 0 && len(req.Allocations) == 0 && req.Shards == nil { // a new version is about as large
 		base, _, err := c.updateBase(req.By.In(), asked.PinUpdate)
@@ -33,12 +34,12 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 		}
 	}
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:    sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
+		Owner:    !byDefault && sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
 		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
 		Replaces: func() bool { return c.replacesLayout(ctx, req, current) }}
 	var change *state.ShardingChange
 	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
-	if asked.InShards() && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
+	if (asked.InShards() || byDefault) && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
 		if change = r.Change(); change != nil {
 			change.To.Base = cmp.Or(baseLayout, change.To.Base)
 			after.Sharding = change.To

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -102,13 +103,26 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	// derives the pin from that limit afterwards.
 	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
 	inTrash := slices.ContainsFunc(put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
-	if !complete || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
+	if complete && len(put) == len(set.Claims) {
+		cmd.Sharding = m.defaultForm(m.namespace(b, put[0].Namespace), set, put[0].Bytes)
+	}
+	if !complete || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
 		cmd.NoQuota = true
 		b.commands = append(b.commands, cmd.Encode())
 		return nil
 	}
 	for _, claim := range put {
 		b.sizes = append(b.sizes, state.ClaimSize{Namespace: claim.Namespace, ID: claim.ID, Mode: claim.Options.Mode, Bytes: claim.Bytes})
+	}
+	return nil
+}
+
+// defaultForm returns the conversion to a namespace's erasure code that starts with the first size of a pin, or nil.
+func (m *Meter) defaultForm(namespace api.Namespace, set claims.Set, size uint64) *state.ShardingChange {
+	if namespace.Erasure != "" {
+		if to := defaultcode.Form(namespace, set.Pin, set.Claims, size, len(m.Members())); to != nil {
+			return &state.ShardingChange{To: to}
+		}
 	}
 	return nil
 }

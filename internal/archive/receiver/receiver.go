@@ -34,6 +34,7 @@ type Cluster interface {
 type Pinset interface {
 	GetMany([]cid.Cid, []api.Pin) error
 	Webhook(namespace, id string) (api.StoredWebhook, bool, error)
+	Members() ([]api.Member, error)
 	Awaited() uint64
 }
 

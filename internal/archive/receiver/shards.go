@@ -64,8 +64,15 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 		options.ReplicationFactorMax = copiesForEverywhere
 	}
 	options.ReplicationFactorMin, options.ShardSize = 1, like.Sharding.ShardSize // the cluster may be smaller than the original
+	members, err := r.Pinset.Members()
+	if err != nil {
+		return result, err
+	}
+	if len(members) >= like.Sharding.Erasure.Width() { // otherwise the importer has warned that the shards get replicas
+		options.Erasure = like.Sharding.Erasure
+	}
 	err = r.Adder.StoreLayout(ctx, options, request.Blocks(), func(layout string) (err error) {
-		sharding := &api.Sharding{State: api.ShardsBuilding, Layout: layout, ShardSize: options.ShardSize}
+		sharding := &api.Sharding{State: api.ShardsBuilding, Layout: layout, ShardSize: options.ShardSize, Erasure: options.Erasure}
 		if request.Intact {
 			sharding.State = api.ShardsStored
 		}

@@ -207,6 +207,7 @@ func (s *Service) addUpload(ctx context.Context, e *entry) error {
 	}
 	defer file.Close()
 	query, _ := url.ParseQuery(e.record.Query) // Parse has accepted it
+	params.ExpectedSize = uint64(e.record.Size)
 	root, err := s.add(ctx, oneFile(baseName(query.Get("filename")), &content{file: file, size: e.record.Size}), params)
 	if err != nil {
 		return err

@@ -98,6 +98,7 @@ func (s *Service) AddByURL(r *http.Request, secret, filename string) (api.AddedO
 	} else if err != nil {
 		return api.AddedOutput{}, err
 	}
+	params.ExpectedSize = body.minSize
 	return s.add(ctx, body.next, params)
 }
 

@@ -110,7 +110,7 @@ func (c *changer) importLine(record backup.Record) api.BulkLine {
 		pin.Allocations = c.holders
 	}
 	line := api.BulkLine{Cid: pin.Cid, Options: pin.PinOptions, Import: &api.Import{Timestamp: pin.Timestamp, Allocations: pin.Allocations, KeepExisting: c.keeps}}
-	line.Import.Sharding, line.Import.ShardOf = pin.Sharding, pin.ShardOf
+	line.Import.Sharding, line.Import.ShardOf, line.Import.Stripe = pin.Sharding, pin.ShardOf, pin.Stripe
 	if len(record.Claims) > 0 {
 		claim := record.Claims[0]
 		line.Options, line.Import.Timestamp, line.Import.Claim = claim.Options, claim.Created, &claim

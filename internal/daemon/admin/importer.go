@@ -28,6 +28,13 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 	if err := i.Cluster.Barrier(bounded); err != nil {
 		return out, err
 	}
+	members, err := i.Pinset.Members()
+	if err != nil {
+		return out, err
+	}
+	for _, member := range members {
+		out.Members = append(out.Members, member.ID)
+	}
 	out.CommandVersion = i.Pinset.Version()
 	out.Supported = out.CommandVersion >= api.NamespacesSince
 	out.Tenants, err = backup.DumpTenants(ctx, i.Pinset, i.Cluster.Now())

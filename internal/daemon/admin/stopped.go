@@ -75,6 +75,7 @@ func (p *stoppedPinset) Tenants(ctx context.Context) (out importer.TenantsResult
 	if out.CommandVersion = p.state.Known(); p.defaults.HoldVersion {
 		out.CommandVersion = p.state.Version()
 	}
+	out.Members = []peer.ID{p.peer.Identity.ID}
 	out.NeverRan = p.state.ClusterID() == ""
 	out.Tenants, err = backup.DumpTenants(ctx, p.state, time.Now())
 	return out, err

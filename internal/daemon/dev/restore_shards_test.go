@@ -20,9 +20,7 @@ type shardedSnapshot struct {
 	pinset []api.Pin // the pin, and then its shards
 }
 
-func TestRestoreOfAShardedPin(t *testing.T) {
-	slow.Test(t)
-	source := connectAs(t, startPeersWith(t, 2, freeShift(t, 2), nil)[0], api.Token{})
+func newShardedSnapshot(t *testing.T, source tenant, code api.Erasure) *shardedSnapshot {
 	newTenant(t, source.peer, api.DefaultNamespace, api.NamespaceChange{})
 	var text strings.Builder
 	for i := range 20_000 {
@@ -30,7 +28,7 @@ func TestRestoreOfAShardedPin(t *testing.T) {
 	}
 	s, params := &shardedSnapshot{text: text.String()}, api.NewAddParams()
 	params.Shard, params.ShardSize, params.Chunker = true, api.MinShardSize, "size-11000"
-	params.ReplicationFactorMin, params.ReplicationFactorMax = 1, 1
+	params.ReplicationFactorMin, params.ReplicationFactorMax, params.Erasure = 1, 1, code
 	files := client.Files{Paths: []string{"-"}, Stdin: strings.NewReader(s.text)}
 	must(0, source.AddPaths(t.Context(), files, params, func(out api.AddedOutput) error { s.root = out.Cid; return nil }))(t)
 	s.backedUp = snapshotOf(t, source)
@@ -39,6 +37,27 @@ func TestRestoreOfAShardedPin(t *testing.T) {
 	if pins := must(collect(s.open(t).Pins(t.Context(), s.snapshot, false)))(t); len(pins) != 1 || pins[0].Missing != nil || len(s.pinset) < 5 {
 		t.Fatalf("the snapshot of %d pins and shards has %+v", len(s.pinset), pins)
 	}
+	return s
+}
+
+func TestRestoreOfACodedPin(t *testing.T) {
+	slow.Test(t)
+	source := connectAs(t, startPeersWith(t, 3, freeShift(t, 3), nil)[0], api.Token{})
+	s := newShardedSnapshot(t, source, "2+1")
+	source.unpin(s.root)
+	if status := s.restored(t, source, restore.Options{}, 0); status.Erasure != "2+1" || status.Survives != 1 {
+		t.Errorf("restored as %+v", status)
+	}
+	alone, _ := newRestoreTarget(t)
+	newTenant(t, alone.peer, api.DefaultNamespace, api.NamespaceChange{})
+	if status := s.restored(t, alone, restore.Options{}, 0); status.Erasure != "" {
+		t.Errorf("restored on one peer as %+v", status)
+	}
+}
+
+func TestRestoreOfAShardedPin(t *testing.T) {
+	slow.Test(t)
+	s := newShardedSnapshot(t, connectAs(t, startPeersWith(t, 2, freeShift(t, 2), nil)[0], api.Token{}), "")
 	t.Run("lost shards", s.testLostShards)
 	t.Run("new cluster", s.testNewCluster) // damages the archive
 }

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -36,8 +37,28 @@ var namespaceParams = param.List[NamespaceRequest]{
 		param.Query("unpin-guard", param.Optional(param.Bool), func(r *NamespaceRequest) **bool { return &r.Change.UnpinGuard },
 			"require confirmation of mass unpins"),
 		param.Query("trash", trashRetention, func(r *NamespaceRequest) **uint64 { return &r.Change.TrashSeconds },
-			"keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash. The only setting of `default`"),
+			"keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash"),
+		param.Query("erasure", defaultErasure, func(r *NamespaceRequest) **api.Erasure { return &r.Change.Erasure },
+			"erasure code for large new pins, such as `4+2`, or `off`. `default` has only this, `erasure-min-size` and `trash`"),
+		param.Query("erasure-min-size", param.Optional(param.Size), func(r *NamespaceRequest) **uint64 { return &r.Change.ErasureMinSize },
+			"size from which `erasure` applies; 0: `64MiB`"),
 	),
+}
+
+var defaultErasure = param.Type[*api.Erasure]{Kind: param.Text.Kind, Parse: ParseDefaultErasure, Format: func(code *api.Erasure) string {
+	if code == nil {
+		return ""
+	}
+	return string(cmp.Or(*code, api.ErasureOff))
+}}
+
+// ParseDefaultErasure reads the erasure code of a namespace, which may be "off".
+func ParseDefaultErasure(text string) (*api.Erasure, error) {
+	if text == string(api.ErasureOff) {
+		return new(api.ErasureOff), nil
+	}
+	code, err := api.ParseErasure(text)
+	return &code, err
 }
 
 // limit is one limit of a quota.
@@ -64,7 +85,7 @@ var CreateNamespace = operation.Op[NamespaceRequest, api.Namespace]{
 	Method: "POST", Path: "/namespaces/{name}", Scope: api.ScopeAdmin, Audited: true,
 	Summary: "Creates a namespace, or fails if the name is taken. Without settings it has no limits and no unpin guard. " +
 		"See [namespaces](../guides/namespaces.md).",
-	Errors: route.WithCodes(tenancyWriteErrors, api.CodeConflict, api.CodeUnsupported), Example: "max-bytes=10GiB&max-pending=100",
+	Errors: route.WithCodes(tenancyWriteErrors, api.CodeConflict, api.CodeUnsupported, api.CodeNotEnoughPeers), Example: "max-bytes=10GiB&max-pending=100",
 	Name: "Namespaces.Create", Roles: operation.Members, Since: api.NamespacesSince, Certain: []api.Code{api.CodeConflict},
 	Params: namespaceParams, Strict: true, Retry: operation.Never,
 }
@@ -73,7 +94,7 @@ var CreateNamespace = operation.Op[NamespaceRequest, api.Namespace]{
 var UpdateNamespace = operation.Op[NamespaceRequest, api.Namespace]{
 	Method: "PATCH", Path: "/namespaces/{name}", Scope: api.ScopeAdmin, Audited: true,
 	Summary: "Changes the given settings of a namespace. A limit below the current usage removes no pins.",
-	Errors:  route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported), Example: "max-bytes=10GiB",
+	Errors:  route.WithCodes(tenancyWriteErrors, api.CodeNotFound, api.CodeUnsupported, api.CodeNotEnoughPeers), Example: "max-bytes=10GiB",
 	Name: "Namespaces.Update", Roles: operation.Members, Since: api.NamespacesSince,
 	Params: namespaceParams, Strict: true,
 }

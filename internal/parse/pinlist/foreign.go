@@ -45,7 +45,7 @@ func (r *Reader) retryForeign(text []byte, cause error) (line api.BulkLine, _ er
 	if t.kind >= 0 {
 		switch key := t.header[t.kind]; api.PinType(cellOf(fields[key])) {
 		case api.TypeData:
-		case TypeNamespace, TypeToken, TypeClaim, TypeRecord, TypeShard, api.TypeMeta, api.TypeClusterDAG, api.TypeShard, "direct", "indirect":
+		case TypeNamespace, TypeToken, TypeClaim, TypeRecord, TypeShard, TypeCodedShard, api.TypeMeta, api.TypeClusterDAG, api.TypeShard, "direct", "indirect":
 			return line, cause // it must not become an ordinary recursive pin
 		default: // such as a media type
 			delete(own, key)

@@ -14,6 +14,8 @@ const (
 	TypeClaim     api.PinType = "claim"
 	TypeRecord    api.PinType = "record"
 	TypeShard     api.PinType = "shard"
+	// TypeCodedShard is a shard of a stripe. Earlier releases refuse it, where they would ignore the stripe of a TypeShard.
+	TypeCodedShard api.PinType = "coded-shard"
 )
 
 // KeyClaims is the JSON key under which an exported pin of the default namespace lists its claims,
@@ -29,7 +31,7 @@ func retryExportLine(text []byte, cause error) (line api.BulkLine, err error) {
 		return line, cause
 	}
 	switch kind := api.PinType(bytes.Trim(fields["type"], `"`)); {
-	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim, kind == TypeRecord, kind == TypeShard:
+	case kind == TypeNamespace, kind == TypeToken, kind == TypeClaim, kind == TypeRecord, kind == TypeShard, kind == TypeCodedShard:
 		return line, api.Errorf(api.CodeInvalid,
 			"the line is a %s from an export; restore it with 'cluster-service state import'", kind)
 	case fields[KeyClaims] == nil:

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
 // notAPin is written in the "reference" field of namespace and token lines, so that IPFS Cluster
@@ -45,6 +47,9 @@ type namespaceLine struct {
 	Days       []api.DailyUsage   `json:"days,omitempty"`
 	Suspension *suspensionFields  `json:"suspension,omitempty"`
 	Trash      api.Trash          `json:"trash,omitzero"` // its counters are ignored on import
+
+	Erasure        api.Erasure `json:"erasure,omitempty"`
+	ErasureMinSize uint64      `json:"erasure_min_size,omitempty"`
 }
 
 type suspensionFields struct {
@@ -60,6 +65,7 @@ func newNamespaceLine(n *Namespace) namespaceLine {
 	return namespaceLine{
 		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: jsonTime{n.Created}},
 		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days, Suspension: suspension, Trash: n.Trash,
+		Erasure: n.Erasure, ErasureMinSize: n.ErasureMinSize,
 	}
 }
 
@@ -71,7 +77,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 	if err := api.ValidateNamespace(line.Namespace); err != nil {
 		return nil, err
 	}
-	if err := line.checkTrash(); err != nil {
+	if err := cmp.Or(line.checkTrash(), defaultcode.Check(line.Erasure, line.ErasureMinSize)); err != nil {
 		return nil, err
 	}
 	for _, usage := range line.Days {
@@ -87,6 +93,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 		suspension = api.Suspension{Since: saved.Since.Time, Reason: saved.Reason}
 	}
 	return &Namespace{Days: line.Days, Namespace: api.Namespace{Suspension: suspension, Trash: line.Trash,
+		Erasure: line.Erasure, ErasureMinSize: line.ErasureMinSize,
 		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 

@@ -37,16 +37,16 @@ func (f *trashedFields) join(claim api.Claim) (api.Claim, error) {
 	return trash.Hide(claim, f.At.Time, f.Until.Time, f.By), nil
 }
 
-// checkTrash validates the trash of a namespace's line. It is all that the default namespace can have.
+// checkTrash validates the trash of a namespace's line. The default namespace has only that and an erasure code.
 func (l namespaceLine) checkTrash() error {
 	switch {
 	case l.Trash.RetentionSeconds > api.MaxTrashSeconds:
 		return fmt.Errorf(`the "retention_seconds" of namespace %s exceed ten years`, l.Namespace)
 	case l.Namespace != api.DefaultNamespace:
-	case l.Trash == api.Trash{}:
+	case l.Trash == api.Trash{} && l.Erasure == "" && l.ErasureMinSize == 0:
 		return errors.New("the default namespace has no settings; remove this line")
 	case l.Quota != api.Quota{} || len(l.Days) > 0 || l.Suspension != nil || !l.Created.IsZero():
-		return errors.New(`the default namespace has no settings but "trash"; remove the others`)
+		return errors.New(`the default namespace has no settings but "trash" and "erasure"; remove the others`)
 	}
 	return nil
 }

@@ -246,7 +246,7 @@ func (r *reader) checkMemory(e *entry) error {
 // fields lists the known JSON fields other than pin options. Unknown fields, such as those of a
 // later release, are ignored with a warning.
 var fields = []string{"cid", "type", "allocations", "max_depth", "reference", "timestamp", "revision",
-	"namespace", "claim", "sharding", "shard_of", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
+	"namespace", "claim", "sharding", "shard_of", "stripe", pinlist.KeyClaims, pinlist.KeyExportBegins, pinlist.KeyExportEnds}
 
 func isKnownField(name string) bool {
 	return slices.Contains(fields, name) || slices.ContainsFunc(api.Options, func(o *api.Option) bool { return o.Key == name })

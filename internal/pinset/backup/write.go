@@ -52,7 +52,7 @@ func (w *Writer) WriteRecord(record Record) error {
 		return w.writeLine(newRecordLine(record.Stored))
 	case record.Pin.IsShard():
 		w.Shards++
-		record.Pin.Type = pinlist.TypeShard
+		record.Pin.Type = shardType(&record.Pin)
 		return w.writePin(pinLine{Pin: record.Pin})
 	case len(record.Claims) == 0:
 		w.Pins++

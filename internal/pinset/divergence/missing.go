@@ -109,6 +109,6 @@ func (r *Rescue) layoutState(layout string, cache map[string]layoutState) (layou
 		}
 	}
 	pin, pinned, err := r.pinset.PinOfLayout(layout)
-	cache[layout] = layoutState{pinned, pinned && found < pin.Sharding.Shards}
+	cache[layout] = layoutState{pinned, pinned && pin.Sharding.Layout == layout && found < pin.Sharding.Shards}
 	return cache[layout], err
 }

@@ -73,6 +73,7 @@ type Importer struct {
 	hasTrash     bool                     // some of them are entries of a trash
 	layouts      map[string]*savedLayout  // by ID
 	hasSharding  bool                     // a selected pin is sharded, or asks to be
+	widest       api.Erasure              // of the selected pins, the code that needs the most peers
 	total        uint64                   // pins and claims in the input, including those outside the scope
 	expired      uint64                   // pins and claims that were skipped for their expiry, in all namespaces
 

@@ -3,6 +3,8 @@ package importer
 import (
 	"context"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
@@ -41,9 +43,10 @@ type ImportFailure struct {
 // TenantsResult holds a cluster's namespaces and API tokens, and what an import of them must know.
 type TenantsResult struct {
 	backup.Tenants
-	Supported      bool   // the cluster's command version allows namespaces, tokens and claims
-	CommandVersion uint32 // 0 from a peer of a release without records
-	NeverRan       bool   // the peer has never been started, so it has not revoked any token
+	Supported      bool      // the cluster's command version allows namespaces, tokens and claims
+	CommandVersion uint32    // 0 from a peer of a release without records
+	NeverRan       bool      // the peer has never been started, so it has not revoked any token
+	Members        []peer.ID `json:",omitempty"` // empty from a peer of a release without erasure coding
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

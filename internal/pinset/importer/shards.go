@@ -6,6 +6,8 @@ import (
 	"crypto/rand"
 	"fmt"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
@@ -16,6 +18,10 @@ type savedLayout struct {
 	needed uint64  // the highest Sharding.Shards of its pin
 	shards uint64  // distinct ones
 	kept   bool    // its pin was sent with it
+
+	code    api.Erasure      // of its stripes
+	holders map[peer.ID]bool // of the shards in its stripes
+	foreign bool             // the cluster has none of the holders, and enough other peers
 }
 
 func (i *Importer) layout(id string) *savedLayout {
@@ -32,14 +38,18 @@ func (i *Importer) noteShard(e backup.Entry) error {
 		return api.Errorf(api.CodeInvalid, "line %d: shard %s is a duplicate of line %d", e.Line, e.Pin.Cid, first)
 	}
 	i.lineOf[key] = e.Line
-	i.layout(e.Pin.ShardOf).shards++
-	return nil
+	return i.layout(e.Pin.ShardOf).add(e)
 }
 
 // noteSharding indexes the layout of a pin during the first pass.
 func (i *Importer) noteSharding(e backup.Entry) error {
 	saved := e.Pin.Sharding
-	i.hasSharding = i.hasSharding || (saved != nil || e.Pin.Shard) && i.scope.selects(namespaceOf(e))
+	if (saved != nil || e.Pin.InShards()) && i.scope.selects(namespaceOf(e)) {
+		i.hasSharding = true
+		if code := cmp.Or(saved, &api.Sharding{Erasure: e.Pin.Erasure}).Erasure; code.Width() > i.widest.Width() {
+			i.widest = code
+		}
+	}
 	if saved == nil {
 		return nil
 	}
@@ -53,30 +63,30 @@ func (i *Importer) noteSharding(e backup.Entry) error {
 // chooseForm sets the Sharding that an entry gets if its pin is new. The saved layout stays only if all its
 // shards are imported too. Otherwise the cluster builds another.
 func (i *Importer) chooseForm(e *backup.Entry) {
-	saved, asks := e.Pin.Sharding, e.Pin.Shard
-	if e.Pin.Shard = false; e.Claim != nil {
-		e.Claim.Options.Shard = false
+	saved, asks, code := e.Pin.Sharding, e.Pin.InShards(), e.Pin.Erasure
+	if e.Pin.Shard, e.Pin.Erasure = false, ""; e.Claim != nil {
+		e.Claim.Options.Shard, e.Claim.Options.Erasure = false, ""
 	}
 	if saved == nil {
 		if asks {
-			e.Pin.Sharding = newLayout(api.ShardsBuilding, e.Pin.ShardLimit())
+			e.Pin.Sharding = newLayout(api.ShardsBuilding, e.Pin.ShardLimit(), code)
 		}
 		return
 	}
 	switch layout := i.layout(saved.Layout); {
-	case i.Into == "" && layout.shards >= max(layout.needed, 1) && (saved.Shards > 0 || !saved.Complete()):
+	case i.Into == "" && layout.suits(saved.Erasure) && layout.shards >= max(layout.needed, 1) && (saved.Shards > 0 || !saved.Complete()):
 		layout.kept = true
 	case saved.State == api.ShardsJoining:
 		e.Pin.Sharding = nil
 	case saved.State == api.ShardsSplitting: // its holders may have the only copies (INV-FORM)
-		e.Pin.Sharding = newLayout(api.ShardsSplitting, saved.ShardSize)
+		e.Pin.Sharding = newLayout(api.ShardsSplitting, saved.ShardSize, saved.Erasure)
 	default:
-		e.Pin.Sharding = newLayout(api.ShardsBuilding, saved.ShardSize)
+		e.Pin.Sharding = newLayout(api.ShardsBuilding, saved.ShardSize, saved.Erasure)
 	}
 }
 
-func newLayout(state api.ShardingState, shardSize uint64) *api.Sharding {
-	return &api.Sharding{State: state, Layout: rand.Text(), ShardSize: shardSize}
+func newLayout(state api.ShardingState, shardSize uint64, code api.Erasure) *api.Sharding {
+	return &api.Sharding{State: state, Layout: rand.Text(), ShardSize: shardSize, Erasure: code}
 }
 
 // storeShards reads the input once more for the shards. They follow their pins, because the leader removes
@@ -86,7 +96,7 @@ func (i *Importer) storeShards(ctx context.Context) error {
 	for _, layout := range i.layouts {
 		if layout.kept {
 			total += layout.shards
-		} else if layout.root.Defined() {
+		} else if layout.root.Defined() && !layout.foreign {
 			without++
 		}
 	}

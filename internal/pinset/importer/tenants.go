@@ -29,6 +29,9 @@ func (i *Importer) planTenants(ctx context.Context) error {
 		return api.Errorf(api.CodeUnsupported, "sharded pins need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.ShardingSince)
 	}
+	if err := i.planStripes(current); err != nil {
+		return err
+	}
 	if !current.Supported {
 		return api.Errorf(api.CodeUnsupported, "namespaces, tokens and claims need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.NamespacesSince)
@@ -89,7 +92,7 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 		case i.Only != nil:
 			return true
 		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
-			saved.Suspended() && !now.Suspended(),
+			saved.Suspended() && !now.Suspended(), changesErasure(now, saved),
 			saved.Trash.RetentionSeconds > 0 && saved.Trash.RetentionSeconds != now.Trash.RetentionSeconds:
 			i.updated = append(i.updated, saved.Name)
 			i.warnOfChange(now, saved)
@@ -112,6 +115,9 @@ func (i *Importer) warnOfChange(now, saved backup.Namespace) {
 		from, _ := json.Marshal(now.Quota) // it has only numbers
 		to, _ := json.Marshal(saved.Quota)
 		fmt.Fprintf(i.Log, "namespace %s: the quota %s becomes %s\n", saved.Name, from, to)
+	}
+	if changesErasure(now, saved) {
+		fmt.Fprintf(i.Log, "namespace %s: new pins from %s get erasure code %s\n", saved.Name, api.Bytes(saved.ErasureFrom()), saved.Erasure)
 	}
 	if from, to := now.Trash.RetentionSeconds, saved.Trash.RetentionSeconds; to > 0 && to != from {
 		fmt.Fprintf(i.Log, "namespace %s: the trash keeps pins for %d seconds instead of %d\n", saved.Name, to, from)

@@ -13,7 +13,7 @@ type layer struct {
 }
 
 // common lists the packages that every layer may import.
-var common = []string{"internal/operation", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
+var common = []string{"internal/operation", "internal/shard/defaultcode", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
 	"api", "internal/pinset/cidform", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
 }
@@ -52,6 +52,7 @@ var layers = []layer{
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "internal/replica/copies", why: "the summary is pure"},
 	{pkg: "internal/shard/owner", why: whySupport},
+	{pkg: "internal/shard/defaultcode", why: whySupport},
 	{pkg: "internal/shard/siblings", why: whySupport},
 	{pkg: "internal/replica/affinity", why: whySupport},
 	{pkg: "allocator", why: "placement is pure"},

@@ -1,0 +1,63 @@
+package defaultcode
+
+import (
+	"crypto/rand"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// Check validates the erasure settings of a namespace. Either may be zero.
+func Check(code api.Erasure, minSize uint64) error {
+	if minSize > 0 && minSize < api.MinShardSize {
+		return api.Errorf(api.CodeInvalid, "erasure-min-size is %d bytes, but must be at least %s; give a unit, such as 64MiB",
+			minSize, api.Bytes(api.MinShardSize))
+	}
+	return (&api.PinOptions{Erasure: code}).Validate()
+}
+
+// Applies reports whether a request with options leaves the form of size bytes to a namespace that has a code.
+// The versions of a sync, follow, MFS tree or pin update share their blocks, which stripes would not.
+func Applies(namespace api.Namespace, o api.PinOptions, size uint64) bool {
+	if namespace.Erasure == "" || size < namespace.ErasureFrom() {
+		return false
+	}
+	for key := range o.Metadata {
+		if strings.HasPrefix(key, "holdfast-") { // the cluster manages this pin
+			return false
+		}
+	}
+	chooses := o.InShards() || o.ReplicationFactorMin != 0 || o.ReplicationFactorMax != 0 || len(o.UserAllocations)+len(o.Require)+len(o.Avoid) > 0
+	return !chooses && o.Mode.MaxDepth() < 0 && !o.PinUpdate.Defined() && !(api.Pin{PinOptions: o}).IsFiles()
+}
+
+// Form returns the conversion that starts when a pin first gets a size, or nil. Each of claims must be
+// pending, be of the namespace, and leave the form to it. peers is the size of the cluster.
+func Form(namespace api.Namespace, pin api.Pin, claims []api.Claim, size uint64, peers int) *api.Sharding {
+	code := namespace.Erasure
+	if pin.Sharding != nil || pin.IsEverywhere() || pin.ReplicationFactorMin > code.Copies() || peers < code.Width() {
+		return nil
+	}
+	for _, claim := range claims {
+		byUser := claim.ID.Key == "" || claim.ID.IsRequest()
+		if !byUser || !claim.Pending || claim.Namespace != namespace.Name || !Applies(namespace, requested(claim), size) {
+			return nil
+		}
+	}
+	return &api.Sharding{State: api.ShardsSplitting, Layout: rand.Text(), ShardSize: api.DefaultShardSize, Erasure: code}
+}
+
+// requested returns the options of a claim without the cluster's defaults.
+func requested(claim api.Claim) api.PinOptions {
+	o := claim.Options
+	if claim.Inherited.Replication {
+		o.ReplicationFactorMin, o.ReplicationFactorMax = 0, 0
+	}
+	if claim.Inherited.Require {
+		o.Require = nil
+	}
+	if claim.Inherited.Avoid {
+		o.Avoid = nil
+	}
+	return o
+}

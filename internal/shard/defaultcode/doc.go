@@ -1,0 +1,2 @@
+// Package defaultcode decides which pins get the erasure code of their namespace.
+package defaultcode
