@@ -144,6 +144,9 @@ func inherit(pin api.Pin, from api.PinOptions) api.PinOptions {
 		shard.ReplicationFactorMin, shard.ReplicationFactorMax = from.ReplicationFactorMin, from.ReplicationFactorMax
 	}
 	shard.Require, shard.Avoid, shard.SpreadBy, shard.Priority = from.Require, from.Avoid, from.SpreadBy, from.Priority
+	if pin.Stripe != nil && len(pin.Allocations) > 1 && pin.Priority == api.PriorityHigh { // repair has raised it for a rebuild
+		shard.Priority = pin.Priority
+	}
 	return shard
 }
 
