@@ -35,6 +35,7 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 		return info
 	}
 	shards := copies.NewShards(*pin.Sharding, info)
+	shards.Minimum = pin.ReplicationFactorMin
 	var err error
 	if pin.Sharding.Erasure == "" {
 		err = s.each(ctx, pin.Sharding.Layout, shards.Add)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 )
@@ -106,4 +107,20 @@ func (l *Leader) ownMaximum(pin api.Pin) (int, error) {
 		return min(l.Defaults.ReplicationFactorMax, pin.ReplicationFactorMax), nil
 	}
 	return pin.ReplicationFactorMax, nil
+}
+
+// withRootHolders returns a pin whose holders are to store only its root, with another Sharding.RootHolders.
+func (l *Leader) withRootHolders(pin api.Pin, floor int) (api.Pin, error) {
+	own, err := l.ownMaximum(pin)
+	pin.ReplicationFactorMax = max(own, floor)
+	candidates, _ := l.Pins.Look(nil)
+	request := requestFor(pin.Cid.Cid, pin.PinOptions)
+	request.Have, request.Bytes, request.Copied = pin.Allocations, 1, true
+	for _, request.Levels = range []bool{true, false} { // embedded nodes first; repair adds what is still missing
+		if decision, err := allocator.NewPeers(candidates, l.Defaults.SpreadBy).Place(request); err == nil {
+			pin.Allocations = decision.Allocations
+			break
+		}
+	}
+	return pin, err
 }

@@ -116,8 +116,8 @@ func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
 		if current.Revision != pin.Revision {
 			return nil, nil
 		}
-		if to.RootHolders() < pin.Sharding.RootHolders() {
-			pin.ReplicationFactorMax, err = l.ownMaximum(current)
+		if to != nil && to.RootHolders() != pin.Sharding.RootHolders() && !pin.IsEverywhere() {
+			pin, err = l.withRootHolders(current, to.RootHolders())
 		}
 		return l.withSharding(pin, to), err
 	})

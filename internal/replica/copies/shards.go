@@ -18,6 +18,8 @@ const maxWorst = 5
 
 // Shards summarizes the shards of a pin, in memory that does not depend on their number.
 type Shards struct {
+	Minimum int // the pin's minimum replication factor; intact stripes that meet it leave nothing to wait for
+
 	status  api.ShardStatus
 	whole   Reports // of the holders that keep whole copies
 	fewest  int     // fewest peers whose failure makes a block unreadable in both forms
@@ -114,6 +116,9 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	allowed, lack := s.limit()
 	if everywhere := len(info.Allocations) == 0; everywhere && allowed > 0 && (status.Stripes > 0 || s.weakest.MinimumReached()) {
 		allowed = math.MaxInt // only its root is asked to be on every peer
+	}
+	if status.Erasure != "" && allowed == status.Erasure.Copies() && allowed >= s.Minimum {
+		allowed = math.MaxInt
 	}
 	lost := allowed == 0 && lack.Status == api.StatusPinError
 	stored, complete := status.State == api.ShardsStored, 0
