@@ -64,7 +64,7 @@ func (k *checker) AwaitSettled() {
 				_ = k.world.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil)
 			}
 		}
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(max(500*time.Millisecond, (settleLimit-left)/20))
 	}
 }
 

@@ -30,6 +30,8 @@ type shardClient struct {
 	published bool                 // the origin has the dataset
 	form      string               // the target of an acknowledged conversion, unless a later request may have changed it
 	adding    atomic.Pointer[Peer] // the peer of a sharded add in progress
+	erasure   api.Erasure          // the code of form
+	destroyed atomic.Int32         // disks that were wiped or corrupted, each of which may have cost a copy
 
 	mu       sync.Mutex
 	promised bool // the cluster has said that it stores the dataset
@@ -123,7 +125,7 @@ func (s *shardClient) add(namespace string, options api.PinOptions) {
 }
 
 func (s *shardClient) pin(namespace string, options api.PinOptions) {
-	if options.Shard {
+	if options.Shard || s.erasure != "" && options.ReplicationFactorMax > s.erasure.Copies() {
 		s.form = ""
 	}
 	s.claim(namespace, "pin", options, func(ctx context.Context, via *daemon.Daemon) error {
@@ -132,18 +134,21 @@ func (s *shardClient) pin(namespace string, options api.PinOptions) {
 	})
 }
 
-// convert asks for the other form, which reverses a conversion in progress.
+// convert asks for the other form, which reverses a conversion in progress, or for any of codes.
 func (s *shardClient) convert() {
 	request := ops.ConvertRequest{Cid: s.data.root, To: ops.ToWhole}
-	if now := s.stored().Sharding; now == nil || now.State == api.ShardsJoining {
+	if now := s.stored().Sharding; now == nil || now.State == api.ShardsJoining || len(s.codes) > 0 && s.rng.IntN(4) > 0 {
 		request.To, request.ShardSize = ops.ToShards, api.MinShardSize
+		if code := s.code(); code != "" && code.Copies() >= s.stored().ReplicationFactorMin {
+			request.To, request.Erasure = ops.ToErasure, code
+		}
 	}
-	err := s.send(s.claims[0], "convert to "+request.To, func(ctx context.Context, via *daemon.Daemon) error {
+	err := s.send(s.claims[0], fmt.Sprint("convert to ", request.To, " ", request.Erasure), func(ctx context.Context, via *daemon.Daemon) error {
 		_, err := ops.Convert.Call(ctx, via.Cluster().Operations(), request)
 		return err
 	})
 	if s.form = ""; err == nil {
-		s.form = request.To
+		s.form, s.erasure = request.To, request.Erasure
 	}
 }
 
@@ -159,17 +164,42 @@ func (s *shardClient) stored() (latest api.Pin) {
 	return latest
 }
 
-// work returns the add, build or conversion in progress and a peer that does it, or else a nil peer.
+// work returns the add, build, conversion or repair of a stripe in progress and a peer that does it, or else a nil peer.
 func (s *shardClient) work() (api.ShardingState, *Peer) {
 	if p := s.adding.Load(); p != nil {
 		return shardsAdding, p
 	}
 	pin := s.stored()
-	if pin.Sharding == nil || pin.Sharding.State == api.ShardsStored {
+	switch p := s.repairer(pin); {
+	case p != nil:
+		return shardsRepairing, p
+	case pin.Sharding == nil || pin.Sharding.Target().State == api.ShardsStored:
 		return "", nil
+	case pin.Sharding.Next != nil:
+		return shardsRecoding, s.world.ByID(pin.Allocations[0])
 	}
 	return pin.Sharding.State, s.world.ByID(pin.Allocations[0])
 }
+
+// repairer returns a running peer that lacks an erasure-coded shard which it is allocated, or nil.
+func (s *shardClient) repairer(pin api.Pin) *Peer {
+	if !pin.Sharding.Complete() || pin.Sharding.Erasure == "" {
+		return nil
+	}
+	for _, p := range s.world.Peers() {
+		if proc := p.proc.Load(); proc != nil && proc.ready() {
+			for shard, err := range proc.daemon.Pinset().Shards(pin.Sharding.Layout) {
+				if err == nil && shard.AllocatedTo(p.ID) && !slices.Contains(p.Disk.Pins(), shard.Cid.Cid) {
+					return p
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// due returns the number of copies that must exist at any time.
+func (s *shardClient) due() int { return s.minimum - int(s.destroyed.Load()) }
 
 // leave removes a claim. With the last one go those that failed requests may have made.
 func (s *shardClient) leave(namespace string) {
@@ -246,7 +276,7 @@ func (s *shardClient) checkPromise() {
 	if !s.promised {
 		return
 	}
-	if err := s.data.checkCopies(s.world.Peers(), s.minimum); err != nil {
+	if err := s.data.checkCopies(s.world.Peers(), s.due()); err != nil {
 		s.promised = false
 		s.world.fail("INV-FORM", "at %s, %v", time.Now().Format("15:04:05.000"), err)
 	}
@@ -285,19 +315,19 @@ func (s *shardClient) formProblem(pinset *state.Pinset, pin api.Pin) error {
 	}
 	if pin.Sharding == nil || pin.Sharding.State == api.ShardsSplitting && pin.Sharding.Shards == 0 {
 		whole := slices.DeleteFunc(slices.Clone(s.world.Peers()), func(p *Peer) bool { return s.data.checkCopies([]*Peer{p}, 1) != nil })
-		if len(whole) < s.minimum {
+		if len(whole) < s.due() {
 			return violated("INV-FORM", "has %d whole copies and the shards %+v", len(whole), pin.Sharding)
 		}
 		return nil
 	}
-	found := uint64(0)
-	for _, err := range pinset.Shards(pin.Sharding.Layout) {
-		if found++; err != nil {
+	var shards []api.Pin
+	for shard, err := range pinset.Shards(pin.Sharding.Layout) {
+		if shards = append(shards, shard); err != nil {
 			return err
 		}
 	}
-	if pin.Sharding.Shards == 0 || found < pin.Sharding.Shards {
+	if found := uint64(len(shards)); pin.Sharding.Shards == 0 || found < pin.Sharding.Shards {
 		return violated("INV-FORM", "has %d shards and is %+v", found, pin.Sharding)
 	}
-	return nil
+	return errors.Join(checkStripes(shards), checkApart(shards))
 }

@@ -20,48 +20,62 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// shardsAdding stands for a sharded add in progress, which has no pin yet.
-const shardsAdding api.ShardingState = "adding"
+// Work that is not a state of a pin.
+const (
+	shardsAdding    api.ShardingState = "adding" // it has no pin yet
+	shardsRecoding  api.ShardingState = "recoding"
+	shardsRepairing api.ShardingState = "repairing"
+)
 
 // shardPhases is the work that faults must interrupt.
-var shardPhases = [...]api.ShardingState{shardsAdding, api.ShardsBuilding, api.ShardsSplitting, api.ShardsJoining}
+var shardPhases = []api.ShardingState{shardsAdding, api.ShardsBuilding, api.ShardsSplitting, api.ShardsJoining}
 
 // TestShardSeeds adds, pins, converts and unpins sharded content under random faults and GC. It checks INV-FORM and
-// INV-SWEPT. SIM_SEED is the first seed and SIM_RUNS the number of seeds.
+// INV-SWEPT.
 func TestShardSeeds(t *testing.T) {
+	shardSeeds(t, 4, shardPhases, func(r *shardRun) {
+		switch r.seed % 3 {
+		case 0:
+			r.run(1, fault{"crash a worker", r.crashWorker})
+		case 1:
+			r.run(2, fault{"lose a worker", r.loseWorker})
+		case 2:
+			r.run(1+int(r.seed%2), fault{"drain a worker", r.drainWorker})
+		}
+	})
+}
+
+// shardSeeds runs SIM_RUNS seeds from SIM_SEED, and checks that faults have interrupted each of the phases.
+func shardSeeds(t *testing.T, peers int, phases []api.ShardingState, scenario func(*shardRun)) {
 	first, runs := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", 3)
-	var hits [len(shardPhases)]atomic.Uint64
+	hits := map[api.ShardingState]*atomic.Uint64{}
+	for _, phase := range phases {
+		hits[phase] = new(atomic.Uint64)
+	}
 	var collected atomic.Uint64
 	t.Cleanup(func() {
 		if t.Logf("GC removed %d blocks during adds, builds and conversions", collected.Load()); collected.Load() < runs/10 {
 			t.Error("GC removed too few blocks")
 		}
-		for i, phase := range shardPhases {
-			if t.Logf("%d faults while %s", hits[i].Load(), phase); hits[i].Load() < runs/10 {
+		for _, phase := range phases {
+			if t.Logf("%d faults while %s", hits[phase].Load(), phase); hits[phase].Load() < runs/10 {
 				t.Errorf("too few faults while %s", phase)
 			}
 		}
 	})
 	for seed := first; seed < first+runs; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o := Options{Peers: 4, Seed: seed, WriteDelay: time.Duration(1+seed%5) * 300 * time.Millisecond}
+			o := Options{Peers: peers, Seed: seed, WriteDelay: time.Duration(1+seed%5) * 300 * time.Millisecond}
 			o.LeaseLinger = 100 * time.Millisecond // with the default, the constant writes would keep GC from running
 			o.TuneConsensus = func(cfg *consensus.Config) {
 				cfg.HeartbeatTimeout, cfg.CommitTimeout = 2*time.Second, 500*time.Millisecond // heartbeats would be most of the cost
 				if seed%4 == 0 {
 					smallSnapshots(cfg)
+					cfg.SnapshotThreshold = uint64(peers * peers) // each peer verifies each snapshot
 				}
 			}
 			simulate(t, o, func(c *Cluster) {
-				r := &shardRun{Cluster: c, nemesis: &nemesis{world: c.world, rng: c.newRand()}, hits: hits[:], collected: &collected}
-				switch seed % 3 {
-				case 0:
-					r.run(1, fault{"crash a worker", r.crashWorker})
-				case 1:
-					r.run(2, fault{"lose a worker", r.loseWorker})
-				case 2:
-					r.run(1+int(seed%2), fault{"drain a worker", r.drainWorker})
-				}
+				scenario(&shardRun{Cluster: c, nemesis: &nemesis{world: c.world, rng: c.newRand()}, hits: hits, collected: &collected})
 			})
 		})
 	}
@@ -111,30 +125,44 @@ func TestBuildSurvivesLostShard(t *testing.T) {
 	}
 }
 
-// shardRun is one seed of TestShardSeeds.
+// shardRun is one seed of shardSeeds.
 type shardRun struct {
 	*Cluster
 	nemesis   *nemesis
 	users     []*shardClient
-	hits      []atomic.Uint64 // faults during each of shardPhases
-	collected *atomic.Uint64  // blocks that GC removed during any of them
-	worker    *Peer           // a peer that adds, builds or fetches a whole copy
-	leaving   *Peer           // the lost or drained peer, or nil
+	hits      map[api.ShardingState]*atomic.Uint64 // faults during each phase
+	collected *atomic.Uint64                       // blocks that GC removed during any of them
+	worker    *Peer                                // a peer that adds, builds or fetches a whole copy
+	leaving   []*Peer                              // the lost or drained peers
+	codes     []api.Erasure                        // see shardClient
 }
 
 // run has clients ask for at least minimum copies. One of the faults is special.
 func (r *shardRun) run(minimum int, special fault) {
+	r.addUsers(minimum)
+	first := r.users[r.nemesis.rng.IntN(len(r.users))]
+	r.mustAdd(first, first.options(true))
+	r.exercise((*shardClient).step, special)
+}
+
+func (r *shardRun) addUsers(minimum int) {
 	r.createNamespace(api.Namespace{Name: shardNamespaces[1]})
 	for _, files := range [][]string{{"abcde"}, {"fgf", "hif", "fgf"}, {"jklmj"}} {
-		r.users = append(r.users, &shardClient{world: r.world, data: newDataset(r.report, files...), rng: r.newRand(), minimum: minimum})
+		r.users = append(r.users, &shardClient{world: r.world, data: newDataset(r.report, files...), rng: r.newRand(), minimum: minimum, codes: r.codes})
 	}
-	stopGC := r.repeat(len(r.Peers()), 10*time.Second, r.collectAndCheck)
-	defer stopGC()
-	first := r.users[r.nemesis.rng.IntN(len(r.users))]
-	if first.add(api.DefaultNamespace, first.options(true)); len(first.claims) == 0 {
+}
+
+func (r *shardRun) mustAdd(user *shardClient, options api.PinOptions) {
+	if user.add(api.DefaultNamespace, options); len(user.claims) == 0 {
 		r.t.Fatal("a sharded add failed without any fault")
 	}
-	stopUsers := r.repeat(len(r.users), 6*time.Second, func(i int) { r.users[i].step() })
+}
+
+// exercise repeats step for each client under faults and GC, and then checks the outcome.
+func (r *shardRun) exercise(step func(*shardClient), special fault) {
+	stopGC := r.repeat(len(r.Peers()), 10*time.Second, r.collectAndCheck)
+	defer stopGC()
+	stopUsers := r.repeat(len(r.users), 6*time.Second, func(i int) { step(r.users[i]) })
 	defer stopUsers()
 	r.injectFaults(special)
 	r.Heal()
@@ -168,6 +196,9 @@ func (r *shardRun) collectAndCheck(peer int) {
 	_ = r.Use(r.Peers()[peer], time.Minute, func(ctx context.Context, via *cluster.Cluster) error { // it may be deferred, or the peer down
 		return via.CollectGarbage(ctx, func(api.RepoGCKey) { removed.Add(1) })
 	})
+	if removed.Load() == 0 {
+		return
+	}
 	if slices.ContainsFunc(r.users, func(user *shardClient) bool { _, worker := user.work(); return worker != nil }) {
 		r.collected.Add(removed.Load())
 	}
@@ -220,7 +251,7 @@ func (r *shardRun) awaitWork() (found bool) {
 		for _, i := range r.nemesis.rng.Perm(len(r.users)) {
 			if phase, worker := r.users[i].work(); worker != nil && worker.up() {
 				r.worker = worker
-				r.hits[slices.Index(shardPhases[:], phase)].Add(1)
+				r.hits[phase].Add(1)
 				r.noteEvent(fmt.Sprintf("%s is %s %.14s", worker.Name, phase, r.users[i].data.root))
 				return true
 			}
@@ -233,22 +264,23 @@ func (r *shardRun) awaitWork() (found bool) {
 func (r *shardRun) crashWorker(n *nemesis) func() { return n.crash(r.worker) }
 
 func (r *shardRun) loseWorker(n *nemesis) func() {
-	r.leaving = r.worker
-	r.leaving.lost.Store(true)
-	return n.crash(r.leaving)
+	if !r.worker.lost.Swap(true) {
+		r.leaving = append(r.leaving, r.worker)
+	}
+	return n.crash(r.worker)
 }
 
 func (r *shardRun) drainWorker(*nemesis) func() {
-	r.leaving = r.worker
+	r.leaving = []*Peer{r.worker}
 	_ = r.drain() // finishWork asks again
 	return func() {}
 }
 
 func (r *shardRun) drain() error {
-	return r.requestDrain(api.DrainRequest{Peer: r.leaving.ID, Begin: true}, nil)
+	return r.requestDrain(api.DrainRequest{Peer: r.leaving[0].ID, Begin: true}, nil)
 }
 
-// finishWork waits until builds, conversions and moves have ended, and removes the peer that leaves.
+// finishWork waits until builds, conversions and moves have ended, and removes the peers that leave.
 func (r *shardRun) finishWork() {
 	defer r.describeOnFailure()
 	for _, user := range r.users {
@@ -256,7 +288,10 @@ func (r *shardRun) finishWork() {
 			user.unpinAll() // a failed add may have left a pin without its blocks
 		}
 	}
-	if p := r.leaving; p != nil {
+	if len(r.leaving) > 1 {
+		r.Join() // the others are too few for the widest code
+	}
+	for _, p := range r.leaving {
 		if !p.lost.Load() {
 			r.until("the drain to begin", r.drain)
 			r.awaitDrained(p)
@@ -285,17 +320,30 @@ func (r *shardRun) describeOnFailure() {
 	}
 	for _, user := range r.users {
 		if pin := user.stored(); pin.Revision != 0 {
-			_ = r.use(r.members()[0], requestTimeout, func(ctx context.Context, proc *process) error {
-				for _, info := range proc.daemon.Cluster().StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{}) {
-					r.t.Logf("%s, %d to %d copies: %+v, %+v", pin.Cid, pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Sharding, info.Sharding)
-					for _, id := range pin.Allocations {
-						r.t.Log(r.ByID(id).Name, info.PeerMap[id.String()].Status, info.PeerMap[id.String()].Error)
-					}
-				}
-				return nil
-			})
+			r.describe(pin)
 		}
 	}
+}
+
+// describe logs the status of a pin and its shards.
+func (r *shardRun) describe(pin api.Pin) {
+	_ = r.use(r.members()[0], requestTimeout, func(ctx context.Context, proc *process) error {
+		r.t.Logf("%s, %d to %d copies: %+v, target %+v", pin.Cid, pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Sharding, pin.Sharding.Target())
+		pins := []api.Pin{pin}
+		if s := pin.Sharding; s != nil {
+			for _, layout := range slices.Compact([]string{s.Layout, s.Target().Layout}) {
+				for shard := range proc.daemon.Pinset().Shards(layout) {
+					pins = append(pins, shard)
+				}
+			}
+		}
+		for i, info := range proc.daemon.Cluster().StatusOf(ctx, pins, api.StatusQuery{}) {
+			for _, id := range info.Allocations {
+				r.t.Logf("%.6s %.14s %s %s %s", pins[i].ShardOf, info.Cid, r.ByID(id).Name, info.PeerMap[id.String()].Status, info.PeerMap[id.String()].Error)
+			}
+		}
+		return nil
+	})
 }
 
 // checkKept checks that each pin has its form and, after GC, its replicas.
@@ -311,10 +359,14 @@ func (r *shardRun) checkKept() {
 		if pin.Revision == 0 {
 			r.fail("INV-ACK", "%s is not pinned", user.data.root)
 		}
-		if user.form != "" && pin.RootOnly() != (user.form == ops.ToShards) {
-			r.fail("INV-FORM", "%s was converted to %s, and has the shards %+v", pin.Cid, user.form, pin.Sharding)
+		code, want := api.Erasure(""), pin.ReplicationFactorMin
+		if pin.Sharding != nil {
+			code, want = pin.Sharding.Erasure, max(want, pin.Sharding.Erasure.Copies())
 		}
-		if err := user.data.checkCopies(r.members(), pin.ReplicationFactorMin); err != nil {
+		if user.form != "" && (pin.RootOnly() == (user.form == ops.ToWhole) || code != user.erasure) {
+			r.fail("INV-FORM", "%s was converted to %s %s, and has the shards %+v", pin.Cid, user.form, user.erasure, pin.Sharding)
+		}
+		if err := user.data.checkCopies(r.members(), want); err != nil {
 			r.fail("INV-FORM", "in the end, %v", err)
 		}
 	}

@@ -53,7 +53,7 @@ func settledLayout(pinset *state.Pinset, layout string) (shards []api.Pin, _ err
 			return nil, err
 		case !pinned && lease.Revision == 0:
 			return nil, violated("INV-SWEPT", "shard %s has neither a pin nor a lease", shard.Cid)
-		case pinned && codeOf(shard) != pin.Sharding.Erasure:
+		case pinned && layout == pin.Sharding.Layout && codeOf(shard) != pin.Sharding.Erasure:
 			return nil, violated("INV-FORM", "shard %s has the code %q, and its pin is %+v", shard.Cid, codeOf(shard), pin.Sharding)
 		case shard.Stripe == nil && pinned && !pin.IsEverywhere() && (shard.ReplicationFactorMin != pin.ReplicationFactorMin || shard.ReplicationFactorMax != pin.ReplicationFactorMax):
 			return nil, violated("INV-REPLICAS", "shard %s has other replication factors than its pin %s", shard.Cid, pin.Cid)
