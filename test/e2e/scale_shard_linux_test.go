@@ -25,11 +25,15 @@ func twoCopies(shardSize uint64) api.AddParams {
 	return params
 }
 
-// pinnedHolders waits until both holders of a root have pinned it.
+// pinnedHolders waits until all holders of a root have pinned it.
 func (c *testCluster) pinnedHolders(root api.Cid) []*testPeer {
 	c.samePinset(startTime)
-	holders := c.holders(root, 2)
-	eventually(c.t, startTime, "pinned on both holders", func(ctx context.Context) error {
+	pin, err := c.alive()[0].rest.Allocation(c.t.Context(), root)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	holders := c.holders(root, max(2, pin.Sharding.RootHolders()))
+	eventually(c.t, startTime, "pinned on all holders", func(ctx context.Context) error {
 		for _, p := range holders {
 			if status, err := p.status(ctx, root); err != nil || status.Status != api.StatusPinned {
 				return fmt.Errorf("%s: %+v, %v", p.name, status, err)
@@ -71,8 +75,7 @@ func BenchmarkShardedAdd(b *testing.B) {
 				return time.Since(began)
 			})
 			for form, name := range []string{"whole", "sharded"} {
-				status := fmt.Sprintf("/proc/%d/status", clusters[form].peers[1].cmd.Process.Pid)
-				b.ReportMetric(float64(procField(b, status, "VmHWM:", 0))/1024, name+"-peak-MiB")
+				b.ReportMetric(clusters[form].peers[1].peakMiB(), name+"-peak-MiB")
 			}
 		})
 	}
@@ -91,13 +94,7 @@ func BenchmarkShardedRead(b *testing.B) {
 	c.waitHealthy()
 	for _, route := range readRoutes {
 		compareForms(b, route, size, func(form int) time.Duration {
-			began := time.Now()
-			body := reader.openRead(b.Context(), route, roots[form])
-			defer body.Close()
-			if n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, body, make([]byte, 1<<20)); err != nil || n != size {
-				b.Fatalf("%s: %d bytes, %v", route, n, err)
-			}
-			return time.Since(began)
+			return reader.timeRead(route, roots[form], size)
 		})
 	}
 }
@@ -152,4 +149,19 @@ func (o *outsideNode) connectOnlyTo(p *testPeer) {
 	}
 	asPeer := kuboUser{o.t, o.bin, o.home, loopback(p.ports.proxy)}
 	o.run(nil, "swarm", "connect", strings.Fields(asPeer.run(nil, "id", "--format", "<addrs>"))[0])
+}
+
+func (p *testPeer) timeRead(route string, root api.Cid, size int64) time.Duration {
+	began := time.Now()
+	body := p.openRead(p.t.Context(), route, root)
+	defer body.Close()
+	if n, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, body, make([]byte, 1<<20)); err != nil || n != size {
+		p.t.Fatalf("%s: %d bytes, %v", route, n, err)
+	}
+	return time.Since(began)
+}
+
+// peakMiB returns the most resident memory that the running process has had.
+func (p *testPeer) peakMiB() float64 {
+	return float64(procField(p.t, fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid), "VmHWM:", 0)) / 1024
 }

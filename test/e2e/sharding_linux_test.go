@@ -54,9 +54,7 @@ func TestContentLargerThanAPeer(t *testing.T) {
 
 	holder := firstHolder(t, d.Alice, root, peers)
 	stored := holder.Shell(localIPFS + " refs local | wc -l")
-	// Without routing, Kubo asks a node outside its LAN only if that is in its peering list.
-	reader := d.StartKubo("reader", fmt.Sprintf(`{"Bootstrap": [], "Routing": {"Type": "none"}, "Provide": {"Enabled": false},
-		"Peering": {"Peers": [{"ID": %q, "Addrs": ["/ip4/%s/tcp/4001"]}]}}`, holder.Shell(localIPFS+" id -f '<id>'"), holder.IP))
+	reader := kuboBeside(d, holder)
 	reader.Shell(sh + `test $(content | ipfs add -Q --only-hash) = $root
 		ipfs cat $root | cmp - <(content)
 		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`)
@@ -79,10 +77,22 @@ func TestContentLargerThanAPeer(t *testing.T) {
 	d.Alice.Shell(sh + `soon shards '.survives == 0'; cluster-ctl cat $root | cmp - <(content)`)
 	holder.Start()
 	d.Alice.Shell(sh + `soon shards '.survives == 1'; soon cluster-ctl pin rm --no-status $root`)
-	d.Admin.Shell(sh + `soon count 0 pin ls --filter shard-pin`)
+	checkEmptied(d, peers)
+}
+
+// checkEmptied waits until no shard is pinned, and a GC leaves none of their blocks.
+func checkEmptied(d *fixture.Deployment, peers []*fixture.Peer) {
+	d.Admin.Shell(shardFunctions + `soon count 0 pin ls --filter shard-pin`)
 	for _, p := range peers {
-		p.Shell(sh + `empty() { cluster-ctl ipfs gc --local >/dev/null && test $(` + localIPFS + ` refs local | wc -l) -lt 5; }; soon empty`)
+		p.Shell(shardFunctions + `empty() { cluster-ctl ipfs gc --local >/dev/null && test $(` + localIPFS + ` refs local | wc -l) -lt 5; }; soon empty`)
 	}
+}
+
+// kuboBeside starts a Kubo that is connected only to holder.
+func kuboBeside(d *fixture.Deployment, holder *fixture.Peer) *fixture.Kubo {
+	// Without routing, Kubo asks a node outside its LAN only if that is in its peering list.
+	return d.StartKubo("reader", fmt.Sprintf(`{"Bootstrap": [], "Routing": {"Type": "none"}, "Provide": {"Enabled": false},
+		"Peering": {"Peers": [{"ID": %q, "Addrs": ["/ip4/%s/tcp/4001"]}]}}`, holder.Shell(localIPFS+" id -f '<id>'"), holder.IP))
 }
 
 // INV-FORM: a customer shards outside content through the load balancer, shares it with another, and converts it

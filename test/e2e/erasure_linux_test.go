@@ -1,0 +1,143 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
+)
+
+// Seven peers store content that is three times as large as each at 4+2. SHARDED_PEER_MIB=512 is the full size.
+func TestErasureLargerThanAPeer(t *testing.T) {
+	limit := envNumber(t, "SHARDED_PEER_MIB", 128) << 20
+	storeCoded(t, limit, 3*limit, 1.55, `cat >content`)
+}
+
+// The same for files of 4 KiB. ERASURE_FILES_MIB=1536 is the full size.
+func TestErasureOfSmallFiles(t *testing.T) {
+	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, `split -b 4M --filter 'mkdir -p content/$FILE && split -a 3 -b 4K - content/$FILE/'`)
+}
+
+// storeCoded adds what the command write makes of size bytes, and checks the space that this takes. A Kubo then
+// reads it from one holder of the root, before and after the loss of two other peers.
+func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, write string) {
+	d := deploy(t, fmt.Sprint("CLUSTER_IPFS_STORAGE_MAX=", limit))
+	peers, sh := growTo(d, 7), shardFunctions+"cd "+t.TempDir()+"\n"
+	before := spaceOf(t, peers)
+	root := longShell(t, d.Alice.Machine, sh+fmt.Sprintf("noise %d 00000003 | %s; cluster-ctl add -r -Q --erasure 4+2 content", size, write))
+	sh += "root=" + root + "\n"
+	longShell(t, d.Alice.Machine, sh+`soon shards '.state == "sharded" and .erasure == "4+2" and .survives == 2'
+		indexed() { test $(cluster-ctl --enc json status $root | jq '[.peer_map[] | select(.status == "pinned")] | length') = 3; }
+		soon indexed; count 1 pin ls`)
+	if ratio := growth(t, before, spaceOf(t, peers), size); ratio < 1.5 || ratio > maxRatio {
+		t.Errorf("the data directories grew by %.3f times the content, want 1.5 to %.2f", ratio, maxRatio)
+	}
+
+	d.Admin.Shell(`cluster-ctl ipfs gc >/dev/null`)
+	holder := firstHolder(t, d.Alice, root, peers)
+	stored, reader := holder.Shell(localIPFS+" refs local | wc -l"), kuboBeside(d, holder)
+	const read = `ipfs pin add $root; ipfs get -o copy $root; diff -r copy content; rm -r copy
+		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`
+	longShell(t, reader.Machine, sh+`test $(ipfs add -r -Q --only-hash content) = $root; `+read+`; ipfs pin rm $root; ipfs repo gc --silent`)
+	holder.Shell("test $(" + localIPFS + " refs local | wc -l) = " + stored)
+
+	// Five peers cannot hold all six shards of a stripe, so repair does not end the decoding.
+	lost := slices.DeleteFunc(slices.Clone(peers), func(p *fixture.Peer) bool { return p == holder })[:2]
+	for _, p := range lost {
+		p.Kill()
+	}
+	longShell(t, reader.Machine, sh+read)
+	for _, p := range lost {
+		p.Start()
+	}
+	d.Alice.Shell(sh + `soon shards '.survives == 2'; soon cluster-ctl pin rm --no-status $root`)
+	checkEmptied(d, peers)
+}
+
+// longShell is Shell with enough time for the full sizes.
+func longShell(t *testing.T, m *fixture.Machine, script string) string {
+	t.Helper()
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
+	defer cancel()
+	var problems strings.Builder
+	cmd := m.Command(ctx, "bash", "-euo", "pipefail", "-c", script)
+	cmd.Stderr = &problems
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s%s", script, err, out, &problems)
+	}
+	t.Log("took", time.Since(began).Round(time.Millisecond))
+	return strings.TrimSpace(string(out))
+}
+
+// space is the length of some files, and the disk space allocated to them.
+type space struct{ length, allocated int64 }
+
+// spaceOf sums all files in the peers' data directories by their first two directories.
+func spaceOf(t *testing.T, peers []*fixture.Peer) map[string]space {
+	parts := map[string]space{}
+	for _, p := range peers {
+		for line := range strings.Lines(p.Shell(`cd "$CLUSTER_DIR"; find . -ignore_readdir_race -type f -printf '%s %b %h\n' | cut -d/ -f1-3`)) {
+			var length, sectors int64
+			var dir string
+			if _, err := fmt.Sscan(line, &length, &sectors, &dir); err != nil {
+				t.Fatal(line, err)
+			}
+			parts[dir] = space{parts[dir].length + length, parts[dir].allocated + 512*sectors}
+		}
+	}
+	return parts
+}
+
+// growth logs what has grown, and returns the growth in length as a multiple of size.
+func growth(t *testing.T, before, after map[string]space, size uint64) (total float64) {
+	totalAllocated := 0.0
+	for _, dir := range slices.Sorted(maps.Keys(after)) {
+		length := float64(after[dir].length-before[dir].length) / float64(size)
+		allocated := float64(after[dir].allocated-before[dir].allocated) / float64(size)
+		if total, totalAllocated = total+length, totalAllocated+allocated; length != 0 || allocated != 0 {
+			t.Logf("%-24s %.4f (allocated %.4f)", dir, length, allocated)
+		}
+	}
+	t.Logf("%-24s %.4f (allocated %.4f) times %d MiB", "all", total, totalAllocated, size>>20)
+	return total
+}
+
+// INV-FORM: a customer stores outside content with parity through the load balancer, shares it with another, and
+// converts it among all forms. Each form alone must have every byte after a GC.
+func TestErasureThroughBalancer(t *testing.T) {
+	t.Parallel()
+	d := deploy(t)
+	sh := shardFunctions + `content() { noise 10M 00000004; }
+		intact() { cluster-ctl cat $root | cmp - <(content); }
+		`
+	root := d.Outside.Shell(sh + `content | ipfs add -Q`)
+	sh += "root=" + root + "\n"
+	d.Alice.Shell(sh + `says 'not a possible erasure code' cluster-ctl pin add --erasure 4+0 $root
+		says '6 peers' cluster-ctl pin add --erasure 4+2 $root
+		says '6 peers' cluster-ctl add --erasure 4+2 - <<<refused; count 0 pin ls
+		cluster-ctl pin add --wait --erasure 2+1 --origins ` + d.Outside.Addr + ` $root
+		soon shards '.erasure == "2+1" and .shards == 3 and .survives == 1'; count 1 pin ls`)
+	d.Outside.Kill()
+	d.Bob.Shell(sh + `count 0 pin ls; says 'not pinned' cluster-ctl pin convert --to whole $root
+		cluster-ctl pin add --wait $root; shards '.erasure == "2+1"'
+		says 'only an administrator' cluster-ctl pin convert --to whole $root`)
+	d.Alice.Shell(sh + `cluster-ctl pin rm --no-status $root`)
+	for _, form := range []struct {
+		to     string
+		shards int
+	}{{"shards", 1}, {"erasure --erasure 2+1", 3}, {"whole", 0}, {"erasure --erasure 2+1", 3}} {
+		d.Bob.Shell(sh + `thrice intact; cluster-ctl pin convert --wait --to ` + form.to + ` $root`)
+		d.Admin.Shell(sh + fmt.Sprintf(`soon count %d pin ls --filter shard-pin; soon cluster-ctl ipfs gc >/dev/null`, form.shards))
+	}
+	firstHolder(t, d.Bob, root, d.Peers).Kill()
+	d.Bob.Shell(sh + `soon shards '.survives == 0'; thrice intact`)
+}
