@@ -16,6 +16,7 @@ import (
 
 // A failing backup on one peer raises an alert on every peer.
 func TestBackupFailureAlert(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	notFolder := filepath.Join(c.base, "file")
 	if err := os.WriteFile(notFolder, nil, 0o600); err != nil {

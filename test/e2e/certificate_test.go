@@ -53,6 +53,7 @@ func writeCertificate(t *testing.T, certFile, keyFile string, serial int64) {
 // SIGHUP loads a replaced certificate. An invalid one leaves the old one in use and raises an alert
 // until it is fixed.
 func TestCertificateIsReplaced(t *testing.T) {
+	t.Parallel()
 	base := workDir(t)
 	certFile, keyFile := filepath.Join(base, "cert.pem"), filepath.Join(base, "key.pem")
 	writeCertificate(t, certFile, keyFile, 1)

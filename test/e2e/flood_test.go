@@ -62,6 +62,7 @@ func TestIdleConnections(t *testing.T) {
 
 // SIGHUP reloads the users without stopping the peer.
 func TestSIGHUP(t *testing.T) {
+	t.Parallel()
 	base := workDir(t)
 	file := filepath.Join(base, "users")
 	write := func(text string) {

@@ -106,6 +106,7 @@ func TestTokens(t *testing.T) {
 
 // Flags may follow the token, and the token may come from stdin.
 func TestJoinCommandLine(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	p := newPeer(t, c.base, "new", nil)
 	p.mustService("join", c.token(), "--private", "--dir", p.dir)

@@ -21,6 +21,7 @@ import (
 
 // A second daemon in the same data directory fails, naming the directory and the fix.
 func TestLockedDataDir(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	first := c.peers[0]
 	second := newPeer(t, c.base, "peer0", nil) // same directory, different ports
@@ -36,6 +37,7 @@ func TestLockedDataDir(t *testing.T) {
 
 // A data directory from a newer version is not touched.
 func TestNewerFormat(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
 	p.startReady()
@@ -57,6 +59,7 @@ func TestNewerFormat(t *testing.T) {
 
 // A bootstrap peer that lost its Raft log does not bootstrap again.
 func TestBootstrapPeerWithoutLog(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	founder := c.peers[0]
 	founder.kill()
@@ -217,6 +220,7 @@ func TestTwoSignals(t *testing.T) {
 // While a peer starts, its HTTP APIs listen and report "not ready". The test delays the start by
 // locking the Raft log's segment list.
 func TestNotReady(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
 	p.startReady()
@@ -305,6 +309,7 @@ func notReady(ctx context.Context, method string, port int, target, field string
 
 // A peer that reports ready accepts pins and files immediately.
 func TestReadyMeansReady(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
 	for round := range 5 {

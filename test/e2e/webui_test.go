@@ -11,6 +11,7 @@ import (
 
 // TestWebUI sends the requests of Kubo's web UI from the proxy's own origin.
 func TestWebUI(t *testing.T) {
+	t.Parallel()
 	peer := newCluster(t, 1, nil).peers[0]
 	own := fmt.Sprintf("http://127.0.0.1:%d", peer.ports.proxy)
 	response, err := http.Get(own + "/webui")
