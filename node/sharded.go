@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -76,4 +78,11 @@ func (n *Node) ChargeShard(ctx context.Context, shard api.Pin, received api.Amou
 	defer tokens.Close()
 	tokens.Received(int(received.Bytes))
 	return withCause(ctx, tokens.Wait(ctx, 0, waiting))
+}
+
+// nameLostShards restores the cause of a command that has failed after its response began.
+func nameLostShards(ctx context.Context, w http.ResponseWriter) {
+	if err := peerread.Lost(ctx); err != nil && w.Header().Get("X-Stream-Error") != "" {
+		failCommand(w, true, err.Error())
+	}
 }

@@ -33,6 +33,7 @@ type read struct {
 	supplied bool // the members' last attempt was complete
 	backoff  time.Duration
 	retryAt  time.Time // when to ask the members again
+	lost     error     // see Lost
 }
 
 func newRead(source contract.Reading, transient bool) *read {
@@ -69,7 +70,7 @@ func (r *read) recordAttempt(complete bool) {
 }
 
 // fetcher is an exchange.Fetcher. Like bitswap, it waits for a block that nobody has until its
-// context ends.
+// context ends, but see lostGrace.
 type fetcher struct {
 	*read
 	bitswap func() exchange.Fetcher
@@ -135,9 +136,11 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 	}
 	var inside, outside <-chan blocks.Block // inside is nil between attempts
 	var late <-chan time.Time
+	var lost loss
+	var failure error // valid once inside is closed
 	for overdue := false; ctx.Err() == nil && (len(missing) > 0 || inside != nil); {
 		if inside == nil && f.untilRetry() <= 0 {
-			inside, late = stream(ctx, slices.Clone(missing), f.askMembers), f.afterHeadStart()
+			inside, late = stream(ctx, slices.Clone(missing), f.askMembers(&failure)), f.afterHeadStart()
 		}
 		if outside == nil && (inside == nil || overdue) {
 			var err error
@@ -155,15 +158,19 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 				receive(b)
 			} else if inside = nil; ctx.Err() == nil {
 				f.recordAttempt(len(missing) == 0)
+				lost.note(failure)
 			}
 		case b, open := <-outside:
 			if !open {
 				return ctx.Err()
 			}
+			lost.note(nil)
 			if receive(b); len(missing) == 0 && inside != nil {
 				f.recordAttempt(false)
 				return nil
 			}
+		case <-lost.expired:
+			return f.giveUp(lost.err)
 		case <-late:
 			overdue = true
 		case <-retry:
@@ -173,15 +180,20 @@ func (f fetcher) fetch(ctx context.Context, ids []cid.Cid, deliver func(blocks.B
 	return ctx.Err()
 }
 
-// askMembers makes one attempt.
-func (f fetcher) askMembers(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error {
-	_, err := f.ask(ctx, ids, func(b blocks.Block) {
-		if f.transient && f.damaged(b.Cid()) {
-			b = repairBlock{b}
-		} else if f.transient {
-			b = transientBlock{b}
+// askMembers returns a function that makes one attempt. In a read that stores nothing, it sets failure to the result.
+func (f fetcher) askMembers(failure *error) fetchFunc {
+	return func(ctx context.Context, ids []cid.Cid, deliver func(blocks.Block)) error {
+		_, err := f.ask(ctx, ids, func(b blocks.Block) {
+			if f.transient && f.damaged(b.Cid()) {
+				b = repairBlock{b}
+			} else if f.transient {
+				b = transientBlock{b}
+			}
+			deliver(b)
+		})
+		if f.transient {
+			*failure = err
 		}
-		deliver(b)
-	})
-	return err
+		return err
+	}
 }

@@ -175,3 +175,19 @@ func TestSlowHolderKeepsTheRead(t *testing.T) {
 		}
 	})
 }
+
+func TestReadOfLostShardsEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, lost := newWorld(), api.Errorf(api.CodeUnavailable, "lost").Because(api.ReasonIncomplete)
+		ctx := WithoutStoring(t.Context(), func(context.Context, []cid.Cid) iter.Seq2[blocks.Block, error] {
+			return func(yield func(blocks.Block, error) bool) { yield(nil, lost) }
+		})
+		if _, err := w.service.GetBlock(ctx, put(w.outside, "outside")); err != nil || Lost(ctx) != nil {
+			t.Errorf("a block that bitswap has: %v, %v", err, Lost(ctx))
+		}
+		began := time.Now()
+		if _, err := w.service.GetBlock(ctx, put(w.held, "lost")); !errors.Is(err, lost) || Lost(ctx) == nil || time.Since(began) > minBackoff+lostGrace {
+			t.Errorf("after %s: %v, %v", time.Since(began), err, Lost(ctx))
+		}
+	})
+}

@@ -79,6 +79,9 @@ func (x *Index) Close() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.closed = true
+	if s := x.store.Load(); s != nil {
+		s.save()
+	}
 	x.closeStore()
 	return nil
 }

@@ -3,6 +3,7 @@ package index
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -191,7 +193,7 @@ func TestDamageRebuilds(t *testing.T) {
 	w.pin("l", api.ShardsStored, "self")
 	w.shard("l", "a", "x")
 	w.round(x, false)
-	w.must(x.store.Load().db.Set([]byte(prefixBlock+string(id("x").Hash())+"l\x00junk"), nil, nil))
+	w.must(x.store.Load().db.Set([]byte(prefixBlock+string(id("x").Hash())+"l\x00junk"), nil, pebble.NoSync))
 	if _, _, err := x.SizeIn("l", id("x")); api.CodeOf(err) != api.CodeUnavailable {
 		t.Errorf("a malformed entry: %v", err)
 	}
@@ -221,5 +223,65 @@ func TestShardsThatAreImportedAfterTheirPin(t *testing.T) {
 		w.shard("l", holder, string(holder))
 		w.round(x, false)
 		w.wantHolders(x, string(holder), holder)
+	}
+}
+
+func TestNextLayoutIsLoadedOnceComplete(t *testing.T) {
+	w := newWorld(t)
+	x := w.start()
+	w.pin("old", api.ShardsStored, "self")
+	w.shard("old", "a", "x")
+	w.shard("new", "b", "x")
+	w.pins[0].Sharding.Next = &api.NextLayout{Layout: "new"}
+	w.round(x, false)
+	w.wantHolders(x, "x", "a")
+	w.pins[0].Sharding.Next.Shards = 1
+	for range 2 {
+		w.round(x, false)
+		w.wantHolders(x, "x", "a", "b")
+	}
+}
+
+func TestLocateAsksOnlyHoldersOfCodedPins(t *testing.T) {
+	w := newWorld(t)
+	w.pin("plain", api.ShardsStored, "a")
+	w.pin("other", api.ShardsStored, "b")
+	for code, want := range map[api.Erasure][]peer.ID{"": nil, "2+1": {"b"}} {
+		w.pins[1].Sharding.Erasure = code
+		x, asked := w.start(), []peer.ID(nil)
+		x.deps.CodedOn = func(_ context.Context, id peer.ID, _ []api.Cid) ([]api.Cid, error) {
+			asked = append(asked, id)
+			return nil, api.Errorf(api.CodeUnsupported, "an older peer")
+		}
+		if got := x.Locate(t.Context(), []cid.Cid{id("x")}); got != nil || !slices.Equal(asked, want) {
+			t.Errorf("with code %q: got %v from %q", code, got, asked)
+		}
+	}
+}
+
+// Three indexes must add less than a tenth to blocks of 4 KiB.
+func TestSizeOnDisk(t *testing.T) {
+	const shards, each = 12, 1500
+	w, layout := newWorld(t), id("layout").String()[:32]
+	x := w.start()
+	for shard := range shards {
+		var contents []string
+		for i := range each {
+			contents = append(contents, fmt.Sprint(shard, i))
+		}
+		w.shard(layout, "a", contents...)
+	}
+	w.must(errors.Join(x.Load(t.Context(), layout, nil), x.Close()))
+	names, err := w.fs.List("index")
+	w.must(err)
+	size := int64(0)
+	for _, name := range names {
+		info, err := w.fs.Stat("index/" + name)
+		w.must(err)
+		size += info.Size()
+	}
+	size /= shards * each
+	if t.Log(size, "bytes per block"); size < 64 || size > 120 {
+		t.Error("want 64 to 120")
 	}
 }

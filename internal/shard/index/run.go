@@ -78,8 +78,10 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if len(x.layouts) == 0 && x.store.Load() != nil {
+	if s := x.store.Load(); s != nil && len(x.layouts) == 0 {
 		err = cmp.Or(err, x.discard())
+	} else if s != nil {
+		s.flush()
 	}
 	return pins, err
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs/go-cid"
@@ -25,6 +27,7 @@ const (
 )
 
 const (
+	saveTimeout   = 2 * time.Second
 	memTableBytes = 4 << 20
 	cacheBytes    = 8<<20 + 2*memTableBytes // Pebble charges the memtables to the cache
 )
@@ -38,6 +41,7 @@ var (
 type store struct {
 	fence  *fencefs.Fence
 	failed func()
+	dirty  atomic.Bool // there are changes to flush
 
 	mu sync.RWMutex
 	db *pebble.DB // nil after close
@@ -50,11 +54,32 @@ func openStore(d Deps, failed func()) (*store, error) {
 	cache := pebble.NewCache(cacheBytes)
 	defer cache.Unref()
 	db, fence, err := pebbledb.Open(d.Dir, pebbledb.Config{FS: d.FS, Name: "shard index", Cache: cache, Format: pebble.FormatNewest, Logger: d.Logger,
-		Tune: func(o *pebble.Options) { o.MemTableSize, o.L0CompactionThreshold = memTableBytes, 8 }}) // a lookup reads every sublevel
+		Tune: func(o *pebble.Options) {
+			o.MemTableSize, o.L0CompactionThreshold = memTableBytes, 8 // a lookup reads every sublevel
+			o.DisableWAL = true                                        // the logs would take more space than the tables of most indexes
+		}})
 	if err != nil {
 		return nil, err
 	}
 	return &store{db: db, fence: fence, failed: failed}, nil
+}
+
+// flush starts to write the changes to disk. After a crash, those that were not written are made again.
+func (s *store) flush() {
+	if s.dirty.Swap(false) {
+		_ = s.use(func() error { _, err := s.db.AsyncFlush(); return err }) // use reports a failure
+	}
+}
+
+// save is like flush, but waits a while for the result.
+func (s *store) save() {
+	var flushed <-chan struct{}
+	if s.use(func() (err error) { flushed, err = s.db.AsyncFlush(); return err }) == nil {
+		select {
+		case <-flushed:
+		case <-time.After(saveTimeout):
+		}
+	}
 }
 
 func (s *store) close() {
@@ -159,7 +184,7 @@ func (s *store) add(p place, entries []manifest.Entry, encoded []byte) error {
 		for _, entry := range entries {
 			err = cmp.Or(err, batch.Set([]byte(prefixBlock+string(entry.Hash)+key), binary.BigEndian.AppendUint32(nil, entry.Size), nil))
 		}
-		return commit(batch, err)
+		return s.commit(batch, err)
 	})
 }
 
@@ -178,14 +203,15 @@ func (s *store) remove(p place) error {
 		for _, entry := range m.Blocks {
 			err = cmp.Or(err, batch.Delete([]byte(prefixBlock+string(entry.Hash)+key), nil))
 		}
-		return commit(batch, err)
+		return s.commit(batch, err)
 	})
 }
 
 // commit closes a batch, after applying it unless err is set.
-func commit(batch *pebble.Batch, err error) error {
+func (s *store) commit(batch *pebble.Batch, err error) error {
 	if err == nil {
 		err = batch.Commit(pebble.NoSync)
+		s.dirty.Store(true)
 	}
 	return cmp.Or(err, batch.Close())
 }

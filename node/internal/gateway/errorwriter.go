@@ -3,12 +3,17 @@ package gateway
 import (
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
+
+// shardName matches a shard in an error. Anonymous clients get only the start of its CID, which would lead them
+// to the other blocks of its pin, and to the parity of denied blocks.
+var shardName = regexp.MustCompile(`(bafyrei[a-z2-7]{9})[a-z2-7]{43} on `)
 
 // errorWriter replaces a response with an error if a denial or a missing block occurred before its
 // header was written.
@@ -29,9 +34,9 @@ func (a *errorWriter) WriteHeader(status int) {
 	switch {
 	case denial != nil:
 		text, status = denial.Error(), denial.Status
-	case missed != nil && status == http.StatusInternalServerError:
+	case missed != nil && (status == http.StatusInternalServerError || status >= http.StatusBadRequest && shardName.MatchString(missed.Error())):
 		// boxo reports a block that is missing during read-ahead as a plain 500; restore the cause.
-		text, status = missed.Error(), api.CodeOf(missed).HTTPStatus()
+		text, status = shardName.ReplaceAllString(missed.Error(), "$1... on "), api.CodeOf(missed).HTTPStatus()
 		if ipld.IsNotFound(missed) {
 			status = http.StatusNotFound
 		}

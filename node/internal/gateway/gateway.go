@@ -86,7 +86,8 @@ func acceptConnect(next http.Handler) http.Handler {
 
 // request is the per-request state, carried in the context.
 type request struct {
-	browser  bool // it accepts HTML
+	lost     func() error // like missingErr, for a read that uses bitswap
+	browser  bool         // it accepts HTML
 	cancel   context.CancelCauseFunc
 	denial   atomic.Pointer[denylist.Denial]
 	archive  atomic.Pointer[denylist.Archive] // set if the response contains a whole tree
@@ -112,6 +113,7 @@ func Serve(h http.Handler, read Reading, w http.ResponseWriter, r *http.Request)
 		ctx = peerread.WithoutStoring(ctx, read)
 	}
 	response, req := &recorder.Writer{ResponseWriter: w}, &request{cancel: fail, seen: map[cid.Cid]bool{}}
+	req.lost = func() error { return peerread.Lost(r.Context()) }
 	req.pathHost = pathGatewayHost(r)
 	req.browser = strings.Contains(r.Header.Get("Accept"), "text/html")
 	ctx, _ = dag.MeterReads(ctx, dag.KeepsPath)

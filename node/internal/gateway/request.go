@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -60,7 +61,7 @@ func (r *request) setMissing(err error) {
 func (r *request) missing() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.missingErr
+	return cmp.Or(r.missingErr, r.lost())
 }
 
 // noteMissing records why the other peers did not supply a block, and returns the error that determines
