@@ -53,8 +53,9 @@ func (r *Repairer) WatchStuck(ctx context.Context) {
 			r.judgeStuck(stuck, polls, u)
 		}
 		r.setFailingShards(stuck)
-		own, tenants := countStuck(stuck, r.Relocator.Wall())
-		r.stuckAlert.Store(new(append(own.conditions(""), tenants.conditions(api.SubjectTenants)...)))
+		unreadable, degraded := r.withoutDecodable(stuck)
+		own, tenants := countStuck(unreadable, r.Relocator.Wall())
+		r.stuckAlert.Store(new(slices.Concat(own.conditions(""), tenants.conditions(api.SubjectTenants), degraded)))
 		return nil
 	})
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
@@ -36,9 +37,14 @@ type shardedFile struct {
 }
 
 func withShardedFile(t *testing.T, namespace string, scenario func(ctx context.Context, f shardedFile)) {
+	withCodedFile(t, namespace, "", nil, scenario)
+}
+
+// withCodedFile is withShardedFile with an erasure code and settings, both optional.
+func withCodedFile(t *testing.T, namespace string, code api.Erasure, configure func(*config.Config), scenario func(context.Context, shardedFile)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := New(t, Options{Peers: 5, Seed: envNumber(t, "SIM_SEED", 1)})
+		c := New(t, Options{Peers: 5, Seed: envNumber(t, "SIM_SEED", 1), Configure: configure})
 		defer c.Close()
 		c.createNamespace(api.Namespace{Name: "a"})
 		d := c.Leader().proc.Load().daemon
@@ -58,7 +64,7 @@ func withShardedFile(t *testing.T, namespace string, scenario func(ctx context.C
 		c.must(errors.Join(err, form.Close()))
 		params := api.NewAddParams()
 		params.PinOptions, params.Chunker, params.CidVersion, params.RawLeaves = replicas(2, 2), "size-32768", 1, true
-		params.Shard, params.ShardSize = true, api.MinShardSize
+		params.Shard, params.ShardSize, params.Erasure = code == "", api.MinShardSize, code
 		c.must(d.Adder().Add(ctx, multipart.NewReader(&body, form.Boundary()), params, func(out api.AddedOutput) error {
 			f.pin.Cid = out.Cid
 			return nil

@@ -51,7 +51,7 @@ var kinds = []Kind{
 		Meaning: "Pins violate their tag constraints.",
 		Remedy:  "Tag or add peers, or pin these again with other constraints; they then move automatically."},
 	{Name: "replicas", Summary: "some pins have fewer copies than their minimum", Leader: true, Scanned: true,
-		Meaning: "Pins are below their minimum, and no peer can take them.",
+		Meaning: "Pins are below their minimum or lack erasure-coded shards, and no peer can take them.",
 		Remedy:  "Restart the peers that are down, free space on full ones, add peers, or lower the minimum; copies are then made automatically."},
 	{Name: "maintenance", Summary: "a maintenance window needs attention", Leader: true,
 		Meaning: "A peer in maintenance has been back for ten minutes, or is still down after it.",
@@ -72,7 +72,7 @@ var kinds = []Kind{
 		Meaning: "The leader cannot distribute the record of an [owned name](../guides/names.md#failures) or pin its target, the target does not exist, or another node publishes with its key.",
 		Remedy:  "See the errors in 'cluster-ctl name ls --all-namespaces'. Check the leader's IPFS node and the quota, publish again, or remove the name."},
 	{Name: "last_copy", Summary: "the only copies of some pins are on lost peers", Critical: true, Leader: true, Scanned: true,
-		Meaning: "The only complete copies of some pins are on lost peers.",
+		Meaning: "The only complete copies of some pins, or too many shards of a stripe, are on lost peers.",
 		Remedy: "Start that peer with its data directory, on another machine if necessary, and leave it running until others have them; " +
 			"if it cannot run, see docs/operations/recovery.md. If the data is permanently lost, add the content again or unpin them.",
 		Guide: "recovery.md#rescue-the-blocks-of-a-dead-peer"},
