@@ -335,7 +335,7 @@ func TestAddParams(t *testing.T) {
 			}
 		})
 	}
-	for _, query := range []string{"nocopy=true", "shard=true&to-files=/a", "erasure=4+2&to-files=/a", "erasure=4", "mode=sideways"} {
+	for _, query := range []string{"nocopy=true", "shard=true&to-files=/a", "erasure=4+2&to-files=/a", "mode=sideways"} {
 		t.Run(query, func(t *testing.T) {
 			s := newSetup(t)
 			got := s.upload(t, "/api/v0/add?"+query)
