@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -82,12 +83,24 @@ func (r *Repairer) replaceFailing(ctx context.Context, pin api.Pin, spend func(u
 		if current.Revision != pin.Revision || len(failed) == 0 {
 			return nil, agreement.ErrNothingToDo
 		}
+		if r.siblingHasReturned(pin) { // a new revision ends the holders' backoff, which can be an hour
+			return r.Relocator.PinCommand(pin, pin.Revision), nil
+		}
 		return r.swapHolders(ctx, pin, failed)
 	})
 	if err == nil {
 		spend(pin.ShardSize)
 	}
 	return err
+}
+
+// siblingHasReturned reports whether the holder of a sibling came up within the last few rounds. Its absence
+// may be why the shard could not be rebuilt.
+func (r *Repairer) siblingHasReturned(pin api.Pin) bool {
+	return slices.ContainsFunc(slices.Concat(siblings.Holders(r.State, pin)...), func(id peer.ID) bool {
+		view, _ := r.Peers.View(id)
+		return view.State == api.PeerUp && time.Since(view.Since) < 4*repairRetry
+	})
 }
 
 // swapHolders returns the command that gives a shard a new holder in place of failed. It avoids the most recent
