@@ -45,7 +45,7 @@ func TestImportedStripesWaitForTheirHolders(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	p.mustImport(text, "3 peers that are not members", "--replication", "2")
+	p.mustImport(text, "3 peers that are not members", "--replication-min", "2", "--replication-max", "2")
 	export := p.export()
 	for _, want := range append(holders, `"state":"sharded"`) {
 		if strings.Count(export, want) != 1 || strings.Count(export, `"type":"coded-shard"`) != 3 || strings.Contains(export, `"next"`) {

@@ -63,9 +63,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	claims.CapReplication(&options, namespace.Quota)
 	prefer := options.UserAllocations
-	if options.UserAllocations = nil; len(prefer) > 0 && namespace.Erasure != "" {
-		open.Replication = false // named holders are not stored, and this keeps the namespace's code from replacing them
-	}
+	options.UserAllocations, open = nil, withNamedHolders(open, namespace, prefer)
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(api.NamespacesSince, open, &options), Created: c.creation.next(now), Creator: req.By.Principal()}
 	if exists && req.Claim != "" {

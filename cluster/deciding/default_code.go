@@ -3,6 +3,8 @@ package deciding
 import (
 	"slices"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
@@ -25,4 +27,11 @@ func (c *Decider) defaultForm(req *api.PinRequest, set *claims.Set, next *api.Pi
 		return nil
 	}
 	return &state.ShardingChange{To: to}
+}
+
+// withNamedHolders makes the replication of a claim that names holders its own. The names are not stored, so the
+// namespace's code would otherwise replace those copies.
+func withNamedHolders(open api.Inherited, namespace api.Namespace, holders []peer.ID) api.Inherited {
+	open.Replication = open.Replication && (len(holders) == 0 || namespace.Erasure == "")
+	return open
 }
