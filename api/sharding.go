@@ -80,6 +80,7 @@ func (s *Sharding) Request(options PinOptions) PinOptions {
 	if s == nil || s.State == ShardsJoining || options.InShards() {
 		return options
 	}
+	s = s.Target()
 	sharded := options
 	if sharded.Shard, sharded.ShardSize = true, s.ShardSize; checkShard(&sharded) != nil {
 		return options

@@ -34,7 +34,11 @@ func (t *tx) setSharding(s *txPin, old, pin *statepb.Pin, change *statepb.Shardi
 	}
 	ids := layout.LayoutsOf(pin)
 	if change.Leased {
-		if lease, err := t.records.get(layout.RecordKey(ShardLeaseKind, "", ids[len(ids)-1])); err != nil {
+		written := ids[0]
+		if change.To.GetNext().GetShards() > 0 {
+			written = ids[1]
+		}
+		if lease, err := t.records.get(layout.RecordKey(ShardLeaseKind, "", written)); err != nil {
 			return Result{}, err
 		} else if lease == nil {
 			return reject(api.CodeInvalid, "the shards of %s may have been removed, because their lease ended before it was pinned; add the content again", s.c), nil

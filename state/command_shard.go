@@ -18,7 +18,8 @@ const ShardLeaseKind = "shard_lease"
 // another pin has one of its layouts, or if the pin is a shard. Erasure, Verified and Next need api.ErasureSince.
 type ShardingChange struct {
 	To *api.Sharding // nil clears it
-	// Leased makes the command fail with invalid unless To.Target().Layout has a record of ShardLeaseKind.
+	// Leased makes the command fail with invalid unless To.Layout, or that of a Next with shards, has a record of
+	// ShardLeaseKind.
 	Leased bool
 }
 

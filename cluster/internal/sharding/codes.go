@@ -1,7 +1,6 @@
 package sharding
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
@@ -71,8 +70,8 @@ func mayLackParity(pin api.Pin) bool {
 }
 
 // saferForm returns nil unless the code of a pin is too weak for its claims, and the pin can be converted now. The
-// new form has more parity, or replicated shards if the cluster is too small for that.
-func (l *Leader) saferForm(ctx context.Context, pin api.Pin) (to *api.Sharding, _ error) {
+// new form has more parity on as many peers, or replicated shards if there is no such code.
+func (l *Leader) saferForm(pin api.Pin) (to *api.Sharding, _ error) {
 	if !mayLackParity(pin) {
 		return nil, nil
 	}
@@ -81,11 +80,8 @@ func (l *Leader) saferForm(ctx context.Context, pin api.Pin) (to *api.Sharding, 
 	if err != nil || needed <= target.Erasure.Copies() {
 		return nil, err
 	}
-	code, err := api.ParseErasure(fmt.Sprintf("%d+%d", target.Erasure.Data(), needed-1))
-	if err != nil || l.checkPeers(ctx, pin, code) != nil {
-		code = ""
-	}
-	if now.State == api.ShardsSplitting { // its whole copies must not give way to the weaker code
+	code, _ := api.ParseErasure(fmt.Sprintf("%d+%d", target.Erasure.Width()-needed+1, needed-1)) // empty if it is impossible
+	if now.State == api.ShardsSplitting {                                                        // its whole copies must not give way to the weaker code
 		now.Erasure = code
 		return restarted(now), nil
 	}

@@ -28,7 +28,7 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, 
 		case len(set.Of(by.In())) == 0 || pin.IsShard():
 			return nil, missing
 		case req.To == ops.ToWhole:
-			return l.toWhole(set.Pin, Owns(by, set.Claims))
+			return l.toWhole(ctx, set.Pin, Owns(by, set.Claims))
 		}
 		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize, req.Erasure)
 	})
@@ -73,6 +73,11 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 			pin.Cid, api.Bytes(pin.Sharding.Target().ShardSize))
 	}
 	status := sync.OnceValue(func() api.GlobalPinInfo { return l.statusOf(ctx, pin).Info() })
+	if owner && code != "" && pin.Sharding.Complete() && isWhole(pin) && copies.In(status()).Possible() == 0 {
+		if cmd, err := l.keepStripes(ctx, pin); cmd != nil || err != nil {
+			return cmd, err
+		}
+	}
 	if change := (Request{Current: pin, Holders: status, Owner: owner, ShardSize: options.ShardLimit(), Erasure: code}).Change(); change != nil {
 		return l.withSharding(pin, change.To), nil
 	}
@@ -80,6 +85,18 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 		return nil, errShared(pin.Cid)
 	}
 	return nil, nil
+}
+
+// keepStripes cancels a conversion that has made no whole copy yet, even if the stripes are degraded. It returns nil
+// if they are unreadable.
+func (l *Leader) keepStripes(ctx context.Context, pin api.Pin) (agreement.Command, error) {
+	readable, _, err := l.everyStripe(ctx, *pin.Sharding, func(s copies.Stripe) bool { return s.Survives() >= 0 })
+	if !readable {
+		return nil, err
+	}
+	to := inState(*pin.Sharding, api.ShardsStored)
+	pin, err = l.withRootHolders(pin, to.RootHolders())
+	return l.withSharding(pin, to), err
 }
 
 // checkCode refuses the conversion of a pin to a code that it cannot have.
@@ -109,7 +126,7 @@ func (l *Leader) toCode(pin api.Pin, layout api.Sharding) (agreement.Command, er
 	return l.withSharding(pin, to), nil
 }
 
-func (l *Leader) toWhole(pin api.Pin, owner bool) (_ agreement.Command, err error) {
+func (l *Leader) toWhole(ctx context.Context, pin api.Pin, owner bool) (_ agreement.Command, err error) {
 	if pin.ReplicationFactorMax, err = l.ownMaximum(pin); err != nil {
 		return nil, err
 	}
@@ -119,7 +136,8 @@ func (l *Leader) toWhole(pin api.Pin, owner bool) (_ agreement.Command, err erro
 	case !owner:
 		return nil, errShared(pin.Cid)
 	case pin.Sharding.Shards == 0:
-		if some, err := l.hasShards(pin.Sharding.Layout); err != nil || pin.RootOnly() && (some || pin.Sharding.Base != "") {
+		needsBase := pin.Sharding.Base != "" && (pin.RootOnly() || !l.statusOf(ctx, pin).MinimumReached())
+		if some, err := l.hasShards(pin.Sharding.Layout); err != nil || needsBase || pin.RootOnly() && some {
 			return nil, cmp.Or[error](err, api.Errorf(api.CodeConflict,
 				"the shards of %s are still being built, and may have the only copy of their blocks; wait until it is pinned, or unpin it", pin.Cid))
 		}

@@ -69,7 +69,9 @@ func (r Request) Change() *state.ShardingChange {
 }
 
 func (r Request) afterAdd() *api.Sharding {
-	switch {
+	switch old := r.Current.Sharding.Target(); {
+	case r.Current.RootOnly() && !r.Owner && old.Erasure != r.Built.Erasure: // the owner has chosen the code
+		return recode(*inState(*r.Built, api.ShardsStored), *newLayout(old.ShardSize, old.Erasure))
 	case r.Current.RootOnly(), r.hasNoWholeCopy():
 		return inState(*r.Built, api.ShardsStored)
 	case r.maySplit():

@@ -34,6 +34,9 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 		switch next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); {
 		case report.WrongParity:
 			l.Logger.Error("the parity of a conversion is wrong, and is computed again", "cid", pin.Cid, "err", next.Problem)
+			if holders := pin.Allocations; len(holders) > 1 { // by another builder
+				pin.Allocations = slices.Concat(holders[1:], holders[:1])
+			}
 			return l.withSharding(pin, restarted(*withTarget(*pin.Sharding, next))), nil
 		case next.Problem != "":
 		case report.Verified:
@@ -143,7 +146,7 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		return inState(*newLayout(now.ShardSize, now.Erasure), api.ShardsBuilding), refused, err
 	}
 	target := *now.Target()
-	if to, err := l.saferForm(ctx, pin); err != nil || to != nil || target.Complete() {
+	if to, err := l.saferForm(pin); err != nil || to != nil || target.Complete() {
 		return to, to != nil, err
 	}
 	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {

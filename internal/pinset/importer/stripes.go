@@ -47,7 +47,8 @@ func (i *Importer) planStripes(current TenantsResult) error {
 			"upgrade all peers and turn off cluster.hold_version", api.ErasureSince)
 	}
 	if peers := len(current.Members); peers < i.widest.Width() {
-		effect := "such pins stay degraded or incomplete until more join"
+		effect := "such pins stay degraded or incomplete until the peers that held them join; " +
+			"if those are gone, add peers, unpin them, and import again"
 		if i.Snapshot {
 			effect = "such pins get replicated shards instead; add peers, and then use 'cluster-ctl pin convert'"
 		}

@@ -37,7 +37,7 @@ type conversion struct {
 func (b *Builder) Run(ctx context.Context) {
 	var splits sync.WaitGroup
 	defer splits.Wait()
-	schedule, busy := map[string]conversion{}, map[string]bool{} // by layout, and by namespace
+	schedule, busy := map[api.Cid]conversion{}, map[string]bool{} // by pin, and by namespace
 	ended := make(chan api.Pin, maxSplits)
 	for {
 		start := time.Now()
@@ -46,10 +46,10 @@ func (b *Builder) Run(ctx context.Context) {
 		for _, pin := range due {
 			if !busy[pin.Namespace] && len(busy) < maxSplits {
 				busy[pin.Namespace] = true
-				c := schedule[pin.Sharding.Layout]
+				c := schedule[pin.Cid]
 				if c.verified == nil {
 					c.verified = map[api.Cid]bool{}
-					schedule[pin.Sharding.Layout] = c
+					schedule[pin.Cid] = c
 				}
 				splits.Go(func() {
 					b.split(ctx, pin, c.verified)
@@ -60,8 +60,8 @@ func (b *Builder) Run(ctx context.Context) {
 		select {
 		case pin := <-ended:
 			delete(busy, pin.Namespace)
-			pause := min(max(2*schedule[pin.Sharding.Layout].pause, minRetry), maxRetry)
-			schedule[pin.Sharding.Layout] = conversion{pause, time.Now().Add(pause), schedule[pin.Sharding.Layout].verified}
+			pause := min(max(2*schedule[pin.Cid].pause, minRetry), maxRetry)
+			schedule[pin.Cid] = conversion{pause, time.Now().Add(pause), schedule[pin.Cid].verified}
 		case <-time.After(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute)):
 		case <-ctx.Done():
 			return
@@ -70,21 +70,21 @@ func (b *Builder) Run(ctx context.Context) {
 }
 
 // duePins lists the pins that this peer should split now, and removes finished ones from the schedule.
-func (b *Builder) duePins(schedule map[string]conversion) (due []api.Pin, _ error) {
-	open := map[string]bool{}
+func (b *Builder) duePins(schedule map[api.Cid]conversion) (due []api.Pin, _ error) {
+	open := map[api.Cid]bool{}
 	for pin, err := range b.Pinset.ShardedPins() {
 		if err != nil {
 			return nil, err
 		}
-		if pin.Sharding = pin.Sharding.Target(); pin.Sharding.State == api.ShardsSplitting && b.builderOf(pin) == b.Self {
-			if open[pin.Sharding.Layout] = true; !time.Now().Before(schedule[pin.Sharding.Layout].due) {
+		if pin.Sharding = pin.Sharding.Target(); pin.Sharding.State == api.ShardsSplitting && owner.NeedsBuilder(pin.Sharding) {
+			if open[pin.Cid] = true; b.builderOf(pin) == b.Self && !time.Now().Before(schedule[pin.Cid].due) {
 				due = append(due, pin)
 			}
 		}
 	}
-	maps.DeleteFunc(schedule, func(layout string, _ conversion) bool { return !open[layout] })
+	maps.DeleteFunc(schedule, func(id api.Cid, _ conversion) bool { return !open[id] })
 	slices.SortStableFunc(due, func(x, y api.Pin) int {
-		return schedule[x.Sharding.Layout].due.Compare(schedule[y.Sharding.Layout].due)
+		return schedule[x.Cid].due.Compare(schedule[y.Cid].due)
 	})
 	return due, nil
 }
@@ -115,6 +115,9 @@ func (b *Builder) verify(ctx context.Context, pin api.Pin, verified map[api.Cid]
 	stripes, err := owner.Stripes(b.Pinset.Shards(pin.Sharding.Layout))
 	if err != nil {
 		return err
+	}
+	if found := uint64(len(stripes) * pin.Sharding.Erasure.Width()); found < pin.Sharding.Shards { // an import adds them after their pin
+		return fmt.Errorf("the pinset has only %d of the %d shards", found, pin.Sharding.Shards)
 	}
 	for _, stripe := range stripes {
 		if b.superseded(pin) {

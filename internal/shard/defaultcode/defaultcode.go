@@ -35,7 +35,7 @@ func Applies(namespace api.Namespace, o api.PinOptions, size uint64) bool {
 // pending, be of the namespace, and leave the form to it. peers is the size of the cluster.
 func Form(namespace api.Namespace, pin api.Pin, claims []api.Claim, size uint64, peers int) *api.Sharding {
 	code := namespace.Erasure
-	if pin.Sharding != nil || pin.IsEverywhere() || pin.ReplicationFactorMin > code.Copies() || peers < code.Width() {
+	if pin.Sharding != nil || pin.IsEverywhere() || pin.ReplicationFactorMax > code.Copies() || peers < code.Width() {
 		return nil
 	}
 	for _, claim := range claims {

@@ -98,7 +98,7 @@ func (r *codedRoots) get(pinset Pinset) (holders map[peer.ID]bool, everywhere bo
 		if err != nil {
 			return nil, true
 		}
-		if r.keepUntil = r.keepUntil.Add(pausePerPin / 10); pin.Sharding.Erasure == "" && pin.Sharding.Target().Erasure == "" {
+		if r.keepUntil = r.keepUntil.Add(pausePerPin / 10); pin.Sharding.Erasure == "" && pin.Sharding.Target().Erasure == "" && pin.Sharding.Base == "" {
 			continue
 		}
 		everywhere = everywhere || len(pin.Allocations) == 0

@@ -59,10 +59,16 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 		if pins++; !pin.AllocatedTo(x.deps.Self) {
 			continue
 		}
-		if pin.Sharding.Complete() && !unwanted[pin.Sharding.Layout].complete {
+		if (pin.Sharding.Complete() || pin.Sharding.Erasure != "" && pin.Sharding.Shards > 0) && !unwanted[pin.Sharding.Layout].complete {
 			incomplete = append(incomplete, *pin.Sharding)
 		}
 		delete(unwanted, pin.Sharding.Layout)
+		if base := pin.Sharding.Base; base != "" { // the build may have to decode its stripes
+			if !unwanted[base].complete {
+				incomplete = append(incomplete, api.Sharding{Layout: base})
+			}
+			delete(unwanted, base)
+		}
 		if next := pin.Sharding.Next; next != nil {
 			if next.Shards > 0 && !unwanted[next.Layout].complete {
 				incomplete = append(incomplete, *pin.Sharding.Target())

@@ -70,11 +70,11 @@ func TestErasureGivesAnotherNamespaceItsSafety(t *testing.T) {
 		d.pinIn("other", replicas(1, 2))
 		d.expectCode("3+1")
 		d.pinIn("other", replicas(1, 3))
-		d.expectCode("3+2")
+		d.expectCode("2+2")
 		if err := d.requestForm(ops.ToErasure, "4+1"); api.CodeOf(err) != api.CodeConflict {
 			c.t.Errorf("a conversion below a claim: %v", err)
 		}
-		d.pinIn("other", replicas(4, 4)) // 3+3 needs six peers
+		d.pinIn("other", replicas(4, 4))
 		d.expectCode("")
 		d.expectCopies(4)
 	})
@@ -179,5 +179,35 @@ func TestErasureConversionRejectsWrongParity(t *testing.T) {
 		if root := d.expectCode("2+1"); result.Pin.Sharding.Layout != layout || root.Sharding.Layout == layout {
 			c.t.Errorf("the conversion began with %+v and ended with %+v", result.Pin.Sharding, root.Sharding)
 		}
+	})
+}
+
+func TestErasureCancelsAJoinWhileDegraded(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.newMovedDAG().store(askFor("2+2"))
+		before, _ := d.stored()
+		down := slices.DeleteFunc(c.members(), func(p *Peer) bool { return before.AllocatedTo(p.ID) })[0]
+		down.Crash(0)
+		defer c.Start(down)
+		time.Sleep(30 * time.Second)
+		c.must(d.requestForm(ops.ToWhole, ""))
+		c.must(d.requestForm(ops.ToErasure, "2+2"))
+		if after, _ := d.stored(); after.Form() != before.Form() {
+			c.t.Errorf("%+v", after.Sharding)
+		}
+	})
+}
+
+func TestErasureCodeOutlastsAnotherNamespacesAdd(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		content, d := newDataset(c.world.report, "abcdefgh"), c.newMovedDAG()
+		d.root = content.root
+		c.createNamespace(api.Namespace{Name: "other"})
+		d.pinAs(d.root, askFor("3+1")) // nobody has the content
+		upload, params := content.upload("unixfs")
+		params.Erasure = "2+1"
+		ctx := api.WithCaller(context.Background(), api.Caller{Namespace: "other", Token: "t", Scopes: api.NewScopes(api.ScopePin, api.ScopeAdd)})
+		c.must(c.Leader().proc.Load().daemon.Adder().Add(ctx, upload, params, func(api.AddedOutput) error { return nil }))
+		d.expectCode("3+1")
 	})
 }
