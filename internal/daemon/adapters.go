@@ -126,6 +126,7 @@ func (d *Daemon) blockSources() blocktransfer.Peers {
 		},
 		Holders:    d.holdersOfBlock,
 		Stripes:    d.readStripes,
+		Uncoded:    d.isUncoded,
 		LostShards: d.lostShards,
 		Zone:       blocktransfer.ZoneOf(d.opts.Config.Tags, d.opts.Config.SpreadBy),
 		View:       d.monitor.View,

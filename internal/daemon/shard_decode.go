@@ -39,3 +39,8 @@ func (d *Daemon) readStripes() blocktransfer.StripeReader {
 func (d *Daemon) lostShards(c, root cid.Cid) string {
 	return d.decoder.Describe(d.shardIndex.Lost(c, root))
 }
+
+func (d *Daemon) isUncoded(c cid.Cid) bool {
+	pin, found, _ := d.state.Get(c) // the result is only a hint
+	return found && (pin.Sharding == nil || pin.Sharding.Erasure == "")
+}

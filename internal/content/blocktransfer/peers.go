@@ -31,6 +31,8 @@ type Peers struct {
 	Holders func(api.Cid) []peer.ID
 	// Stripes, if set, starts a read of related blocks from erasure-coded stripes.
 	Stripes func() StripeReader
+	// Uncoded, if set, reports whether a CID is pinned without stripes.
+	Uncoded func(cid.Cid) bool
 	// LostShards, if set, lists unavailable shards that may have a block below root.
 	LostShards func(c, root cid.Cid) string
 	// Root, if defined, is the root of what sessions read. Otherwise their first block is.
@@ -94,7 +96,7 @@ func (r *session) read(ctx context.Context, wanted []cid.Cid) iter.Seq2[blocks.B
 				continue
 			}
 			tried := r.last()
-			if tried != "" && q.lost == nil {
+			if tried != "" && (q.lost == nil || q.elsewhere) {
 				for b, err := range r.peers.fetch(ctx, tried, slices.Clone(q.missing)) {
 					if err != nil || !q.emit(b) {
 						break // other peers may have the rest

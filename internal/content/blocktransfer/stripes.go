@@ -33,6 +33,7 @@ type request struct {
 
 	triedStripes bool
 	lost         error // why they have not supplied one of their blocks
+	elsewhere    bool  // a search has found such a block, so a peer may have a whole copy
 }
 
 func (q *request) emit(b blocks.Block) bool {
@@ -60,7 +61,7 @@ func (r *session) fromStripes(ctx context.Context, q *request) {
 func (r *session) findNext(ctx context.Context, q *request, tried peer.ID) error {
 	c, holders := q.missing[0], r.holdersFor(q.missing[0])
 	if n := r.searches.Add(1); n >= manySearches && n&(n-1) == 0 {
-		r.striped.Store(r.stripes != nil)
+		r.striped.Store(r.stripes != nil && (r.peers.Uncoded == nil || !r.peers.Uncoded(r.rootOfRead())))
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,13 +85,14 @@ func (r *session) findNext(ctx context.Context, q *request, tried peer.ID) error
 		<-done
 		return nil
 	}
-	if q.lost != nil {
+	if q.lost != nil && !q.elsewhere {
 		defer time.AfterFunc(lostTimeout, cancel).Stop()
 	}
 	if <-done; found.err != nil {
 		return cmp.Or(q.lost, r.explain(ctx, c, found.err))
 	}
 	r.remember(found.from)
+	q.elsewhere = q.lost != nil
 	q.emit(found.block)
 	return nil
 }
@@ -100,11 +102,14 @@ func (r *session) explain(ctx context.Context, c cid.Cid, err error) error {
 	if r.peers.LostShards == nil || ctx.Err() != nil || api.CodeOf(err) != api.CodeUnavailable {
 		return err
 	}
-	r.mu.Lock()
-	root := r.root
-	r.mu.Unlock()
-	if lost := r.peers.LostShards(c, root); lost != "" {
+	if lost := r.peers.LostShards(c, r.rootOfRead()); lost != "" {
 		return api.Errorf(api.CodeUnavailable, "%w; unavailable shards: %s; bring their peers back, or add the content again", err, lost)
 	}
 	return err
+}
+
+func (r *session) rootOfRead() cid.Cid {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.root
 }

@@ -109,6 +109,8 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 		status.Survives = s.whole.Complete - 1
 	case status.Found == 0: // the content is inlined in its CID
 		status.Survives = own.Complete - 1
+	case status.Erasure != "" && status.State == api.ShardsStored: // decoding needs the index of a holder of the root
+		status.Survives = min(s.fewest, max(1, own.Complete+own.Fetching+own.Waiting)) - 1
 	default:
 		status.Survives = s.fewest - 1
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	blocks "github.com/ipfs/go-block-format"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
@@ -147,4 +149,20 @@ func TestTraffic(t *testing.T) {
 		w.dead, w.frozen, w.delay = nil, nil, 2*time.Second
 		read("slow links", 1.2, 5, 60)
 	})
+}
+
+func TestRebuildPassesAnUndecodableRange(t *testing.T) {
+	w := newWorld(t, "2+1", 1, slices.Repeat([]int{1 << 20}, 12))
+	s, rebuilt := w.open(), 0
+	delete(w.stores, holderOf(0))
+	for index := range 4 { // the first window
+		delete(w.stores[holderOf(1)], string(s.hash(ref{1, index})))
+	}
+	err := s.Rebuild(t.Context(), 0, []int{0, 1, 2, 3, 4, 5}, Sink{Active: func() {}, Store: func(got []blocks.Block, _ api.Amount) error {
+		rebuilt += len(got)
+		return nil
+	}})
+	if err == nil || rebuilt != 2 {
+		t.Errorf("rebuilt %d blocks: %v", rebuilt, err)
+	}
 }

@@ -30,6 +30,9 @@ func (s *Stripe) Metadata(position int) ([]blocks.Block, error) {
 	return metadata, nil
 }
 
+// maxFruitless is the number of windows in a row without a result at which a rebuild gives up.
+const maxFruitless = 16
+
 // Sink receives the results of Rebuild.
 type Sink struct {
 	// Active is called while blocks arrive or other rebuilds have their turn.
@@ -39,7 +42,7 @@ type Sink struct {
 }
 
 // Rebuild gets some blocks of a shard, given by their indexes in its manifest, from another holder or by decoding.
-// It goes on after an unavailable block for as long as it gets others.
+// It goes on after an unavailable block while k other shards have a live holder.
 func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Sink) (first error) {
 	if s.shards[position] == nil {
 		return s.errUnlisted()
@@ -48,7 +51,7 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 	for i, index := range indexes {
 		wants[i] = want{ref{position, index}, s.cid(ref{position, index})}
 	}
-	t := s.newTransfer(false)
+	t, fruitless := s.newTransfer(false), 0
 	for _, window := range s.windows(wants) {
 		if err := s.decoder.awaitTurn(ctx, to.Active); err != nil {
 			return err
@@ -58,7 +61,9 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 			rebuilt = append(rebuilt, b)
 			to.Active()
 		}))
-		if <-s.decoder.rebuilding; len(rebuilt) == 0 {
+		if <-s.decoder.rebuilding; len(rebuilt) > 0 {
+			fruitless = 0
+		} else if fruitless++; ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
 			break
 		}
 		_, end := s.span(window[len(window)-1].ref)
@@ -93,4 +98,15 @@ func (t *transfer) keepOnly(offset int64) {
 		}
 	}
 	t.arrivals = kept
+}
+
+// hasSources reports whether enough shards but one have a peer to ask.
+func (t *transfer) hasSources(except int) bool {
+	count := 0
+	for position, sources := range t.sources {
+		if position != except && len(sources) > 0 {
+			count++
+		}
+	}
+	return count >= t.data
 }
