@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -133,19 +132,20 @@ func TestErasureCommandNamesLostShards(t *testing.T) {
 		}
 		return err
 	})
+	offset := 0 // of a lost block, because the proxy aborts a response that has begun
+	if reader == f.holderAt(0) {
+		offset = 256 << 10
+	}
 	lost := slices.DeleteFunc(f.alive(), func(p *testPeer) bool { return p == reader })
 	lost[0].kill()
 	lost[1].kill()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	response, err := reader.kubo(ctx, "cat", "arg", f.root.String())
-	got, problem := []byte(nil), fmt.Sprint(err)
-	if err == nil { // the reader has the first block
-		defer response.Body.Close()
-		got, err = io.ReadAll(response.Body)
-		problem = response.Trailer.Get("X-Stream-Error")
+	response, err := reader.kubo(ctx, "cat", "arg", f.root.String(), "offset", fmt.Sprint(offset))
+	if err == nil {
+		response.Body.Close()
 	}
-	if !bytes.HasPrefix(f.content, got) || !strings.Contains(problem, " on "+lost[0].name) || !strings.Contains(problem, " on "+lost[1].name) {
-		t.Errorf("read %d bytes: %v: %s", len(got), err, problem)
+	if problem := fmt.Sprint(err); !strings.Contains(problem, " on "+lost[0].name) || !strings.Contains(problem, " on "+lost[1].name) {
+		t.Errorf("at offset %d: %s", offset, problem)
 	}
 }
