@@ -17,17 +17,19 @@ import (
 // Seven peers store content that is three times as large as each at 4+2. SHARDED_PEER_MIB=512 is the full size.
 func TestErasureLargerThanAPeer(t *testing.T) {
 	limit := envNumber(t, "SHARDED_PEER_MIB", 128) << 20
-	storeCoded(t, limit, 3*limit, 1.55, `cat >content`)
+	storeCoded(t, limit, 3*limit, 1.55, 0, `cat >content`)
 }
 
-// The same for files of 4 KiB. ERASURE_FILES_MIB=1536 is the full size.
+// The same for files of 4 KiB. ERASURE_FILES_MIB=1536 is the full size. Small blocks pass through the write-ahead log
+// of the block database, which keeps three used files of 16 MiB for reuse. The limit does not include those.
 func TestErasureOfSmallFiles(t *testing.T) {
-	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, `split -b 4M --filter 'mkdir -p content/$FILE && split -a 3 -b 4K - content/$FILE/'`)
+	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, 3*16<<20,
+		`split -b 4M --filter 'mkdir -p content/$FILE && split -a 3 -b 4K - content/$FILE/'`)
 }
 
 // storeCoded adds what the command write makes of size bytes, and checks the space that this takes. A Kubo then
 // reads it from one holder of the root, before and after the loss of two other peers.
-func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, write string) {
+func storeCoded(t *testing.T, limit, size uint64, maxRatio, spareLogsPerPeer float64, write string) {
 	d := deploy(t, fmt.Sprint("CLUSTER_IPFS_STORAGE_MAX=", limit))
 	peers, sh := growTo(d, 7), shardFunctions+"cd "+t.TempDir()+"\n"
 	before := spaceOf(t, peers)
@@ -36,7 +38,9 @@ func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, write string
 	longShell(t, d.Alice.Machine, sh+`soon shards '.state == "sharded" and .erasure == "4+2" and .survives == 2'
 		indexed() { test $(cluster-ctl --enc json status $root | jq '[.peer_map[] | select(.status == "pinned")] | length') = 3; }
 		soon indexed; count 1 pin ls`)
-	if ratio := growth(t, before, spaceOf(t, peers), size); ratio < 1.5 || ratio > maxRatio {
+	after := spaceOf(t, peers)
+	maxRatio += min(float64(after[databaseLogs].length), spareLogsPerPeer*float64(len(peers))) / float64(size)
+	if ratio := growth(t, before, after, size); ratio < 1.5 || ratio > maxRatio {
 		t.Errorf("the data directories grew by %.3f times the content, want 1.5 to %.2f", ratio, maxRatio)
 	}
 
@@ -81,11 +85,15 @@ func longShell(t *testing.T, m *fixture.Machine, script string) string {
 // space is the length of some files, and the disk space allocated to them.
 type space struct{ length, allocated int64 }
 
+// databaseLogs is the entry of spaceOf for the write-ahead logs of all databases.
+const databaseLogs = "write-ahead-logs"
+
 // spaceOf sums all files in the peers' data directories by their first two directories.
 func spaceOf(t *testing.T, peers []*fixture.Peer) map[string]space {
 	parts := map[string]space{}
 	for _, p := range peers {
-		for line := range strings.Lines(p.Shell(`cd "$CLUSTER_DIR"; find . -ignore_readdir_race -type f -printf '%s %b %h\n' | cut -d/ -f1-3`)) {
+		for line := range strings.Lines(p.Shell(`cd "$CLUSTER_DIR"; find . -ignore_readdir_race -type f \
+			\( -name '[0-9]*.log' -printf '%s %b ` + databaseLogs + `\n' -o -printf '%s %b %h\n' \) | cut -d/ -f1-3`)) {
 			var length, sectors int64
 			var dir string
 			if _, err := fmt.Sscan(line, &length, &sectors, &dir); err != nil {
