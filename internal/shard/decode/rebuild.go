@@ -63,7 +63,7 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 		}))
 		if <-s.decoder.rebuilding; len(rebuilt) > 0 {
 			fruitless = 0
-		} else if fruitless++; ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
+		} else if fruitless++; len(window) == 0 || ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
 			break
 		}
 		_, end := s.span(window[len(window)-1].ref)
