@@ -19,7 +19,7 @@ paths:
       description: 'Scope: `add`.'
       operationId: postAdd
       parameters:
-        - description: 'accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard` or the header `X-Stream-End`'
+        - description: 'accept a CAR that lacks blocks or a root, as one part of a split CAR; default: true, unless the request has `shard`, `erasure` or the header `X-Stream-End`'
           in: query
           name: partial
           schema:
@@ -84,6 +84,11 @@ paths:
           name: only-hash
           schema:
             type: boolean
+        - description: the approximate size of an upload with one root, which can then be written directly in the [erasure code of its namespace](../guides/namespaces.md#erasure-code-for-large-pins)
+          in: query
+          name: expected-size
+          schema:
+            type: string
         - description: accepted for compatibility with IPFS Cluster; has no effect
           in: query
           name: recursive
@@ -124,6 +129,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       requestBody:
         content:
           multipart/form-data:
@@ -748,6 +754,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /pins/{cid}
                   - method: POST
@@ -771,6 +778,7 @@ paths:
                       - stream-channels
                       - no-pin
                       - only-hash
+                      - expected-size
                       - recursive
                       - hidden
                       - nocopy
@@ -794,6 +802,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /add
                   - method: POST
@@ -819,6 +828,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /pins/ipfs/{path...}
                   - method: POST
@@ -844,6 +854,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /pins/ipns/{path...}
                   - method: POST
@@ -869,6 +880,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /pins/ipld/{path...}
                   - method: POST
@@ -1340,6 +1352,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /follows/ipns/{follow}
                   - method: GET
@@ -1382,6 +1395,8 @@ paths:
                       - max-replication
                       - unpin-guard
                       - trash
+                      - erasure
+                      - erasure-min-size
                     path: /namespaces/{name}
                   - method: PATCH
                     parameters:
@@ -1392,6 +1407,8 @@ paths:
                       - max-replication
                       - unpin-guard
                       - trash
+                      - erasure
+                      - erasure-min-size
                     path: /namespaces/{name}
                   - method: DELETE
                     parameters:
@@ -1474,6 +1491,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /upload-urls
                   - method: POST
@@ -1517,6 +1535,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /uploads
                   - method: HEAD
@@ -1611,6 +1630,7 @@ paths:
                   - method: POST
                     parameters:
                       - to
+                      - erasure
                       - shard-size
                       - namespace
                     path: /pins/{cid}/convert
@@ -1643,6 +1663,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /sync/check
                   - method: POST
@@ -1672,6 +1693,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /sync/versions
                   - method: POST
@@ -1696,6 +1718,7 @@ paths:
                       - spread-by
                       - max-size
                       - shard
+                      - erasure
                       - namespace
                     path: /sync/versions/{cid}
                   - method: POST
@@ -3284,6 +3307,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "200":
           content:
@@ -3366,7 +3390,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update`, `shard` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
+      summary: Follows an IPNS key or a DNSLink domain, or replaces the settings of its follow. The pin options apply to each version; `mode`, expiry, `protect`, `pin-update`, `shard`, `erasure` and `user-allocations` are refused. It succeeds even if the name does not resolve yet.
   /follows/ipns/{follow}/check:
     post:
       description: 'Scope: `pin`.'
@@ -4301,6 +4325,8 @@ paths:
         - $ref: '#/components/parameters/namespace-max-replication'
         - $ref: '#/components/parameters/namespace-unpin-guard'
         - $ref: '#/components/parameters/namespace-trash'
+        - $ref: '#/components/parameters/namespace-erasure'
+        - $ref: '#/components/parameters/namespace-erasure-min-size'
       responses:
         "200":
           content:
@@ -4328,6 +4354,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: not_found
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
         "501":
           content:
             application/json:
@@ -4369,6 +4401,8 @@ paths:
         - $ref: '#/components/parameters/namespace-max-replication'
         - $ref: '#/components/parameters/namespace-unpin-guard'
         - $ref: '#/components/parameters/namespace-trash'
+        - $ref: '#/components/parameters/namespace-erasure'
+        - $ref: '#/components/parameters/namespace-erasure-min-size'
       responses:
         "200":
           content:
@@ -4390,6 +4424,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Namespace'
           description: success
+        "409":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: not_enough_peers
         "412":
           content:
             application/json:
@@ -6643,6 +6683,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "200":
           content:
@@ -6724,9 +6765,14 @@ paths:
           required: true
           schema:
             type: string
-        - description: '`shards` or `whole` (required)'
+        - description: '`shards`, `erasure` or `whole` (required)'
           in: query
           name: to
+          schema:
+            type: string
+        - description: the code for `to=erasure`, such as `4+2`
+          in: query
+          name: erasure
           schema:
             type: string
         - description: 'the bytes in each shard; default: `128MiB`'
@@ -6767,6 +6813,12 @@ paths:
               schema:
                 $ref: '#/components/schemas/Pin'
           description: success
+        "403":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: over_quota
         "404":
           content:
             application/json:
@@ -6809,7 +6861,7 @@ paths:
               schema:
                 $ref: '#/components/schemas/Error'
           description: error
-      summary: Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards or into whole copies. The old form stays until the new one is complete.
+      summary: Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards, erasure-coded shards or whole copies. The old form stays until the new one is complete.
   /pins/{cid}/explain:
     get:
       description: 'Scope: `read`.'
@@ -7257,6 +7309,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "200":
           content:
@@ -8671,6 +8724,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "200":
           content:
@@ -8951,6 +9005,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       requestBody:
         content:
           application/octet-stream:
@@ -9053,6 +9108,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "204":
           description: success, no content
@@ -9601,6 +9657,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "200":
           content:
@@ -9871,6 +9928,7 @@ paths:
         - $ref: '#/components/parameters/pin-spread-by'
         - $ref: '#/components/parameters/pin-max-size'
         - $ref: '#/components/parameters/pin-shard'
+        - $ref: '#/components/parameters/pin-erasure'
       responses:
         "201":
           description: success, no content
@@ -10695,6 +10753,18 @@ components:
       name: type
       schema:
         type: string
+    namespace-erasure:
+      description: erasure code for large new pins, such as `4+2`, or `off`. `default` has only this, `erasure-min-size` and `trash`
+      in: query
+      name: erasure
+      schema:
+        type: string
+    namespace-erasure-min-size:
+      description: 'size from which `erasure` applies; 0: `64MiB`'
+      in: query
+      name: erasure-min-size
+      schema:
+        type: string
     namespace-max-bytes:
       description: 'limit on the size of all pins, such as `10GiB`, not counting replicas; 0: none'
       in: query
@@ -10730,7 +10800,7 @@ components:
         minimum: 0
         type: integer
     namespace-trash:
-      description: 'keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash. The only setting of `default`'
+      description: 'keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash'
       in: query
       name: trash
       schema:
@@ -10764,6 +10834,12 @@ components:
       description: 'tags that holders must not have, such as `zone=attic`; default: the peer''s setting'
       in: query
       name: avoid
+      schema:
+        type: string
+    pin-erasure:
+      description: '`K+M`: store stripes of K data and M parity shards on different peers, which survive M failures; implies `shard`'
+      in: query
+      name: erasure
       schema:
         type: string
     pin-expire-at:
@@ -10863,7 +10939,7 @@ components:
       schema:
         type: boolean
     pin-shard-size:
-      description: 'with `shard`, the bytes in each shard, also with a unit; default: `128MiB`'
+      description: 'with `shard` or `erasure`, the bytes in each shard, also with a unit; default: `128MiB`'
       in: query
       name: shard-size
       schema:
@@ -11450,6 +11526,9 @@ components:
           type: array
         cid:
           description: CID to pin
+          type: string
+        erasure:
+          description: like shard, but with parity instead of replicas, such as 4+2
           type: string
         expire_at:
           description: when the pin expires; the zero time means never
@@ -12396,6 +12475,13 @@ components:
           description: absent for the default namespace
           format: date-time
           type: string
+        erasure:
+          description: the code in which new pins of at least ErasureMinSize bytes are stored, unless they ask for a form, replication or holders; absent if there is none
+          type: string
+        erasure_min_size:
+          description: absent for the default of 64 MiB
+          minimum: 0
+          type: integer
         name:
           type: string
         quota:
@@ -12435,6 +12521,29 @@ components:
         - pins
         - pending
         - bytes
+      type: object
+    NextLayout:
+      properties:
+        erasure:
+          type: string
+        layout:
+          type: string
+        problem:
+          description: why the last attempt failed
+          type: string
+        shard_size:
+          minimum: 0
+          type: integer
+        shards:
+          description: 0 until all exist
+          minimum: 0
+          type: integer
+        verified:
+          description: its stored parity has been test-decoded
+          type: boolean
+      required:
+        - layout
+        - shard_size
       type: object
     NodePin:
       properties:
@@ -12819,6 +12928,9 @@ components:
           type: array
         cid:
           type: string
+        erasure:
+          description: like shard, but with parity instead of replicas, such as 4+2
+          type: string
         expire_at:
           description: when the pin expires; the zero time means never
           format: date-time
@@ -12897,6 +13009,9 @@ components:
           items:
             type: string
           type: array
+        stripe:
+          $ref: '#/components/schemas/Stripe'
+          description: absent unless the pin is a shard of an erasure-coded layout
         timestamp:
           description: when the pin was last requested, in microsecond precision (seconds for some imported pins)
           format: date-time
@@ -13010,6 +13125,9 @@ components:
           items:
             type: string
           type: array
+        erasure:
+          description: like shard, but with parity instead of replicas, such as 4+2
+          type: string
         expire_at:
           description: when the pin expires; the zero time means never
           format: date-time
@@ -13770,9 +13888,12 @@ components:
           minimum: 0
           type: integer
         degraded:
-          description: readable shards with fewer complete copies than their minimum
+          description: readable shards with fewer complete copies than their minimum, or missing but decodable
           minimum: 0
           type: integer
+        erasure:
+          description: the code of the stripes; absent if each shard has replicas instead
+          type: string
         found:
           description: shards in the pinset
           minimum: 0
@@ -13780,6 +13901,13 @@ components:
         layout:
           description: random ID of the set of shards
           type: string
+        next:
+          $ref: '#/components/schemas/NextLayout'
+          description: a layout with another code, or with none, which replaces this one when it is complete
+        next_found:
+          description: shards of the next layout in the pinset
+          minimum: 0
+          type: integer
         peers:
           description: peers that hold shards
           type: integer
@@ -13796,13 +13924,20 @@ components:
           type: integer
         state:
           type: string
+        stripes:
+          description: stripes in the pinset, if the pin is erasure-coded
+          minimum: 0
+          type: integer
         survives:
           description: how many more peers can fail, whichever they are, without making a block unreadable. It is -1 if the cluster has no complete copy of some block
           type: integer
         unavailable:
-          description: shards without a complete copy on a peer that answers
+          description: shards without a complete copy on a peer that answers, which cannot be decoded either
           minimum: 0
           type: integer
+        verified:
+          description: a conversion has test-decoded the stored parity
+          type: boolean
         worst:
           description: some of the unavailable shards, or else of the degraded ones
           items:
@@ -13831,9 +13966,15 @@ components:
           description: size of the content
           minimum: 0
           type: integer
+        erasure:
+          description: the code of the stripes; absent if each shard has replicas instead
+          type: string
         layout:
           description: random ID of the set of shards
           type: string
+        next:
+          $ref: '#/components/schemas/NextLayout'
+          description: a layout with another code, or with none, which replaces this one when it is complete
         problem:
           description: why the last attempt at splitting failed
           type: string
@@ -13847,6 +13988,9 @@ components:
           type: integer
         state:
           type: string
+        verified:
+          description: a conversion has test-decoded the stored parity
+          type: boolean
       required:
         - state
         - layout
@@ -13873,6 +14017,9 @@ components:
           minimum: 0
           type: integer
         cid:
+          type: string
+        erasure:
+          description: like shard, but with parity instead of replicas, such as 4+2
           type: string
         expire_at:
           description: when the pin expires; the zero time means never
@@ -13952,6 +14099,9 @@ components:
           items:
             type: string
           type: array
+        stripe:
+          $ref: '#/components/schemas/Stripe'
+          description: absent unless the pin is a shard of an erasure-coded layout
         timestamp:
           description: when the pin was last requested, in microsecond precision (seconds for some imported pins)
           format: date-time
@@ -13997,6 +14147,19 @@ components:
       required:
         - pin
         - cursor
+      type: object
+    Stripe:
+      properties:
+        erasure:
+          type: string
+        shards:
+          description: the data shards, and then the parity shards
+          items:
+            type: string
+          type: array
+      required:
+        - erasure
+        - shards
       type: object
     Suspension:
       properties:
