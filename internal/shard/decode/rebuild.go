@@ -61,11 +61,13 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 			rebuilt = append(rebuilt, b)
 			to.Active()
 		}))
-		if <-s.decoder.rebuilding; len(rebuilt) > 0 {
-			fruitless = 0
-		} else if fruitless++; len(window) == 0 || ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
-			break
+		if <-s.decoder.rebuilding; len(rebuilt) == 0 {
+			if fruitless++; ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
+				break
+			}
+			continue
 		}
+		fruitless = 0
 		_, end := s.span(window[len(window)-1].ref)
 		t.keepOnly(end)
 		if err := to.Store(rebuilt, api.Amount{Blocks: t.receivedBlocks.Swap(0), Bytes: t.receivedBytes.Swap(0)}); err != nil {
