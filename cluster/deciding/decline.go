@@ -170,6 +170,9 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		if err == nil {
 			before = pin.Allocations
 		}
+		if err == nil && pin.Stripe != nil {
+			c.overReplicated.trackCommand(cmd)
+		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
 			err = cmp.Or(c.noSpaceError(pin, unable), err)
 		}
@@ -249,7 +252,8 @@ func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 // fewer replicas than the minimum. Otherwise it requires the minimum, because a pin that fits
 // nowhere would fill one peer after another.
 func (c *Decider) reallocate(ctx context.Context, pin api.Pin, unable map[peer.ID]bool) (agreement.Command, error) {
-	live := c.allLive(pin, unable)
+	// A coded shard has no other copy, so its holder stays until the new one is complete (INV-LAST).
+	live := pin.Stripe == nil && c.allLive(pin, unable)
 	cmd, err := c.replace(ctx, pin, c.Peers(unable), live, pin.ReplicationFactorMin)
 	for n := pin.ReplicationFactorMin - 1; n > 0 && errors.Is(err, api.ErrNotEnoughPeers) && c.requestFor(pin).Bytes > 0; n-- {
 		cmd, err = c.replace(ctx, pin, c.Peers(unable), live, n)

@@ -166,7 +166,7 @@ const (
 // copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but Copied.
 //
 // The blocks of a holder that abandoned the pin go with the next GC, so only its shallow copies must be
-// copied.
+// copied. A coded shard must be complete, because a failed rebuild may not count the blocks that its holder has.
 func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int) (Verdict, string) {
 	if len(others) < wanted && pin.Stripe != nil {
 		return Stuck, "there is no spare peer: each shard of a stripe needs its own; restart the peers that are down, or add peers"
@@ -178,7 +178,7 @@ func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int)
 	if gainsNothingByWaiting(pin, others, leaving) {
 		return Copied, ""
 	}
-	complete, refused, empty, blocks := false, true, true, uint64(0)
+	complete, refused, empty, blocks := pin.Stripe != nil, true, true, uint64(0)
 	for _, short := range leaving {
 		refused = refused && short.Abandoned()
 		empty = empty && short.Blocks == 0 && len(short.Shallow) == 0

@@ -43,8 +43,8 @@ type excessSource struct {
 	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
 }
 
-// replacedPeers collects the lost peers that repair has replaced, because one may return before excessSource
-// has seen it lost.
+// replacedPeers collects the lost or failing peers that repair has replaced, because excessSource may never
+// see them lost.
 type replacedPeers struct {
 	mu  sync.Mutex
 	ids []peer.ID

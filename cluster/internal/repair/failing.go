@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -26,11 +25,13 @@ import (
 const failingAttempts = 5
 
 // keepsFailing reports whether a pin is a coded shard that each of its reachable holders has repeatedly failed to get.
+// Those that gave up make no more attempts, so they are not waited for.
 func keepsFailing(s copies.Summary) bool {
-	failing := s.Count(func(h copies.Holder) bool {
+	failing := func(h copies.Holder) bool {
 		return h.AttemptCount >= failingAttempts && (h.State() == copies.Failed || h.Reason != "")
-	})
-	return s.Pin.Stripe != nil && failing > 0 && failing+s.Unreachable == s.Total()
+	}
+	return s.Pin.Stripe != nil && s.Any(failing) &&
+		s.Count(func(h copies.Holder) bool { return failing(h) || h.GaveUp() })+s.Unreachable == s.Total()
 }
 
 // setFailingShards publishes the stuck pins for which keepsFailing holds.
@@ -53,59 +54,78 @@ func (r *Repairer) failingShards() map[api.Cid]bool {
 
 // failingTasks returns tasks for up to one batch of the failing shards.
 func (r *Repairer) failingTasks() (tasks []mover.Task) {
+	if len(r.failingShards()) == 0 {
+		return nil
+	}
+	lost := r.lost()
 	for c := range r.failingShards() {
-		if len(tasks) == relocate.BatchSize || r.Peers.Paused() {
+		if len(tasks) == relocate.BatchSize {
 			break
 		}
 		if pin, _, err := r.State.Get(c.Cid); err == nil && pin.Stripe != nil {
-			tasks = append(tasks, mover.Task{Pin: pin, Live: r.healthOf(pin, nil).margin()})
+			tasks = append(tasks, mover.Task{Pin: pin, Live: r.healthOf(pin, lost).margin()})
 		}
 	}
 	slices.SortFunc(tasks, func(a, b mover.Task) int { return a.Live - b.Live })
 	return tasks
 }
 
-// replaceFailing moves a coded shard off the holders that keep failing although its stripe can rebuild it.
-func (r *Repairer) replaceFailing(ctx context.Context, pin api.Pin, spend func(uint64)) error {
-	info, err := r.Relocator.Status(ctx, pin)
+// replaceFailing acts on a coded shard whose holders keep failing although its stripe can rebuild it. They retry first,
+// because they may have failed while it could not. If they fail again, the shard gets another holder.
+func (s *unprovenSource) replaceFailing(ctx context.Context, task mover.Task, spend func(uint64)) error {
+	pin := task.Pin
+	info, err := s.Relocator.Status(ctx, pin)
 	summary := copies.Of(pin, info)
 	if err != nil || !keepsFailing(summary) {
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
-	rebuildable, err := siblings.Rebuildable(ctx, r.State, r.Statuses, []api.Pin{pin})
+	rebuildable, err := siblings.Rebuildable(ctx, s.State, s.Statuses, []api.Pin{pin})
 	if !rebuildable[pin.Cid] {
+		s.retries.forget(pin.Cid)
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
 	failed := slices.DeleteFunc(slices.Clone(pin.Allocations), func(id peer.ID) bool {
-		return summary.Holder(id).AttemptCount < failingAttempts || !r.Peers.Rests(id).Until.IsZero()
+		return summary.Holder(id).AttemptCount < failingAttempts || !s.Peers.Rests(id).Until.IsZero()
 	})
-	_, err = r.Relocator.Update(ctx, pin.Cid, func(ctx context.Context, current api.Pin, _ bool) (agreement.Command, error) {
-		if current.Revision != pin.Revision || len(failed) == 0 {
+	pending, exhausted := s.retries.outcome(summary, failed)
+	if pending || exhausted && (len(failed) == 0 || task.Live > 0 && s.Peers.Paused()) {
+		return agreement.ErrNothingToDo
+	}
+	result, err := s.Relocator.Update(ctx, pin.Cid, func(ctx context.Context, current api.Pin, _ bool) (agreement.Command, error) {
+		if current.Revision != pin.Revision {
 			return nil, agreement.ErrNothingToDo
 		}
-		if r.siblingHasReturned(pin) { // a new revision ends the holders' backoff, which can be an hour
-			return r.Relocator.PinCommand(pin, pin.Revision), nil
+		if task.Live == 0 {
+			current.Priority = api.PriorityHigh // while it has several holders
 		}
-		return r.swapHolders(ctx, pin, failed)
+		if !exhausted { // a new revision ends the holders' backoff, which can be hours
+			return s.Relocator.PinCommand(current, current.Revision), nil
+		}
+		return s.swapHolders(ctx, current, expendable(summary, failed))
 	})
+	if exhausted && !errors.Is(err, agreement.ErrNothingToDo) { // a commit may succeed without being acknowledged
+		s.retries.forget(pin.Cid)
+		s.replaced.add(failed[0]) // excessSource removes it once another holder is complete
+	} else if err == nil {
+		s.retries.add(summary)
+	}
 	if err == nil {
-		spend(pin.ShardSize)
+		spend(s.Relocator.BytesToFetch(ctx, pin, result.Pin, 0))
 	}
 	return err
 }
 
-// siblingHasReturned reports whether the holder of a sibling came up within the last few rounds. Its absence
-// may be why the shard could not be rebuilt.
-func (r *Repairer) siblingHasReturned(pin api.Pin) bool {
-	return slices.ContainsFunc(slices.Concat(siblings.Holders(r.State, pin)...), func(id peer.ID) bool {
-		view, _ := r.Peers.View(id)
-		return view.State == api.PeerUp && time.Since(view.Since) < 4*repairRetry
-	})
+// expendable returns the failed holders that need not stay until the shard is complete elsewhere. The oldest stays
+// whatever it reports, because it may have blocks that cannot be decoded (INV-LAST). So does the one with the most blocks.
+func expendable(s copies.Summary, failed []peer.ID) []peer.ID {
+	fullest := slices.MaxFunc(failed, func(a, b peer.ID) int { return cmp.Compare(s.Holder(a).Blocks, s.Holder(b).Blocks) })
+	return relocate.Without(failed, []peer.ID{failed[0], fullest})
 }
 
-// swapHolders returns the command that gives a shard a new holder in place of failed. It avoids the most recent
-// former holders, or two failing peers could pass the shard back and forth.
-func (r *Repairer) swapHolders(ctx context.Context, pin api.Pin, failed []peer.ID) (agreement.Command, error) {
+// swapHolders returns the command that gives a shard a new holder and removes those in drop. It avoids the most recent
+// former holders, or two failing peers could pass the shard back and forth. Without a spare peer it only removes, so
+// that a sibling can use those peers.
+func (r *Repairer) swapHolders(ctx context.Context, pin api.Pin, drop []peer.ID) (agreement.Command, error) {
 	avoid := slices.Clone(pin.Allocations)
 	for _, former := range r.State.Former(pin.Cid.Cid) {
 		avoid = append(avoid, former.Peer)
@@ -117,14 +137,18 @@ func (r *Repairer) swapHolders(ctx context.Context, pin api.Pin, failed []peer.I
 		}
 		command, err := r.Pins.Replace(ctx, pin, excluded, false)
 		if moved, ok := command.(state.PinCommand); ok {
-			pin.Allocations = relocate.Without(moved.Pin.Allocations, failed)
+			pin.Allocations = relocate.Without(moved.Pin.Allocations, drop)
 			return r.Relocator.PinCommand(pin, pin.Revision), nil
 		}
 		if !errors.Is(err, api.ErrNotEnoughPeers) {
 			return nil, err
 		}
 	}
-	return nil, agreement.ErrNothingToDo // failingNotes reports it
+	if len(drop) == 0 {
+		return nil, agreement.ErrNothingToDo // failingNotes reports it
+	}
+	pin.Allocations = relocate.Without(pin.Allocations, drop)
+	return r.Relocator.PinCommand(pin, pin.Revision), nil
 }
 
 // failingNotes describes the failing shards, if there are any.

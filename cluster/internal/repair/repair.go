@@ -63,6 +63,7 @@ type Repairer struct {
 	shortages  shortages
 	lastCopies lastCopies
 	failing    atomic.Pointer[map[api.Cid]bool] // see failingShards
+	incomplete atomic.Pointer[map[api.Cid]bool] // see knownIncomplete
 	stuckAlert atomic.Pointer[[]api.Condition]  // the alert about pins that no holder can fetch; nil if there are none
 }
 

@@ -136,7 +136,7 @@ func (r *replicaSource) Due() *mover.Work {
 
 // lost returns the lost peers. A peer within its grace period is never lost (INV-CALM). For the
 // effect of maintenance, see docs/internals/decisions/repair.md.
-func (r *replicaSource) lost() losses {
+func (r *Repairer) lost() losses {
 	members := r.Peers.Members()
 	views := r.Monitor.View()
 	maxUrgency := allPins

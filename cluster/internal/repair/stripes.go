@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -34,7 +35,7 @@ func (r *Repairer) healthOf(pin api.Pin, lost losses) stripeHealth {
 		}
 		health.held++
 		_, away := lost[shard.Allocations[0]]
-		if !away && !r.failingShards()[shard.Cid] && len(r.Peers.Doubted(shard.Cid, shard.Allocations[:1])) == 0 {
+		if !away && !r.knownIncomplete(shard.Cid) && len(r.Peers.Doubted(shard.Cid, shard.Allocations[:1])) == 0 {
 			health.live++
 		}
 	}
@@ -51,7 +52,11 @@ func (h stripeHealth) urgent() bool { return h.margin() == 0 && h.code.Parity() 
 // shardDue returns the margin of a coded shard with a lost holder, and whether to repair it now.
 func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool) {
 	health := r.healthOf(pin, lost)
-	inGrace := func(id peer.ID) bool { return lost[id].urgency == belowMinimum }
+	inGrace := func(id peer.ID) bool {
+		// Maintenance of the cluster prolongs the grace period only for a stripe with a margin.
+		recent := !lost[id].since.IsZero() && time.Since(lost[id].since) < r.BelowMaxGrace
+		return lost[id].urgency == belowMinimum && (recent || health.margin() > 0)
+	}
 	// Nothing is gained by keeping a lost holder beside a complete one.
 	return health.margin(), health.urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
 }

@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,7 @@ func (r *Repairer) StuckConditions() []api.Condition {
 func (r *Repairer) WatchStuck(ctx context.Context) {
 	defer r.stuckAlert.Store(nil)
 	defer r.failing.Store(nil)
+	defer r.incomplete.Store(nil)
 	polls := r.Relocator.Watcher.Subscribe(watch.Options{Lazy: true})
 	defer polls.Close()
 	stop := r.Relocator.Watcher.OnStalled(func(news watch.Stalled) {
@@ -47,11 +49,12 @@ func (r *Repairer) WatchStuck(ctx context.Context) {
 		}
 	})
 	defer stop()
-	stuck := map[api.Cid]stuckPin{}
+	stuck, incomplete := map[api.Cid]stuckPin{}, map[api.Cid]bool{}
 	worker.Every(ctx, stuckInterval, func(context.Context) error {
 		for _, u := range polls.Take() {
-			r.judgeStuck(stuck, polls, u)
+			r.judgeStuck(stuck, incomplete, polls, u)
 		}
+		r.incomplete.Store(new(maps.Clone(incomplete)))
 		r.setFailingShards(stuck)
 		unreadable, degraded := r.withoutDecodable(stuck)
 		own, tenants := countStuck(unreadable, r.Relocator.Wall())
@@ -71,8 +74,9 @@ type stuckPin struct {
 	root      api.Cid // of the user's pin, if this is its shard
 }
 
-// judgeStuck records whether a pin is stuck, and stops watching it when no holder has trouble with it.
-func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, polls *watch.Subscription, u watch.Update) {
+// judgeStuck records whether a pin is stuck or an incomplete coded shard, and stops watching it when no holder
+// has trouble with it.
+func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, incomplete map[api.Cid]bool, polls *watch.Subscription, u watch.Update) {
 	c, summary := u.Pin.Cid, u.Copies()
 	r.Relocator.NoteSize(u)
 	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
@@ -81,11 +85,23 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, polls *watch.Subscript
 	if root := owner.Of(r.State, u.Pin).Cid; root != c {
 		pin.root = root
 	}
+	delete(incomplete, c)
 	if delete(stuck, c); !failing || (pin.tenant || !is) && polls.Len() > maxFailing {
 		polls.Remove(c)
-	} else if is {
+		return
+	}
+	if is {
 		stuck[c] = pin
 	}
+	if u.Pin.Stripe != nil && !summary.Any(copies.Holder.MayBeComplete) {
+		incomplete[c] = true
+	}
+}
+
+// knownIncomplete reports whether a holder of a coded shard has failed, and no other has completed it yet.
+func (r *Repairer) knownIncomplete(c api.Cid) bool {
+	incomplete := r.incomplete.Load()
+	return incomplete != nil && (*incomplete)[c] || r.failingShards()[c]
 }
 
 // stuckPins counts pins and names those with the lowest CIDs.

@@ -25,6 +25,7 @@ const unprovenParallel = 8
 type unprovenSource struct {
 	*Repairer
 	nextRound time.Time
+	retries   retries
 }
 
 // Due returns the pins with a replica that failed storage proofs and whose grace period, the same
@@ -33,6 +34,7 @@ func (s *unprovenSource) Due() *mover.Work {
 	if time.Now().Before(s.nextRound) {
 		return nil
 	}
+	s.retries.expire()
 	tasks := s.failingTasks()
 	for _, doubt := range s.Peers.OwnDoubts() {
 		pin, wait, err := s.unprovenPin(doubt)
@@ -98,7 +100,7 @@ func (r *Repairer) underChallenge(pin api.Pin) bool {
 // move adds a holder to a pin or, if it has enough, releases those that failed storage proofs.
 func (s *unprovenSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	if s.failingShards()[task.Pin.Cid] {
-		return s.replaceFailing(ctx, task.Pin, spend)
+		return s.replaceFailing(ctx, task, spend)
 	}
 	current, err := s.Relocator.Reallocate(ctx, task.Pin.Cid, nil, spend)
 	if !errors.Is(err, agreement.ErrNothingToDo) {
