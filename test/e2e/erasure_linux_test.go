@@ -17,29 +17,38 @@ import (
 // Seven peers store content that is three times as large as each at 4+2. SHARDED_PEER_MIB=512 is the full size.
 func TestErasureLargerThanAPeer(t *testing.T) {
 	limit := envNumber(t, "SHARDED_PEER_MIB", 128) << 20
-	storeCoded(t, limit, 3*limit, 1.55, 0, `cat >content`)
+	storeCoded(t, limit, 3*limit, 1.55, false, `cat >content`)
 }
 
 // The same for files of 4 KiB. ERASURE_FILES_MIB=1536 is the full size. Small blocks pass through the write-ahead log
-// of the block database, which keeps three used files of 16 MiB for reuse. The limit does not include those.
+// of the block database, which keeps three used files of 16 MiB for reuse. The limit applies after a restart, which frees those.
 func TestErasureOfSmallFiles(t *testing.T) {
-	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, 3*16<<20,
+	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, true,
 		`split -b 4M --filter 'mkdir -p content/$FILE && split -a 3 -b 4K - content/$FILE/'`)
 }
 
 // storeCoded adds what the command write makes of size bytes, and checks the space that this takes. A Kubo then
 // reads it from one holder of the root, before and after the loss of two other peers.
-func storeCoded(t *testing.T, limit, size uint64, maxRatio, spareLogsPerPeer float64, write string) {
+func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, restart bool, write string) {
 	d := deploy(t, fmt.Sprint("CLUSTER_IPFS_STORAGE_MAX=", limit))
 	peers, sh := growTo(d, 7), shardFunctions+"cd "+t.TempDir()+"\n"
 	before := spaceOf(t, peers)
 	root := longShell(t, d.Alice.Machine, sh+fmt.Sprintf("noise %d 00000003 | %s; cluster-ctl add -r -Q --erasure 4+2 content", size, write))
-	sh += "root=" + root + "\n"
-	longShell(t, d.Alice.Machine, sh+`soon shards '.state == "sharded" and .erasure == "4+2" and .survives == 2'
+	sh += "root=" + root + `
 		indexed() { test $(cluster-ctl --enc json status $root | jq '[.peer_map[] | select(.status == "pinned")] | length') = 3; }
+		`
+	longShell(t, d.Alice.Machine, sh+`soon shards '.state == "sharded" and .erasure == "4+2" and .survives == 2'
 		soon indexed; count 1 pin ls`)
 	after := spaceOf(t, peers)
-	maxRatio += min(float64(after[databaseLogs].length), spareLogsPerPeer*float64(len(peers))) / float64(size)
+	if restart {
+		growth(t, before, after, size)
+		for _, p := range peers {
+			p.Stop()
+			p.Start()
+		}
+		longShell(t, d.Alice.Machine, sh+`soon shards '.survives == 2'; soon indexed`)
+		after = spaceOf(t, peers)
+	}
 	if ratio := growth(t, before, after, size); ratio < 1.5 || ratio > maxRatio {
 		t.Errorf("the data directories grew by %.3f times the content, want 1.5 to %.2f", ratio, maxRatio)
 	}
