@@ -33,7 +33,7 @@ func addCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
-			a := &addRun{program: p, quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
+			a := &addRun{program: p, coded: c.String("erasure") != "", quiet: c.Bool("quiet"), quieter: c.Bool("quieter"), array: c.Bool("no-stream"), resume: c.Bool("resume"),
 				files: client.Files{Paths: c.Args().Slice(), Recursive: c.Bool("recursive"), Hidden: c.Bool("hidden"), Stdin: p.in,
 					Follow: c.Bool("dereference-args") || params.Format == "car"}}
 			wait := waitOptions{target: api.StatusPinned, wait: c.Bool("wait") || c.IsSet("wait-timeout"), timeout: c.Duration("wait-timeout")}
@@ -155,6 +155,7 @@ type addRun struct {
 	total          int64 // bytes to send; -1: unknown
 	quiet, quieter bool
 	array, resume  bool
+	coded          bool
 
 	outputs []api.AddedOutput // buffered results, if array is set
 	last    api.AddedOutput
@@ -225,6 +226,8 @@ func (a *addRun) warnOfLinks() {
 func (a *addRun) reportCopies(copies int) {
 	switch {
 	case a.quiet || a.quieter || a.JSON || copies == 0 || a.last.Copies == 0 && a.last.Missing == nil:
+	case a.coded && copies > 1:
+		fmt.Fprintf(a.Err, "at least as safe as %d complete copies\n", copies)
 	case copies == 1:
 		fmt.Fprintln(a.Err, "1 complete copy")
 	default:

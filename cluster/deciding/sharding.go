@@ -66,11 +66,7 @@ func withCodedFactors(options api.PinOptions) api.PinOptions {
 
 // checkShardOptions checks a request for shards once it has inherited its other options.
 func (c *Decider) checkShardOptions(options *api.PinOptions) error {
-	if peers := len(c.members()); peers < options.Erasure.Width() {
-		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d peers, but the cluster has %d; add peers, or choose a code with fewer shards",
-			options.Erasure, options.Erasure.Width(), peers)
-	}
-	return options.Validate()
+	return cmp.Or(sharding.CheckMembers(options.Erasure, len(c.members())), options.Validate())
 }
 
 // replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
@@ -100,6 +96,9 @@ func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 			"'cluster-ctl pin convert --to whole' makes whole copies.", pin.Cid)
 	case asked.Erasure != "" && asked.Erasure != pin.Sharding.Target().Erasure:
 		return fmt.Sprintf("%s keeps its present shards. 'cluster-ctl pin convert' gives it erasure code %s, or says why it cannot.", pin.Cid, asked.Erasure)
+	case pin.Sharding.Erasure != "" && asked.ReplicationFactorMin > pin.Sharding.Erasure.Copies():
+		return fmt.Sprintf("%s has erasure code %s, and will be converted to a form that is as safe as %d replicas.",
+			pin.Cid, pin.Sharding.Erasure, asked.ReplicationFactorMin)
 	case pin.Sharding.Erasure != "" && pin.Sharding.Next == nil && asked.Erasure == "" && (asked.Shard || asked.ReplicationFactorMax != 0):
 		return fmt.Sprintf("%s has erasure code %s, which counts as %d replicas. 'cluster-ctl pin convert' changes its form.",
 			pin.Cid, pin.Sharding.Erasure, pin.Sharding.Erasure.Copies())

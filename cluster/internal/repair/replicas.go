@@ -93,8 +93,9 @@ func (l losses) excluded() map[peer.ID]bool {
 
 // affects reports whether a pin must be moved off one of the peers in due.
 func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
+	lastIndex := live == 1 && pin.Sharding.RootHolders() > 2 // as urgent as a stripe with k shards
 	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
-		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin)
+		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin || lastIndex)
 	})
 }
 

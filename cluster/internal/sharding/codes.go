@@ -108,6 +108,9 @@ func (l *Leader) ownMaximum(pin api.Pin) (int, error) {
 // withRootHolders returns a pin whose holders are to store only its root, with another Sharding.RootHolders.
 func (l *Leader) withRootHolders(pin api.Pin, floor int) (api.Pin, error) {
 	own, err := l.ownMaximum(pin)
+	if floor > 0 && !pin.Claimed && own == pin.Sharding.RootHolders() { // the earlier code has set it
+		own = pin.ReplicationFactorMin
+	}
 	pin.ReplicationFactorMax = max(own, floor)
 	candidates, _ := l.Pins.Look(nil)
 	request := requestFor(pin.Cid.Cid, pin.PinOptions)

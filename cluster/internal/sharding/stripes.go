@@ -24,12 +24,21 @@ func StripeRequest(id api.Cid, options api.PinOptions, code api.Erasure) allocat
 	return request
 }
 
+// CheckMembers refuses a code with more shards than the cluster has peers.
+func CheckMembers(code api.Erasure, peers int) error {
+	if peers < code.Width() {
+		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d peers, but the cluster has %d; add peers, or choose a code with fewer shards",
+			code, code.Width(), peers)
+	}
+	return nil
+}
+
 // CheckStripe explains why the allocator's result is no placement for a stripe, or returns nil.
 func CheckStripe(code api.Erasure, decision allocator.Decision, err error) error {
 	switch {
 	case errors.Is(err, api.ErrNotEnoughPeers):
-		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d usable peers, but fewer are up, have space and meet the pin's tags; "+
-			"start or add peers ('cluster-ctl peers ls'), or choose a code with fewer shards", code, code.Width())
+		return api.Errorf(api.CodeNotEnoughPeers, "erasure code %s needs %d usable peers, but too many are down, draining, full or excluded by tags "+
+			"('cluster-ctl peers ls' shows which); start or add peers, or choose a code with fewer shards", code, code.Width())
 	case err == nil && len(decision.Unmet) > 0:
 		return CheckStripe(code, decision, api.ErrNotEnoughPeers)
 	}
@@ -49,6 +58,9 @@ func without(candidates []allocator.Candidate, ids []peer.ID) []allocator.Candid
 
 // checkPeers fails if the stripes of a pin cannot be placed now.
 func (l *Leader) checkPeers(ctx context.Context, pin api.Pin, code api.Erasure) error {
+	if members, _ := l.Pins.Look(nil); len(members) < code.Width() {
+		return CheckMembers(code, len(members))
+	}
 	pin.Erasure, pin.ShardSize = code, api.MinShardSize
 	_, err := l.place(ctx, ops.PlaceShardRequest{Options: pin.PinOptions})
 	return err

@@ -21,6 +21,7 @@ const (
 	splitPatience = time.Minute
 	maxSplits     = 4 // conversions that a peer runs at a time, of different namespaces
 	minRetry      = 5 * time.Second
+	cheapRetry    = 20 * time.Second // the longest pause after an attempt that failed at once, as for lack of peers
 	maxRetry      = 10 * time.Minute
 	idleFactor    = 100 // a slow scan is followed by a pause this many times as long
 )
@@ -47,10 +48,10 @@ func (b *Builder) Run(ctx context.Context) {
 			if !busy[pin.Namespace] && len(busy) < maxSplits {
 				busy[pin.Namespace] = true
 				c := schedule[pin.Cid]
-				if c.verified == nil {
+				if c.due = time.Now(); c.verified == nil {
 					c.verified = map[api.Cid]bool{}
-					schedule[pin.Cid] = c
 				}
+				schedule[pin.Cid] = c
 				splits.Go(func() {
 					b.split(ctx, pin, c.verified)
 					ended <- pin
@@ -60,7 +61,8 @@ func (b *Builder) Run(ctx context.Context) {
 		select {
 		case pin := <-ended:
 			delete(busy, pin.Namespace)
-			pause := min(max(2*schedule[pin.Cid].pause, minRetry), maxRetry)
+			took := min(time.Since(schedule[pin.Cid].due), maxRetry)
+			pause := min(max(2*schedule[pin.Cid].pause, minRetry), max(cheapRetry, idleFactor*took), maxRetry)
 			schedule[pin.Cid] = conversion{pause, time.Now().Add(pause), schedule[pin.Cid].verified}
 		case <-time.After(min(max(pollInterval, idleFactor*time.Since(start)), time.Minute)):
 		case <-ctx.Done():

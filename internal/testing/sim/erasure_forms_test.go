@@ -211,3 +211,28 @@ func TestErasureCodeOutlastsAnotherNamespacesAdd(t *testing.T) {
 		d.expectCode("3+1")
 	})
 }
+
+func TestErasureReplacesRootHoldersWithoutGrace(t *testing.T) {
+	simulate(t, Options{Peers: 6, Configure: withDefaultGrace}, func(c *Cluster) {
+		d := c.storeStriped("2+2")
+		before, _ := d.stored()
+		for _, id := range before.Allocations[:2] {
+			c.ByID(id).Crash(0)
+			defer c.Start(c.ByID(id))
+		}
+		time.Sleep(time.Minute)
+		if after, _ := d.stored(); len(slices.DeleteFunc(after.Allocations, before.AllocatedTo)) != 2 {
+			c.t.Error("one more failure would leave no index")
+		}
+	})
+}
+
+func TestErasureMaximumFollowsTheCode(t *testing.T) {
+	simulate(t, Options{Peers: 5}, func(c *Cluster) {
+		d := c.storeStriped("2+3")
+		d.convertTo("2+1")
+		if root := d.expectCode("2+1"); root.ReplicationFactorMax != 2 {
+			c.t.Errorf("the maximum is %d", root.ReplicationFactorMax)
+		}
+	})
+}
