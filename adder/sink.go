@@ -36,6 +36,7 @@ type sink struct {
 	failures []failure
 	batch    []api.Block
 	bytes    int    // size of batch
+	fullAt   int    // the size at which it is sent
 	written  uint64 // total size of all batches
 	memory   *reservation
 	meter    *meter // nil if the add is not charged to a namespace
@@ -60,7 +61,7 @@ type failure struct {
 }
 
 func (a *Adder) newSink(plan plan, memory *reservation) *sink {
-	return &sink{adder: a, plan: plan, memory: memory, recent: make(map[string]struct{})}
+	return &sink{adder: a, plan: plan, memory: memory, fullAt: a.config.BatchBytes, recent: make(map[string]struct{})}
 }
 
 // put adds a block, whose data must not be modified afterwards. It blocks while the queue of the
@@ -111,7 +112,7 @@ func (s *sink) add(ctx context.Context, c cid.Cid, data []byte) error {
 }
 
 func (s *sink) full() bool {
-	return s.bytes >= s.adder.config.BatchBytes || len(s.batch) >= blocksPerBatch
+	return s.bytes >= s.fullAt || len(s.batch) >= blocksPerBatch
 }
 
 // enqueue gives the current batch to a destination.

@@ -18,6 +18,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
+// stripeBatches bounds the memory of a wide stripe, whose shards divide the size of this many batches.
+const stripeBatches = 8
+
 // openStripe is a stripe whose blocks are being sent, each shard to one peer.
 type openStripe struct {
 	code     api.Erasure
@@ -58,7 +61,8 @@ func (w *shardWriter) beginStripe(ctx context.Context) error {
 	if len(s.holders) != s.code.Width() {
 		return api.Errorf(api.CodeUnsupported, "the leader cannot place a stripe; upgrade every peer")
 	}
-	if err := s.reserve(s.code.Width()*w.adder.config.BatchBytes + s.code.Parity()*MaxBlockBytes); err != nil {
+	batchBytes := min(stripeBatches*w.adder.config.BatchBytes/s.code.Width(), w.adder.config.BatchBytes)
+	if err := s.reserve(s.code.Width()*batchBytes + s.code.Parity()*MaxBlockBytes); err != nil {
 		return err
 	}
 	for _, id := range s.holders {
@@ -66,6 +70,7 @@ func (w *shardWriter) beginStripe(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		shard.fullAt = batchBytes
 		shard.discardSent() // a shard whose destination fails is rebuilt from the others
 		s.shards = append(s.shards, shard)
 	}
