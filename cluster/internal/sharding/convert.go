@@ -55,7 +55,9 @@ func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uin
 	if err := cmp.Or(options.Validate(), CheckSize(caller.Of(ctx), options)); err != nil {
 		return nil, err
 	}
-	switch {
+	switch unsafe := l.checkSafety(pin, code); {
+	case owner && unsafe != nil:
+		return nil, unsafe
 	case pin.IsFiles():
 		return nil, api.Errorf(api.CodeInvalid, "%s is the MFS tree of a peer, whose versions share their blocks, so it cannot be sharded", pin.Cid)
 	case pin.Sharding != nil && code != pin.Sharding.Target().Erasure, pin.Sharding == nil && code != "":
@@ -101,7 +103,7 @@ func (l *Leader) keepStripes(ctx context.Context, pin api.Pin) (agreement.Comman
 
 // checkCode refuses the conversion of a pin to a code that it cannot have.
 func (l *Leader) checkCode(ctx context.Context, pin api.Pin, code api.Erasure) error {
-	if code == "" || pin.Sharding != nil && pin.Sharding.Erasure == code { // a conversion can always be cancelled
+	if code == "" || pin.Sharding != nil && pin.Sharding.Erasure == code { // cancelling a conversion stores nothing
 		return nil
 	}
 	if by := caller.Of(ctx); !by.May(api.ScopeAdmin) {
@@ -110,12 +112,17 @@ func (l *Leader) checkCode(ctx context.Context, pin api.Pin, code api.Erasure) e
 			return err
 		}
 	}
+	return l.checkPeers(ctx, pin, code)
+}
+
+// checkSafety refuses a code that saferForm would replace.
+func (l *Leader) checkSafety(pin api.Pin, code api.Erasure) error {
 	needed, err := l.neededCopies(pin)
-	if err == nil && needed > code.Copies() {
+	if err == nil && code != "" && needed > code.Copies() {
 		err = api.Errorf(api.CodeConflict, "erasure code %s is as safe as %d replicas, but %s is pinned with %d; "+
 			"lower its replication first, or use more parity shards", code, code.Copies(), pin.Cid, needed)
 	}
-	return cmp.Or(err, l.checkPeers(ctx, pin, code))
+	return err
 }
 
 func (l *Leader) toCode(pin api.Pin, layout api.Sharding) (agreement.Command, error) {

@@ -70,6 +70,9 @@ func TestErasureGivesAnotherNamespaceItsSafety(t *testing.T) {
 		d.pinIn("other", replicas(1, 2))
 		d.expectCode("3+1")
 		d.pinIn("other", replicas(1, 3))
+		if err := d.requestForm(ops.ToErasure, "3+1"); api.CodeOf(err) != api.CodeConflict {
+			c.t.Errorf("cancelling the conversion that a claim needs: %v", err)
+		}
 		d.expectCode("2+2")
 		if err := d.requestForm(ops.ToErasure, "4+1"); api.CodeOf(err) != api.CodeConflict {
 			c.t.Errorf("a conversion below a claim: %v", err)
