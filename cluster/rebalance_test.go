@@ -123,6 +123,7 @@ func TestRebalanceHeldUpAndCancelled(t *testing.T) {
 		var moving sync.WaitGroup
 		moving.Go(func() { r.Run(ctx) })
 		time.Sleep(2 * time.Second)
+		synctest.Wait()
 		over := 0
 		for i := range pins {
 			over += len(w.get(testCid(i)).Allocations) - 2

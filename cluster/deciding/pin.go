@@ -130,6 +130,9 @@ func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 		if err != nil {
 			return api.PinResult{}, nil, err
 		}
+		if move, ok := cmd.(state.PinCommand); !ok || move.Sharding != nil { // repair may have looked at the pin before the commit
+			c.overReplicated.trackCommand(cmd)
+		}
 		out := api.PinResult{Index: result.Index}
 		if out.Pin, err = result.View(); err == nil {
 			out.Claim, err = result.Claim()

@@ -190,6 +190,10 @@ func (src *source) addHolder(ctx context.Context, order api.RebalanceOrder, bala
 		if current, from = pin, giver; len(pin.Allocations) > pin.ReplicationFactorMax {
 			return nil, agreement.ErrNothingToDo // the move is already in progress
 		}
+		if !src.State.Rebalance().Running() { // the mover notices that only later
+			current = api.Pin{}
+			return nil, agreement.ErrNothingToDo
+		}
 		to, found := balance.give(src.allocationRequest(pin), from, task.Bytes)
 		if !found {
 			return nil, api.Errorf(api.CodeNotEnoughPeers, "no emptier peer can take %s from %s", pin.Cid, from)

@@ -38,6 +38,7 @@ type excessSource struct {
 	nextRound      time.Time
 	pending        map[api.Cid]bool // pins that may be over-replicated
 	scanned        bool             // whether the last scan ran to its end
+	scanTwice      bool             // a cancelled move may add its holder after the first scan
 
 	mu          sync.Mutex
 	nextPending map[api.Cid]bool // pins to check in the next round: holders did not answer or may return
@@ -82,7 +83,7 @@ func (e *excessSource) Due() *mover.Work {
 	balancing := e.State.Rebalance().Running()
 	adopting := e.State.Policy().Running() // a running policy change has moves in progress and removes excess replicas itself
 	if e.rebalancing && !balancing || e.applyingPolicy && !adopting {
-		e.scans, e.nextRound = []api.PinFilter{{}}, time.Time{}
+		e.scans, e.nextRound, e.scanTwice = []api.PinFilter{{}}, time.Time{}, true
 	}
 	e.draining, e.lost, e.rebalancing, e.applyingPolicy = drained, lost, balancing, adopting
 	named, more := e.Pins.Spares()
@@ -103,7 +104,9 @@ func (e *excessSource) Due() *mover.Work {
 		AtOnce: excessParallel, Totals: &e.ExcessTotals,
 		Done: func(int) {
 			if e.nextRound = time.Now().Add(topUpRetry); e.scanned {
-				e.scans, e.pending = nil, e.nextPending
+				if e.scans, e.pending = nil, e.nextPending; e.scanTwice {
+					e.scans, e.scanTwice = []api.PinFilter{{}}, false
+				}
 			}
 		}}
 }
