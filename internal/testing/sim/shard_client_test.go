@@ -125,7 +125,11 @@ func (s *shardClient) add(namespace string, options api.PinOptions) {
 }
 
 func (s *shardClient) pin(namespace string, options api.PinOptions) {
-	if options.Shard || s.erasure != "" && options.ReplicationFactorMax > s.erasure.Copies() {
+	most := options.ReplicationFactorMax
+	if !slices.Contains(s.claims, namespace) { // once the pin is shared, the maximum of every claim counts
+		most = max(most, s.stored().ReplicationFactorMax)
+	}
+	if options.Shard || s.erasure != "" && most > s.erasure.Copies() {
 		s.form = ""
 	}
 	s.claim(namespace, "pin", options, func(ctx context.Context, via *daemon.Daemon) error {
