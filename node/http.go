@@ -125,7 +125,10 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		rpcError(w, api.CodeOf(err).HTTPStatus(), err.Error())
 		return
 	}
-	defer nameLostShards(ctx, w)
+	if !n.storesBlocks(call.Name, call.Args) {
+		w = &lostShardsResponse{ResponseWriter: w, ctx: ctx}
+		defer nameLostShards(ctx, w)
+	}
 	if call.Name == "files/rm" {
 		defer o.space.AllowCleanup()()
 	}

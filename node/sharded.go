@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 )
 
@@ -78,11 +76,4 @@ func (n *Node) ChargeShard(ctx context.Context, shard api.Pin, received api.Amou
 	defer tokens.Close()
 	tokens.Received(int(received.Bytes))
 	return withCause(ctx, tokens.Wait(ctx, 0, waiting))
-}
-
-// nameLostShards restores the cause of a command that has failed after its response began.
-func nameLostShards(ctx context.Context, w http.ResponseWriter) {
-	if err := peerread.Lost(ctx); err != nil && w.Header().Get("X-Stream-Error") != "" {
-		failCommand(w, true, err.Error())
-	}
 }
