@@ -126,7 +126,7 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		return
 	}
 	if !n.storesBlocks(call.Name, call.Args) {
-		w = &lostShardsResponse{ResponseWriter: w, ctx: ctx}
+		w = newLostShardsResponse(ctx, w)
 		defer nameLostShards(ctx, w)
 	}
 	if call.Name == "files/rm" {

@@ -10,12 +10,16 @@ import (
 // lostShardsResponse restores the cause of a read that has failed for lost shards, which boxo replaces.
 type lostShardsResponse struct {
 	http.ResponseWriter
-	ctx      context.Context
+	lost     func() error
 	replaced bool // Kubo's error is discarded
 }
 
+func newLostShardsResponse(ctx context.Context, w http.ResponseWriter) *lostShardsResponse {
+	return &lostShardsResponse{ResponseWriter: w, lost: func() error { return peerread.Lost(ctx) }}
+}
+
 func (l *lostShardsResponse) WriteHeader(status int) {
-	if err := peerread.Lost(l.ctx); err != nil && status == http.StatusInternalServerError {
+	if err := l.lost(); err != nil && status == http.StatusInternalServerError {
 		l.replaced = true
 		failCommand(l.ResponseWriter, false, err.Error())
 		return
