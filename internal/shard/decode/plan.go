@@ -63,7 +63,7 @@ func (t *transfer) plan(r ref) plan {
 	return decoded
 }
 
-// planDecoding chooses the shards anew wherever a block of one ends.
+// planDecoding selects k source shards again at each block boundary.
 func (t *transfer) planDecoding(r ref) (p plan) {
 	for from, to := t.span(r); from < to; {
 		options, next := t.optionsAt(from, r.position), segment{from: from, to: to}

@@ -30,8 +30,8 @@ func (s *Stripe) Metadata(position int) ([]blocks.Block, error) {
 	return metadata, nil
 }
 
-// maxFruitless is the number of windows in a row without a result at which a rebuild gives up.
-const maxFruitless = 16
+// maxFailedWindows is the number of windows in a row without a result at which a rebuild gives up.
+const maxFailedWindows = 16
 
 // Sink receives the results of Rebuild.
 type Sink struct {
@@ -42,7 +42,7 @@ type Sink struct {
 }
 
 // Rebuild gets some blocks of a shard, given by their indexes in its manifest, from another holder or by decoding.
-// It goes on after an unavailable block while k other shards have a live holder.
+// It goes on after an unavailable block while k other shards have a live holder, up to maxFailedWindows.
 func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Sink) (first error) {
 	if s.shards[position] == nil {
 		return s.errUnlisted()
@@ -51,7 +51,7 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 	for i, index := range indexes {
 		wants[i] = want{ref{position, index}, s.cid(ref{position, index})}
 	}
-	t, fruitless := s.newTransfer(false), 0
+	t, failed := s.newTransfer(false), 0
 	for _, window := range s.windows(wants) {
 		if err := s.decoder.awaitTurn(ctx, to.Active); err != nil {
 			return err
@@ -62,12 +62,12 @@ func (s *Stripe) Rebuild(ctx context.Context, position int, indexes []int, to Si
 			to.Active()
 		}))
 		if <-s.decoder.rebuilding; len(rebuilt) == 0 {
-			if fruitless++; ctx.Err() != nil || fruitless == maxFruitless || !t.hasSources(position) {
+			if failed++; ctx.Err() != nil || failed == maxFailedWindows || !t.hasSources(position) {
 				break
 			}
 			continue
 		}
-		fruitless = 0
+		failed = 0
 		_, end := s.span(window[len(window)-1].ref)
 		t.keepOnly(end)
 		if err := to.Store(rebuilt, api.Amount{Blocks: t.receivedBlocks.Swap(0), Bytes: t.receivedBytes.Swap(0)}); err != nil {
