@@ -162,7 +162,7 @@ func (o *openNode) write(ctx context.Context, bs []blocks.Block) error {
 		return fmt.Errorf("write %d blocks: %w", len(bs), blockrepo.WrapDiskFull(err))
 	}
 	o.leaves.add(bs)
-	if err := o.core.Bitswap.NotifyNewBlocks(ctx, bs...); err != nil {
+	if err := o.bitswap.NotifyNewBlocks(ctx, bs...); err != nil {
 		return fmt.Errorf("notify bitswap of %d blocks: %w", len(bs), err)
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
@@ -72,7 +74,7 @@ func (c Config) configureDisks() error {
 	if err != nil {
 		return err
 	}
-	return blockrepo.ConfigureDisks(c.Dir, id.String(), c.Disks)
+	return blockrepo.ConfigureDisks(vfs.Default, c.Dir, id.String(), c.Disks)
 }
 
 // diskLosses returns blockrepo.Disks.Losses, or 0 while the node is not open.

@@ -274,7 +274,7 @@ func (r *rootBatcher) join(ctx context.Context, o *openNode) (_ exchange.Fetcher
 	defer r.mu.Unlock()
 	if r.shared == nil {
 		sessionCtx, end := context.WithCancel(ctx)
-		r.shared = &sharedSession{Fetcher: o.core.Bitswap.NewSession(sessionCtx), end: end}
+		r.shared = &sharedSession{Fetcher: o.bitswap.NewSession(sessionCtx), end: end}
 	}
 	s := r.shared
 	s.users++

@@ -47,7 +47,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	defer cancel()
 	again, end := f.whenToAskMembers(ctx)
 	defer end()
-	return f.session(ctx, f.open.core.Bitswap.NewSession(sessionCtx), nil, again)
+	return f.session(ctx, f.open.bitswap.NewSession(sessionCtx), nil, again)
 }
 
 // awaitRoom waits for room in the fetch buffer if the last session had none.

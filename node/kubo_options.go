@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ipnssync"
 	"github.com/holdfast-ipfs/holdfast/node/internal/relay"
 )
@@ -24,6 +25,7 @@ type extendedRepo struct {
 	serves  func(peer.ID, cid.Cid) bool // bitswap's denylist filter; nil without denylists
 	members *peerread.Members           // nil if only bitswap supplies missing blocks
 	relay   *relay.Relay                // may be nil
+	seams   *nodeseam.Seams             // may be nil
 }
 
 func init() {
@@ -31,7 +33,7 @@ func init() {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
 			fx.Provide(fx.Annotate(traceBlocks, fx.ResultTags(`group:"bitswap-options"`))),
-			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks)), nil
+			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks, seamExchange, seamRouting)), nil
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/boxo/bootstrap"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
@@ -51,8 +53,9 @@ type Node struct {
 	offline         offlineDetector
 	counters        counters
 	recovery        *blockrepo.Recovery
-	pinMu           sync.Mutex    // serializes pin batches
-	descents        chan struct{} // semaphore that limits concurrent calls of Below to maxDescents
+	seams           *nodeseam.Seams // nil except in the simulation
+	pinMu           sync.Mutex      // serializes pin batches
+	descents        chan struct{}   // semaphore that limits concurrent calls of Below to maxDescents
 
 	// Fetching.
 	roots        *rootBatcher
@@ -97,8 +100,10 @@ type openNode struct {
 	names           *ipnssync.Names
 	mounts          *fusemount.Mounts
 	missingRoot     *missingRoot // nil if the MFS root was present
+	bitswap         nodeseam.Bitswap
 	bitswapPeers    *bitswapPeers
-	sections        map[string]json.RawMessage // overridden sections of Kubo's config
+	remind          func(context.Context, ...blocks.Block) error // offers blocks to the nodes that want them; nil without a bitswap server
+	sections        map[string]json.RawMessage                   // overridden sections of Kubo's config
 }
 
 // New returns a node. It opens nothing until Run is called. logger may be nil.
@@ -170,21 +175,11 @@ var errClosing = api.Errorf(api.CodeUnavailable, "the IPFS node is closing")
 // It may be called only once. If closing exceeds ShutdownTimeout, the error names what hung.
 // It also ends with an error if the block database proves to be corrupt; the next start rebuilds it.
 func (n *Node) Run(ctx context.Context) error {
-	if isEmptyFile(n.config.Dir, kuboconfig.DefaultConfigFile) {
-		n.logger.Warn("the config of the IPFS repository is empty, as after a power cut, so the node's former ID is lost", "dir", n.config.Dir)
-	}
-	if err := Init(n.config); err != nil {
-		return err
-	}
-	lock, err := lockRepo(n.config.Dir)
+	dir, unlock, err := n.prepareRepo(nodeseam.From(ctx))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Unlock() }() // exiting releases the lock too
-	dir, err := newRepoDir(n.config.Dir)
-	if err != nil {
-		return err
-	}
+	defer unlock()
 	defer n.detachCallbacks()
 	closing, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(errClosing)
@@ -226,8 +221,56 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(corrupt, n.ops.close(o, &loops, n.config.ShutdownTimeout, n.logger))
 }
 
+// prepareRepo creates the repository if necessary, locks it and records its disks. seams may be nil.
+func (n *Node) prepareRepo(seams *nodeseam.Seams) (dir *repoDir, unlock func(), err error) {
+	if seams != nil {
+		return nil, func() {}, n.useSeams(seams)
+	}
+	if isEmptyFile(n.config.Dir, kuboconfig.DefaultConfigFile) {
+		n.logger.Warn("the config of the IPFS repository is empty, as after a power cut, so the node's former ID is lost", "dir", n.config.Dir)
+	}
+	if err := Init(n.config); err != nil {
+		return nil, nil, err
+	}
+	lock, err := lockRepo(n.config.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	unlock = func() { _ = lock.Unlock() } // exiting releases the lock too
+	if dir, err = newRepoDir(n.config.Dir); err == nil {
+		err = checkVersion(n.config.Dir)
+	}
+	if err == nil {
+		err = n.config.configureDisks()
+	}
+	if err != nil {
+		unlock()
+		return nil, nil, err
+	}
+	return dir, unlock, nil
+}
+
+func (n *Node) openRepo(closing context.Context) (*overlaidRepo, *blockrepo.Space, error) {
+	if n.seams != nil {
+		return n.openSeamRepo(closing)
+	}
+	return openRepo(closing, n.config, n.recovery, n.damageFound, n.logger)
+}
+
+// attachNetwork gives o its bitswap. It must precede the other changes to Kubo's node.
+func (n *Node) attachNetwork(o *openNode) {
+	if n.seams != nil {
+		n.attachSeams(o)
+		return
+	}
+	o.bitswap, o.bitswapPeers = o.core.Bitswap, newBitswapPeers(o.core.PeerHost.Network(), o.core.Bitswap.Client)
+	if server := o.core.Bitswap.Server; server != nil {
+		o.remind = server.NotifyNewBlocks
+	}
+}
+
 func (n *Node) openCore(closing context.Context) (*openNode, error) {
-	repo, space, err := openRepo(closing, n.config, n.recovery, n.damageFound, n.logger)
+	repo, space, err := n.openRepo(closing)
 	if err != nil {
 		return nil, err
 	}
@@ -249,9 +292,9 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	lifetime, cancel := context.WithCancel(context.WithoutCancel(closing))
 	names := ipnssync.NewNames(n.ipnsCluster())
 	extended := extendedRepo{Repo: repo, names: names, provide: n.config.Provide, denied: n.config.Denied,
-		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay}
+		serves: n.denylistFilter(), members: n.membersOf(repo.store), relay: n.relay, seams: n.seams}
 	kubo, err := newKubo(lifetime, &core.BuildCfg{
-		Online: true, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
+		Online: n.seams == nil, Permanent: true, Repo: extended, Routing: names.Option(n.routing(repo.config)), Host: n.peers.buildHost,
 		ShutdownTimeout: n.config.ShutdownTimeout,
 	})
 	if err != nil {
@@ -259,23 +302,23 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 		return nil, fmt.Errorf("start IPFS node: %w", errors.Join(err, repo.Close()))
 	}
 	context.AfterFunc(kubo.Context(), cancel) // Kubo's context ends after it has closed
+	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
+		marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
+	n.attachNetwork(o)
 	kubo.IsDaemon = true
 	publishForUsers(kubo)
 	hideRelay(kubo)
 	if n.config.Denied != nil {
 		checkPaths(kubo)
 	}
-	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
-		marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
 	o.repoID.Store(&id)
-	o.bitswapPeers = newBitswapPeers(kubo.PeerHost.Network(), kubo.Bitswap.Client)
 	context.AfterFunc(closing, o.bitswapPeers.watch())
 	o.needsCompaction.Store(!o.store.SharedLog()) // the Pebble store tracks reclaimable space itself
 	o.corrupt.SetOnline(n.peers.onlineFunc(kubo.PeerHost.Network()))
 	if o.api, err = coreapi.NewCoreAPI(kubo); err == nil {
 		err = o.makeHandlers(n.config)
 	}
-	if err == nil && !n.config.Public {
+	if err == nil && !n.config.Public && n.seams == nil {
 		err = kubo.Bootstrap(configuredPeersOnly())
 	}
 	if err != nil {

@@ -58,7 +58,7 @@ func (p *peerManager) dialIntroduced(ctx context.Context, o *openNode, dials *sy
 	in.mu.Lock()
 	nodes := in.elsewhere
 	in.mu.Unlock()
-	if len(nodes) == 0 || len(o.core.Bitswap.GetWantlist()) == 0 || in.dialing.Swap(true) {
+	if len(nodes) == 0 || len(o.bitswap.GetWantlist()) == 0 || in.dialing.Swap(true) {
 		return
 	}
 	dials.Go(func() {

@@ -158,7 +158,7 @@ func (l *memberLinks) noteWants() bool {
 	if l.wants = nil; len(l.members) == len(l.neighbours) {
 		return false
 	}
-	for _, c := range l.open.core.Bitswap.GetWantlist() {
+	for _, c := range l.open.bitswap.GetWantlist() {
 		if l.wants == nil {
 			l.wants = cid.NewSet()
 		}
@@ -169,5 +169,5 @@ func (l *memberLinks) noteWants() bool {
 
 // wantsRemain reports whether bitswap still wants one of the blocks that noteWants saw.
 func (l *memberLinks) wantsRemain() bool {
-	return l.wants != nil && slices.ContainsFunc(l.open.core.Bitswap.GetWantlist(), l.wants.Has)
+	return l.wants != nil && slices.ContainsFunc(l.open.bitswap.GetWantlist(), l.wants.Has)
 }

@@ -18,12 +18,6 @@ import (
 // recoverAndOpen rebuilds the block database if it is corrupt, and opens the node. Some corruption is
 // found only when the node reads its records, so a failure to open is followed by a second check.
 func (n *Node) recoverAndOpen(ctx, closing context.Context) (*openNode, error) {
-	if err := checkVersion(n.config.Dir); err != nil {
-		return nil, err
-	}
-	if err := n.config.configureDisks(); err != nil {
-		return nil, err
-	}
 	if _, err := n.recovery.Run(ctx); err != nil {
 		if locked, _ := fsrepo.LockedByOtherProcess(n.config.Dir); locked {
 			return nil, errInUse(n.config.Dir)

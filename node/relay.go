@@ -37,8 +37,8 @@ func hideRelay(kubo *core.IpfsNode) {
 }
 
 func (n *Node) runRelay(ctx context.Context, o *openNode) {
-	if server := o.core.Bitswap.Server; n.relay != nil && server != nil {
-		n.relay.Run(ctx, func(due []blocks.Block) { _ = server.NotifyNewBlocks(ctx, due...) }) // it never fails
+	if n.relay != nil && o.remind != nil {
+		n.relay.Run(ctx, func(due []blocks.Block) { _ = o.remind(ctx, due...) }) // it never fails
 	}
 }
 

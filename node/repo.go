@@ -107,13 +107,12 @@ type overlaidRepo struct {
 	repo.Repo
 	config *kubo.Config
 	store  *blockrepo.Store
+	keys   keystore.Keystore
 }
 
 func (r *overlaidRepo) Config() (*kubo.Config, error) { return r.config, nil }
 func (r *overlaidRepo) Datastore() repo.Datastore     { return r.store }
-func (r *overlaidRepo) Keystore() keystore.Keystore {
-	return syncedKeystore{r.Repo.Keystore(), r.Path()}
-}
+func (r *overlaidRepo) Keystore() keystore.Keystore   { return r.keys }
 
 func errInUse(dir string) error {
 	return api.Errorf(api.CodeConflict, "the IPFS repository %s is in use by another program, such as 'ipfs daemon'; "+
@@ -155,6 +154,12 @@ func openRepo(ctx context.Context, c Config, recovery *blockrepo.Recovery, damag
 	if err := errors.Join(removeEmptyKeys(c.Dir, logger), syncRepoFiles(c.Dir)); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w", c.Dir, err), r.Close())
 	}
+	return overlayRepo(ctx, r, c, recovery, damageFound, logger)
+}
+
+// overlayRepo is the part of openRepo that follows the opening of r. It closes r if it fails.
+func overlayRepo(ctx context.Context, r repo.Repo, c Config, recovery *blockrepo.Recovery, damageFound chan struct{},
+	logger *slog.Logger) (*overlaidRepo, *blockrepo.Space, error) {
 	file, err := r.Config()
 	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("read config of %s: %w", c.Dir, err), r.Close())
@@ -175,7 +180,7 @@ func openRepo(ctx context.Context, c Config, recovery *blockrepo.Recovery, damag
 		return nil, nil, errors.Join(fmt.Errorf("open IPFS repository %s: %w", c.Dir, err), r.Close())
 	}
 	store := blockrepo.NewStore(r.Datastore(), sp, corrupt, isSinglePebble(k.Datastore.Spec))
-	return &overlaidRepo{Repo: r, config: k, store: store}, sp, nil
+	return &overlaidRepo{Repo: r, config: k, store: store, keys: syncedKeystore{r.Keystore(), r.Path()}}, sp, nil
 }
 
 // DataDirs returns the directories in which the repository in dir stores its blocks and its

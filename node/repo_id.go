@@ -63,8 +63,11 @@ func newRepoDir(dir string) (*repoDir, error) {
 
 // check returns an error if the directory is not the one that the node opened. Only one caller
 // stats it at a time and the others get the previous result, because a stat on a dead network disk
-// can block its thread forever.
+// can block its thread forever. d may be nil.
 func (d *repoDir) check() error {
+	if d == nil {
+		return nil
+	}
 	if d.statMu.TryLock() {
 		d.last.Store(d.stat())
 		d.statMu.Unlock()

@@ -58,6 +58,9 @@ func OpenKnowing(fs vfs.FS, dir string, known uint32) (*Pinset, error) {
 		return nil, err
 	}
 	p := &Pinset{fs: fs, dir: dir, cache: cache, limits: defaultLimits, maxVersion: known, lastName: name}
+	if simulated, ok := fs.(interface{ ChangeFeedLimit() uint64 }); ok { // the same on all peers of a simulation
+		p.limits.changes = simulated.ChangeFeedLimit()
+	}
 	p.databases = newDatabases(fs, g)
 	p.filterBuilder = &filterBuilder{databases: p.databases, writer: &p.writer, due: make(chan struct{}, 1)}
 	p.reader = &reader{databases: p.databases, filterBuilder: p.filterBuilder, sortLimit: maxSortKeys}

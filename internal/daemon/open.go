@@ -294,9 +294,12 @@ func (d *Daemon) openMonitor() {
 		isolation := &peering.Isolation{Self: d.ID(), WithView: d.monitor.WithView, Reaches: d.node.Reaches, Opened: d.node.Ready()}
 		d.alertSources = append(d.alertSources, isolation.Conditions)
 	}
-	if !d.opts.Seams.simulated() {
+	if !d.opts.Seams.simulated() || d.seams.Embedded != nil {
 		d.disks = diskmonitor.New(d.opts.Config, d.opts.Dir, d.node, d.opts.reserve)
 		d.alertSources = append(d.alertSources, d.disks.Conditions)
+	}
+	if d.seams.Embedded != nil {
+		d.disks.MeasureOn(d.seams.Embedded.FS)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/consensus/libp2ptransport"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/util/logging"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
@@ -44,6 +45,8 @@ type Seams struct {
 	// RPC starts serving services and returns the transport to other peers.
 	RPC  func(services rpc.Services, roleOf func(peer.ID) rpc.Role) (rpc.Transport, error)
 	Node func(wanted contract.Wanted) (Node, error)
+	// Embedded replaces what the embedded node runs on. It applies if Node is nil.
+	Embedded *nodeseam.Seams
 	// Wall is the wall clock, which may be wrong or jump. Durations are not measured with it.
 	Wall func() time.Time
 	// CommandVersion is the highest supported command version, so that the simulation can mix versions.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/files"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon/join"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alertlog"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
@@ -79,7 +80,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
-	g.Start("node", d.node.Run)
+	g.Start("node", func(ctx context.Context) error { return d.node.Run(nodeseam.With(ctx, d.seams.Embedded)) })
 	g.Start("log", d.log.Run)
 	if d.host != nil {
 		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.opts.Cluster.Secret, d.logger)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -88,6 +89,16 @@ func New(c config.Config, dir string, n Node, r *reserve.Reserve) *Monitor {
 		m.nodeMax = external.StorageMax
 	}
 	return m
+}
+
+// MeasureOn makes m ask fs for the free space instead of the operating system, and write nothing. Call it
+// before Run.
+func (m *Monitor) MeasureOn(fs vfs.FS) {
+	m.noInodes, m.write = func(string) bool { return false }, func(string) error { return nil }
+	m.space = func(path string) (free, total uint64, err error) {
+		usage, err := fs.GetDiskUsage(path)
+		return usage.AvailBytes, usage.TotalBytes, err
+	}
 }
 
 // ReserveSize returns how many bytes to reserve on the disk of dir. On a tmpfs the reserve would

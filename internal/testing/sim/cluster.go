@@ -27,6 +27,24 @@ type Options struct {
 	TuneTracker func(*pintracker.Config)
 	// ExtendNode adds optional methods to each peer's IPFS node. It may be nil.
 	ExtendNode func(*fake.Node) contract.Node
+	// ConfigurePeer adjusts the settings of one peer, after Configure. It may be nil.
+	ConfigurePeer func(number int, c *config.Config)
+
+	// Embedded runs the real embedded node instead of the fake one. NodeStartDelay, WriteDelay, LeaseLinger,
+	// ExtendNode and Peer.Disk then have no effect.
+	Embedded bool
+	Disks    int // number of ipfs.disks of each peer; needs Embedded
+	Limits   Limits
+}
+
+// Limits are sizes that a simulation lowers to reach rare paths with little data. Zero selects the real
+// one. All but ChangeFeed need Options.Embedded.
+type Limits struct {
+	PackBytes       int64 // size at which a pack is finished
+	LargeBlockBytes int   // size from which a block goes to a pack
+	GCBatch         int   // blocks that GC removes while it holds its lock
+	ChangeFeed      int   // CIDs in the pinset's change feed
+	LostBlocks      int   // corrupt or lost blocks that are recorded one by one
 }
 
 // Cluster is a simulated cluster with its clients and invariant checker. It belongs to one synctest

@@ -13,6 +13,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/simnode"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -45,15 +46,18 @@ func Cid(number int) api.Cid { return api.NewCid(block(number).Cid()) }
 // originContent is the number of blocks that the origin starts with.
 const originContent = 200
 
+var originAddress = multiaddr.StringCast("/memory/1")
+
 // origin is an IPFS node outside the cluster that serves all content. Every pin lists it as an origin.
 type origin struct {
 	*fake.Node
 	disk   *fake.Disk
+	host   *simnode.Host // through which embedded nodes reach it
 	cancel context.CancelFunc
 	done   chan struct{}
 }
 
-func startOrigin(nodes *fake.World, id peer.ID) (*origin, error) {
+func startOrigin(nodes *fake.World, swarm *simnode.Swarm, id peer.ID) (*origin, error) {
 	disk := fake.NewDisk(id)
 	node, err := fake.New(fake.Config{World: nodes, Disk: disk})
 	if err != nil {
@@ -66,12 +70,34 @@ func startOrigin(nodes *fake.World, id peer.ID) (*origin, error) {
 		_ = node.Run(ctx) // cannot fail: no other node uses its disk
 	}()
 	<-node.Ready()
+	o.host = swarm.Enter(id, originAddress)
+	o.host.Open(o)
 	return o, nil
 }
 
 func (o *origin) stop() {
 	o.cancel()
 	<-o.done
+}
+
+// Admits accepts every node.
+func (o *origin) Admits(peer.ID) bool { return true }
+
+// Serve returns a block to an embedded node.
+func (o *origin) Serve(ctx context.Context, _ peer.ID, c cid.Cid) (blocks.Block, error) {
+	data, err := o.LocalBlock(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return blocks.NewBlockWithCid(data, c)
+}
+
+// PutBlocks stores blocks and offers them to the nodes that want them.
+func (o *origin) PutBlocks(ctx context.Context, batch []blocks.Block) error {
+	if err := o.Node.PutBlocks(ctx, batch); err != nil {
+		return err
+	}
+	return o.host.Bitswap().NotifyNewBlocks(ctx, batch...)
 }
 
 // publish adds the numbered content to the origin.
@@ -81,7 +107,7 @@ func (o *origin) publish(number int) error {
 
 // addresses returns the origin's addresses for use in a pin.
 func (o *origin) addresses() []multiaddr.Multiaddr {
-	addrs, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: o.ID(), Addrs: []multiaddr.Multiaddr{multiaddr.StringCast("/memory/1")}})
+	addrs, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: o.ID(), Addrs: []multiaddr.Multiaddr{originAddress}})
 	if err != nil {
 		panic(err) // unreachable: the ID is valid
 	}

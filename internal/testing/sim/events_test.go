@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
 // awaitEvents waits until the leader's events of the given types, as describe shows them, are exactly want.
@@ -96,4 +98,18 @@ func TestEventsOfALostPeer(t *testing.T) {
 		c.awaitEvents("peer,alert", ofLost, "peer.joined up", "peer.state down", "alert.started ping", "peer.removed", "alert.ended ping")
 		c.awaitEvents("repair", repairs, "repair.started lost 0", fmt.Sprint("repair.finished lost ", pins))
 	})
+}
+
+// recoverAll retries the failed pins of every member, as an operator would.
+func (k *checker) recoverAll() {
+	for _, p := range k.world.members() {
+		_ = k.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
+			for _, err := range via.RecoverAll(ctx, true) {
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
 }

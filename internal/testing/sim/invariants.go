@@ -15,8 +15,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 )
 
-// settleLimit is how long a healed cluster may take to converge.
-const settleLimit = 30 * time.Minute
+// settleLimit is how long a healed cluster may take to converge. It covers the longest delay before a failed
+// pin is retried, and a scrub of embedded nodes.
+const settleLimit = 3 * time.Hour
 
 // checker checks the cluster's invariants.
 type checker struct {
@@ -39,7 +40,6 @@ func (k *checker) Settle() {
 func (k *checker) AwaitSettled() {
 	k.world.t.Helper()
 	deadline := time.Now().Add(settleLimit)
-	recovered := false
 	for {
 		problem := k.unsettled()
 		if problem == nil {
@@ -55,29 +55,7 @@ func (k *checker) AwaitSettled() {
 			}
 			return
 		}
-		if left < settleLimit/2 && !recovered {
-			// Retry backoffs can be hours long by now, so recover the pins as an operator would.
-			recovered = true
-			k.recoverAll()
-			// Also cancel drains, which may be blocking the only possible allocation.
-			for _, p := range k.world.members() {
-				_ = k.world.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil)
-			}
-		}
 		time.Sleep(max(500*time.Millisecond, (settleLimit-left)/20))
-	}
-}
-
-func (k *checker) recoverAll() {
-	for _, p := range k.world.members() {
-		_ = k.world.Use(p, requestTimeout, func(ctx context.Context, via *cluster.Cluster) error {
-			for _, err := range via.RecoverAll(ctx, true) {
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
 	}
 }
 
@@ -171,12 +149,15 @@ func (p *Peer) checkPinned(pins []api.Pin) error {
 			want = append(want, pin.Cid.Cid)
 		}
 	}
-	have := p.Disk.Pins()
+	have, intact, err := p.nodePins()
+	if err != nil {
+		return err
+	}
 	for _, c := range want {
 		if !slices.Contains(have, c) {
 			return violated("INV-PINNED", "%s has not pinned %s", p.Name, c)
 		}
-		if !p.Disk.Has(c) {
+		if !intact(c) {
 			return violated("INV-BYTES", "%s has pinned %s, but its block is missing or corrupt", p.Name, c)
 		}
 	}

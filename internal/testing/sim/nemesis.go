@@ -37,8 +37,8 @@ var faults = []fault{
 	}},
 	{"full disk", func(n *nemesis) func() {
 		p := n.randomPeer()
-		p.Disk.SetCapacity(1)
-		return func() { p.Disk.SetCapacity(0) }
+		p.setFull(true)
+		return func() { p.setFull(false) }
 	}},
 	{"failing disk", func(n *nemesis) func() {
 		p := n.randomPeer()
@@ -75,6 +75,9 @@ var faults = []fault{
 	}},
 	{"corrupt blocks", func(n *nemesis) func() {
 		p := n.randomPeer()
+		if n.world.options.Embedded {
+			return n.rot(p)
+		}
 		for _, pinned := range p.Disk.Pins() {
 			switch n.rng.IntN(4) {
 			case 0:
@@ -88,6 +91,7 @@ var faults = []fault{
 	{"drain a peer", func(n *nemesis) func() {
 		p := n.randomPeer()
 		_ = n.world.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil) // it may be rejected
+		n.drained = append(n.drained, p)
 		if n.rng.IntN(2) == 0 {
 			return func() {}
 		}
@@ -127,9 +131,10 @@ func readFaults(rng *rand.Rand) faultfs.Plan {
 
 // nemesis injects random faults.
 type nemesis struct {
-	world *world
-	rng   *rand.Rand
-	undo  []func() // ends the active faults
+	world   *world
+	rng     *rand.Rand
+	undo    []func() // ends the active faults
+	drained []*Peer  // their drains may outlast undoAll
 }
 
 // run injects the given number of faults, some of them overlapping.
@@ -145,7 +150,34 @@ func (n *nemesis) run(steps int) {
 			}
 		}
 	}
+	n.end()
+}
+
+// end ends the active faults, and the drains that the nemesis began: a draining peer takes no pins, so
+// some may have nowhere to go. It needs a quorum.
+func (n *nemesis) end() {
+	n.world.t.Helper()
 	n.undoAll()
+	for _, p := range n.drained {
+		if !p.removed {
+			n.world.until("the drain of "+p.Name+" to be cancelled", func() error {
+				return n.world.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil)
+			})
+		}
+	}
+	n.drained = nil
+}
+
+// rot corrupts half of the blocks in the packs of an embedded node, whatever their pins were promised. They
+// stay corrupt until the node reads them.
+func (n *nemesis) rot(p *Peer) (undo func()) {
+	stored, _ := p.StoredBlocks() // none if it is down
+	for _, c := range stored {
+		if n.rng.IntN(2) == 0 {
+			p.rotInPacks(c)
+		}
+	}
+	return func() {}
 }
 
 func (n *nemesis) inject(f fault) {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/consensus"
 	"github.com/holdfast-ipfs/holdfast/internal/daemon"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/faultfs"
@@ -36,7 +37,7 @@ type Peer struct {
 	lost           atomic.Bool // never starts again
 	commandVersion uint32      // highest supported command version; 0 means the current one
 	IPFS           peer.ID     // identity of its IPFS node
-	Disk           *fake.Disk  // of its IPFS node
+	Disk           *fake.Disk  // of its IPFS node, if that is the fake one
 
 	world              *world
 	config             config.Config
@@ -46,6 +47,7 @@ type Peer struct {
 	fault              atomic.Pointer[func(fake.Op) error]
 	skew               atomic.Int64            // clock offset, a time.Duration
 	slow               atomic.Int64            // maximum latency of a Raft write, a time.Duration
+	full               atomic.Bool             // the embedded node's disks report no free space
 	startFaults        *faultfs.Plan           // read faults for the next start
 	minApplied         uint64                  // minimum applied index at the next start
 	fakesProofFailures atomic.Bool             // falsely reports that every storage proof failed
@@ -67,6 +69,7 @@ type process struct {
 	mayExit atomic.Bool                          // an exit does not violate INV-ALIVE
 	writes  atomic.Int64                         // writes left until the file system fails; negative means no limit
 	reads   *faultfs.FS                          // injects read faults
+	node    atomic.Pointer[nodeseam.Node]        // nil unless an embedded node has opened
 }
 
 func (i *process) crashed() bool {
@@ -118,9 +121,13 @@ func (p *Peer) start() error {
 		proc.injectReadFaults(*p.startFaults)
 		p.startFaults = nil
 	}
+	seams := p.seams(proc, fs)
+	if err := p.embed(proc, &seams); err != nil {
+		return err
+	}
 	var err error
 	proc.daemon, err = daemon.New(daemon.Options{Peer: datadir.Peer{Dir: dir, Identity: p.Identity, Cluster: p.info}, Config: p.config,
-		Version: api.Version{Version: "sim"}, Logger: p.world.logger.With("peer", p.Name), Seams: p.seams(proc, fs)})
+		Version: api.Version{Version: "sim"}, Logger: p.world.logger.With("peer", p.Name), Seams: seams})
 	if err != nil {
 		return err
 	}
@@ -137,6 +144,7 @@ func (p *Peer) start() error {
 		}
 		p.world.net.leave(proc)
 		p.world.rpc.Remove(p.ID)
+		p.world.swarm.Leave(p.IPFS)
 		if !proc.mayExit.Load() {
 			p.world.fail("INV-ALIVE", "%s exited unexpectedly: %v", p.Name, proc.err)
 		}
@@ -146,7 +154,7 @@ func (p *Peer) start() error {
 
 func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 	return daemon.Seams{
-		FS:             fs,
+		FS:             p.world.options.Limits.on(fs),
 		TuneRaft:       p.world.options.TuneConsensus,
 		TuneTracker:    p.world.options.TuneTracker,
 		CommandVersion: p.commandVersion,
@@ -279,6 +287,7 @@ func (p *Peer) Crash(unsynced int) {
 	_ = proc.raft.Close() // never fails
 	p.world.net.leave(proc)
 	p.world.rpc.Remove(p.ID)
+	p.world.swarm.Leave(p.IPFS)
 	p.Disk.Crash()
 	var err error
 	p.logs, err = proc.logs.freeze()
@@ -287,4 +296,20 @@ func (p *Peer) Crash(unsynced int) {
 	p.minApplied = durable
 	proc.cancel()
 	p.world.zombies = append(p.world.zombies, proc)
+}
+
+// Destroy crashes the peer and erases its disks. It never starts again.
+func (p *Peer) Destroy() {
+	p.lost.Store(true)
+	p.Crash(0)
+	p.Disk.Wipe()
+	p.fs, p.logs = vfs.NewCrashableMem(), raft.NewInmemStore()
+}
+
+// setFull fills the disks of the peer's node, or frees them.
+func (p *Peer) setFull(full bool) {
+	p.full.Store(full)
+	if p.Disk.SetCapacity(0); full {
+		p.Disk.SetCapacity(1)
+	}
 }

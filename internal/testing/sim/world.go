@@ -17,13 +17,17 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/simnode"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 	"github.com/holdfast-ipfs/holdfast/rpc"
 )
@@ -39,7 +43,8 @@ type world struct {
 	peers   atomic.Pointer[[]*Peer]
 	net     *network
 	rpc     *rpc.Memory
-	nodes   *fake.World // the IPFS nodes
+	nodes   *fake.World    // the fake IPFS nodes
+	swarm   *simnode.Swarm // the embedded IPFS nodes
 	acks    acks
 	zombies []*process // crashed processes that may still be running
 }
@@ -48,13 +53,13 @@ type world struct {
 func newWorld(t testing.TB, o Options) *world {
 	t.Helper()
 	w := &world{report: &report{t: t, seed: o.Seed}, seededRand: seededRand{random: rand.New(rand.NewPCG(o.Seed, 1))},
-		options: o, net: newNetwork(o.Seed), nodes: fake.NewWorld(time.Millisecond)}
+		options: o, net: newNetwork(o.Seed), nodes: fake.NewWorld(time.Millisecond), swarm: simnode.NewSwarm()}
 	w.peers.Store(&[]*Peer{})
 	w.logger = w.newLogger()
 	w.rpc = &rpc.Memory{Link: w.net.fate}
 	id, err := identity(0, "origin")
 	w.must(err)
-	w.Origin, err = startOrigin(w.nodes, id.ID)
+	w.Origin, err = startOrigin(w.nodes, w.swarm, id.ID)
 	w.must(err)
 	for number := range originContent {
 		w.Publish(number)
@@ -94,6 +99,19 @@ func (w *world) Publish(number int) {
 	w.must(w.Origin.publish(number))
 }
 
+// PublishBlocks adds blocks to the origin.
+func (w *world) PublishBlocks(batch []blocks.Block) {
+	w.t.Helper()
+	w.must(w.Origin.PutBlocks(context.Background(), batch))
+}
+
+// WithdrawBlocks removes blocks from the origin.
+func (w *world) WithdrawBlocks(cids []cid.Cid) {
+	for _, c := range cids {
+		w.Origin.disk.Lose(c)
+	}
+}
+
 // Peers returns all peers in creation order, including removed ones.
 func (w *world) Peers() []*Peer { return *w.peers.Load() }
 
@@ -104,8 +122,14 @@ func (w *world) addPeer() *Peer {
 	settings := config.New()
 	settings.PeerName = fmt.Sprintf("peer%d", number)
 	settings.BelowMaxGrace = time.Minute
+	if w.options.Embedded {
+		w.configureEmbedded(&settings)
+	}
 	if w.options.Configure != nil {
 		w.options.Configure(&settings)
+	}
+	if w.options.ConfigurePeer != nil {
+		w.options.ConfigurePeer(number, &settings)
 	}
 	ipfs, err := identity(number, "ipfs")
 	w.must(err)
@@ -114,6 +138,9 @@ func (w *world) addPeer() *Peer {
 	p := &Peer{Identity: self, address: raft.ServerAddress(self.ID.String()), Name: settings.PeerName, number: number,
 		commandVersion: w.options.CommandVersion, IPFS: ipfs.ID, Disk: fake.NewDisk(ipfs.ID),
 		world: w, config: settings, fs: vfs.NewCrashableMem(), logs: raft.NewInmemStore()}
+	for _, disk := range settings.IPFSDisks {
+		w.must(atomicfile.MakeDir(p.fs, disk))
+	}
 	all := append(slices.Clone(w.Peers()), p)
 	w.peers.Store(&all)
 	return p
@@ -315,6 +342,7 @@ func (w *world) ByID(id peer.ID) *Peer {
 func (w *world) Cut(from, to *Peer, cut bool) {
 	w.net.block(from.ID, to.ID, cut)
 	w.nodes.Cut(from.IPFS, to.IPFS, cut)
+	w.swarm.Cut(from.IPFS, to.IPFS, cut)
 }
 
 // Isolate cuts or restores all links of a peer.
@@ -327,13 +355,15 @@ func (w *world) Isolate(p *Peer, cut bool) {
 	}
 }
 
-// Heal restores the network and the nodes' disks, and scrubs the disks to detect corrupt blocks.
+// Heal restores the network and the nodes' disks. It also scrubs the disks of fake nodes. An embedded
+// node must find its corrupt blocks by itself.
 func (w *world) Heal() {
 	w.net.heal()
 	w.nodes.Heal()
+	w.swarm.Heal()
 	for _, p := range w.Peers() {
 		p.fault.Store(nil)
-		p.Disk.SetCapacity(0)
+		p.setFull(false)
 		p.Disk.Scrub()
 	}
 }

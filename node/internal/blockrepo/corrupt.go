@@ -49,6 +49,7 @@ type CorruptBlocks struct {
 	store   ds.Datastore  // holds the records
 	changed chan struct{} // capacity 1
 	logger  *slog.Logger
+	limit   int // maxCorruptBlocks, except in tests
 	// online reports whether a block could be fetched from another node.
 	online atomic.Pointer[func() bool]
 	// absentDisks returns the disks that are out of use. NewStore sets it if there are disks besides
@@ -113,7 +114,7 @@ func IsMissing(err error) bool {
 // OpenCorruptBlocks loads the records of earlier runs. changed is signalled whenever blocks are
 // added to the set.
 func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan struct{}, logger *slog.Logger) (*CorruptBlocks, error) {
-	d := &CorruptBlocks{store: store, changed: changed, logger: logger, reasons: map[ds.Key]string{}}
+	d := &CorruptBlocks{store: store, changed: changed, logger: logger, limit: maxCorruptBlocks, reasons: map[ds.Key]string{}}
 	offline := func() bool { return false }
 	d.online.Store(&offline)
 	for r, err := range Scan(ctx, store, query.Query{Prefix: corruptPrefix.String()}) {
@@ -244,7 +245,7 @@ func (d *CorruptBlocks) insert(block ds.Key, why string) (isNew bool) {
 	if _, known := d.reasons[block]; known {
 		return false
 	}
-	if len(d.reasons) >= maxCorruptBlocks {
+	if len(d.reasons) >= d.limit {
 		d.overflowed = true
 		return false
 	}
@@ -372,7 +373,7 @@ func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
 	if more := len(all) - maxBlockAlerts; more > 0 {
 		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk", more)
 		if d.overflowed {
-			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk", maxCorruptBlocks)
+			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk", d.limit)
 		}
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Count: uint64(more), Detail: text})...)
 	}

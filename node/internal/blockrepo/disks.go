@@ -20,7 +20,7 @@ import (
 
 // ConfigureDisks sets the directories that get the new packs of the repository in dir, which must not
 // be open. See diskset.Configure for id.
-func ConfigureDisks(dir, id string, listed []string) error {
+func ConfigureDisks(fs vfs.FS, dir, id string, listed []string) error {
 	if spec, ok := readSpec(dir); ok && len(listed) > 0 && (spec.Type != "pebbleds" || filepath.Dir(spec.Path) != ".") {
 		return api.Errorf(api.CodeInvalid, "ipfs.disks needs a repository that keeps its blocks in a Pebble database in its own directory, "+
 			"but %s has another layout, such as flatfs; remove the setting, or replace the peer with a new one", dir)
@@ -32,7 +32,7 @@ func ConfigureDisks(dir, id string, listed []string) error {
 			return api.Errorf(api.CodeInvalid, "ipfs.disks: %s is in the IPFS repository; to use that disk too, name a directory beside it", path)
 		}
 	}
-	return diskset.Configure(vfs.Default, dir, id, listed)
+	return diskset.Configure(fs, dir, id, listed)
 }
 
 func isWithin(path, dir string) bool {
@@ -94,7 +94,7 @@ func (d *Disks) FindOnlyCopies(ctx context.Context) error {
 	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 {
 		return nil
 	}
-	if err := d.store.packs.Load().FindOnlyCopies(ctx, largeBlockSize); err != nil {
+	if err := d.store.packs.Load().FindOnlyCopies(ctx, int64(d.store.limits.LargeBlockBytes)); err != nil {
 		return fmt.Errorf("search for copies of lost blocks: %w", err)
 	}
 	return d.corrupt.clearReturned(ctx)
@@ -115,8 +115,8 @@ func (d *Disks) Reconcile(ctx context.Context, renewID func(context.Context) err
 	if err != nil {
 		return err
 	}
-	lost, unknown := missing.Blocks(ctx, maxCorruptBlocks+1)
-	recorded := unknown == nil && len(lost) <= maxCorruptBlocks
+	lost, unknown := missing.Blocks(ctx, d.corrupt.limit+1)
+	recorded := unknown == nil && len(lost) <= d.corrupt.limit
 	if recorded {
 		recorded, err = d.corrupt.recordLost(ctx, slices.DeleteFunc(lost, func(block ds.Key) bool {
 			has, _ := d.store.Has(ctx, block)
@@ -154,7 +154,7 @@ func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (fit bo
 	d.recordsMu.Lock()
 	defer d.recordsMu.Unlock()
 	blocks = slices.DeleteFunc(blocks, func(block ds.Key) bool { return d.Check(block) != nil })
-	if len(blocks) == 0 || int(d.count.Load())+len(blocks) > maxCorruptBlocks {
+	if len(blocks) == 0 || int(d.count.Load())+len(blocks) > d.limit {
 		return len(blocks) == 0, nil
 	}
 	defer signal(d.changed)

@@ -2,6 +2,7 @@ package blockrepo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +15,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
+	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
@@ -43,8 +46,8 @@ type hybridStore struct {
 	db     *pebbleStore
 	legacy *pebbleStore // may be nil
 
-	disks     *diskset.Set
-	packBytes int64 // target size of a pack
+	disks  *diskset.Set
+	limits nodeseam.Limits // none is zero
 
 	openMu sync.Mutex
 	closed bool
@@ -53,6 +56,18 @@ type hybridStore struct {
 
 // openHybrid opens or creates the database at path, and opens its packs if there are any.
 func openHybrid(fs vfs.FS, path string, cacheSize, packBytes int64) (*hybridStore, error) {
+	return openLimited(fs, path, cacheSize, nodeseam.Limits{PackBytes: packBytes})
+}
+
+// OpenOn opens the datastore of a Pebble repository, whose database is at path on fs.
+func OpenOn(fs vfs.FS, path string, limits nodeseam.Limits) (repo.Datastore, error) {
+	return openLimited(fs, path, 0, limits)
+}
+
+func openLimited(fs vfs.FS, path string, cacheSize int64, limits nodeseam.Limits) (*hybridStore, error) {
+	limits.PackBytes = cmp.Or(limits.PackBytes, pack.FileBytes)
+	limits.LargeBlockBytes = cmp.Or(limits.LargeBlockBytes, largeBlockSize)
+	limits.LostBlocks = cmp.Or(limits.LostBlocks, maxCorruptBlocks)
 	disks, err := diskset.Load(fs, fs.PathDir(path), path+packsSuffix)
 	if err != nil {
 		return nil, err
@@ -61,7 +76,7 @@ func openHybrid(fs vfs.FS, path string, cacheSize, packBytes int64) (*hybridStor
 	if err != nil {
 		return nil, err
 	}
-	s := &hybridStore{fs: fs, path: path, db: db, disks: disks, packBytes: packBytes}
+	s := &hybridStore{fs: fs, path: path, db: db, disks: disks, limits: limits}
 	legacy, err := s.exists(legacySuffix)
 	if legacy && err == nil {
 		s.legacy, err = openStore(fs, path+legacySuffix, 0)
@@ -105,7 +120,7 @@ func (s *hybridStore) ensurePacks() (*pack.Store, error) {
 	if err := atomicfile.MakeDir(s.fs, s.path+packsSuffix); err != nil {
 		return nil, err
 	}
-	p, err := pack.Open(s.disks, s.db.DB, s.packBytes)
+	p, err := pack.Open(s.disks, s.db.DB, s.limits.PackBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func (b *hybridBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
 	}
 	if !isBlock(key) {
 		b.hasMetadata = true
-	} else if len(value) >= largeBlockSize && b.store.usesPacks() {
+	} else if len(value) >= b.store.limits.LargeBlockBytes && b.store.usesPacks() {
 		if !b.deletes && b.store.inDatabase(ctx, key, value) {
 			return nil
 		}

@@ -19,7 +19,7 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 	if packs == nil {
 		return nil
 	}
-	lost, unknown := packs.Missing.Blocks(ctx, maxCorruptBlocks+1)
+	lost, unknown := packs.Missing.Blocks(ctx, s.limits.LostBlocks+1)
 	if unknown == nil && len(lost) == 0 {
 		return packs.Missing.Forget()
 	}
@@ -33,7 +33,7 @@ func (s *hybridStore) recordLostBlocks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if unknown != nil || len(lost) > maxCorruptBlocks || earlier+len(records) > maxCorruptBlocks {
+	if unknown != nil || len(lost) > s.limits.LostBlocks || earlier+len(records) > s.limits.LostBlocks {
 		if err := s.db.DB.Delete(packedIDKey.Bytes(), pebble.Sync); err != nil {
 			return fmt.Errorf("pack files are missing, and the repository ID could not be reset to force a check of all pins: %w", err)
 		}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -79,6 +80,15 @@ type Space struct {
 func NewSpace(dir string, max, keepFree uint64, aside func(dir string) uint64, usage func(context.Context) (uint64, error)) *Space {
 	return &Space{dir: dir, layout: LayoutOf(dir), diskUsage: reserve.DiskSpace, max: max, reserve: keepFree, aside: aside, usage: usage,
 		outOfInodes: reserve.OutOfInodes}
+}
+
+// MeasureOn makes s ask fs for the free space instead of the operating system. Call it before s is used.
+func (s *Space) MeasureOn(fs vfs.FS) {
+	s.outOfInodes = func(string) bool { return false }
+	s.diskUsage = func(dir string) (free, total uint64, err error) {
+		usage, err := fs.GetDiskUsage(dir)
+		return usage.AvailBytes, usage.TotalBytes, err
+	}
 }
 
 // measure queries the disks and the repository's size. The caller holds mu.

@@ -40,6 +40,9 @@ func NewStore(inner repo.Datastore, space *Space, corrupt *CorruptBlocks, shared
 	if sharedLog {
 		s.disks = findDisks(inner, corrupt)
 	}
+	if s.disks != nil {
+		corrupt.limit = s.disks.store.limits.LostBlocks
+	}
 	if s.disks != nil && s.disks.Listed() {
 		space.packDisks = s.disks.Spaces
 	}

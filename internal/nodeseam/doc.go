@@ -1,0 +1,3 @@
+// Package nodeseam declares what the simulation replaces in the embedded IPFS node, so that it runs
+// without sockets and real files. It is internal so that package node exports none of it.
+package nodeseam
