@@ -16,8 +16,6 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 VERSION   ?=
 CGO       ?= 0
 
-RELEASES_DIR ?= $(or $(TMPDIR),/tmp)/holdfast-releases
-
 .PHONY: build dist packages image install compose test slow race e2e deployment torture busy compat bacalhau release-check sim fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
@@ -77,9 +75,9 @@ bacalhau: build ## a job of a real Bacalhau, in a network namespace; BACALHAU na
 	cd test/compat/bacalhau && go test -count 1 -timeout 60m -v .
 
 release-check: ## the API, data and clients of earlier releases against this tree
-	.ci/build-releases $(RELEASES_DIR)
-	RELEASES=$(RELEASES_DIR) go test -tags e2e -count 1 ./test/release
-	RELEASES=$(RELEASES_DIR) go test -tags e2e -count 1 -timeout 20m -run 'Release|Upgrade|Rollback' ./test/e2e
+	RELEASES=$$(.ci/build-releases) && export RELEASES && \
+		go test -tags e2e -count 1 ./test/release && \
+		go test -tags e2e -count 1 -timeout 20m -run 'Release|Upgrade|Rollback' ./test/e2e
 
 torture: ## kill -9, freezes and restarts of real peers under load, for D
 	TORTURE=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestTorture$$' ./test/e2e

@@ -96,7 +96,7 @@ func TestAnyPeerServesAnyRequest(t *testing.T) {
 	for _, test := range balancedScripts {
 		t.Run(test.name, func(t *testing.T) { runBalanced(t, carol.Machine, test.script) })
 	}
-	for _, release := range []string{firstRelease, lastRelease, claimsRelease} {
+	for _, release := range allReleases {
 		t.Run("bulk of "+release, func(t *testing.T) { // it waits for results after 8,192 lines
 			runBalanced(t, d.Bob.Machine, `cid=$(echo absent | ipfs add -Q --only-hash); (echo "$cid"; seq 8999) >list
 				(! '`+releaseProgram(t, release, "cluster-ctl")+`' pin rm --from list 2>&1) | grep '9000 of 9000 lines'`)

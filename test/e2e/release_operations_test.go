@@ -16,13 +16,16 @@ import (
 
 // Leader operations work through a follower, whichever of it and the leader has been upgraded.
 func TestReleaseLeaderOperations(t *testing.T) {
-	t.Parallel()
+	eachReleaseSince(t, claimsRelease, mixLeaderOperations)
+}
+
+func mixLeaderOperations(t *testing.T, release string) {
 	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer endpoint.Close()
 	settings := map[string]string{"CLUSTER_WEBHOOKS_ALLOW": "127.0.0.1"}
 	c := &testCluster{t: t, base: workDir(t)}
 	older := newPeer(t, c.base, "older", settings)
-	older.program = releaseProgram(t, claimsRelease, "cluster-service")
+	older.program = releaseProgram(t, release, "cluster-service")
 	older.mustService("init", "--private")
 	older.startReady()
 	c.peers = append(c.peers, older)

@@ -61,7 +61,7 @@ func pipedOutput(t *testing.T, p *testPeer, ctl string) map[string]string {
 	return outputs
 }
 
-// Piped output has the words and lines of the last release. The release before it worded some commands
+// Piped output has the words and lines of the releases since claimsRelease. The one before worded some commands
 // differently, and its cluster-ctl still prints those words with a peer of this tree.
 func TestReleasePipedOutput(t *testing.T) {
 	t.Parallel()
@@ -74,7 +74,9 @@ func TestReleasePipedOutput(t *testing.T) {
 		}
 	}
 	current, older := pipedOutput(t, peers[""], ctlBin), pipedOutput(t, peers[lastRelease], olderCtl)
-	compare(claimsRelease, pipedOutput(t, peers[claimsRelease], releaseProgram(t, claimsRelease, "cluster-ctl")), current, rewordedByPeer)
+	for _, release := range []string{claimsRelease, shardsRelease} {
+		compare(release, pipedOutput(t, peers[release], releaseProgram(t, release, "cluster-ctl")), current, rewordedByPeer)
+	}
 	compare(lastRelease, older, current, slices.Concat(rewordedCommands, rewordedByPeer))
 	compare("the client of "+lastRelease, older, pipedOutput(t, peers[""], olderCtl), rewordedByPeer)
 

@@ -110,10 +110,10 @@ func mixedScripts() (scripts [][]string) {
 	return scripts
 }
 
-// startReleases returns a peer each of the two last releases and of this tree, which has the key "".
+// startReleases returns a peer each of the releases since lastRelease and of this tree, which has the key "".
 func startReleases(t *testing.T) map[string]*testPeer {
 	peers := map[string]*testPeer{}
-	for _, release := range []string{lastRelease, claimsRelease, ""} {
+	for _, release := range []string{lastRelease, claimsRelease, shardsRelease, ""} {
 		peers[release] = newPeerOf(t, release, workDir(t), "peer")
 		peers[release].start()
 	}
@@ -124,21 +124,26 @@ func startReleases(t *testing.T) map[string]*testPeer {
 }
 
 // A request has the outcome that it had in both releases. Where they differ, it has that of the release
-// with one pin per CID, or it keeps the pin as the later one does, with a warning.
+// with one pin per CID, or it keeps the pin as the later one does, with a warning. It also has the outcome
+// that it had in shardsRelease.
 func TestReleaseMixedAPIs(t *testing.T) {
 	t.Parallel()
 	peers := startReleases(t)
 	for i, script := range mixedScripts() {
 		content := fmt.Sprint("content ", i)
 		older, newer, current := newOneCID(peers[lastRelease], content), newOneCID(peers[claimsRelease], content), newOneCID(peers[""], content)
+		newest := newOneCID(peers[shardsRelease], content)
+		replaced := slices.Contains(script, pinsvcReplace) // the leader removes the old request at some time
 		for k, line := range append([]string{"proxy POST /api/v0/block/put FILE"}, script...) {
 			first, _ := older.outcome(line)
 			second, _ := newer.outcome(line)
 			got, warned := current.outcome(line)
+			if third, _ := newest.outcome(line); got != third && !replaced {
+				t.Errorf("%s:\n%s: %s\nnow: %s", strings.Join(script[:k], "; "), shardsRelease, third, got)
+			}
 			if got == first {
 				continue
 			}
-			replaced := slices.Contains(script, pinsvcReplace) // the leader removes the old request at some time
 			if status, _, _ := strings.Cut(second, ";"); !warned || !replaced && (first == second || !strings.HasPrefix(got, status+";")) {
 				t.Errorf("%s:\n%s: %s\n%s: %s\nnow: %s (warning: %t)", strings.Join(script[:k], "; "), lastRelease, first, claimsRelease, second, got, warned)
 			}

@@ -14,14 +14,15 @@ import (
 
 // The namespaces, tokens, claims, usage and audit records of a release survive kill -9 and an
 // upgrade, and its export restores the claims and tokens.
-func TestReleaseCustomers(t *testing.T) {
-	t.Parallel()
+func TestReleaseCustomers(t *testing.T) { eachReleaseSince(t, claimsRelease, upgradeCustomers) }
+
+func upgradeCustomers(t *testing.T, release string) {
 	base := workDir(t)
-	p := newPeerOf(t, claimsRelease, base, "old")
+	p := newPeerOf(t, release, base, "old")
 	p.startReady()
 	ctl := func(p *testPeer, args ...string) string {
 		t.Helper()
-		out, err := p.ctlOf(releaseProgram(t, claimsRelease, "cluster-ctl"), append([]string{"--force-http"}, args...)...)
+		out, err := p.ctlOf(releaseProgram(t, release, "cluster-ctl"), append([]string{"--force-http"}, args...)...)
 		if err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, out)
 		}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,10 @@ const (
 	firstRelease  = "bd7d4ba"  // log commands of version 1, blocks in Pebble
 	lastRelease   = "69fcfb8"  // log commands of version 7, blocks in pack files
 	claimsRelease = "143d6d8e" // log commands of version 9, claims and events
+	shardsRelease = "86abade4" // log commands of version 17, records, shards, stripes, disks and content backups
 )
+
+var allReleases = []string{firstRelease, lastRelease, claimsRelease, shardsRelease}
 
 // releaseProgram returns the path of cluster-service or cluster-ctl of a release.
 // It skips the test if the releases are not built.
@@ -36,10 +40,14 @@ func releaseProgram(t testing.TB, release, program string) string {
 	return filepath.Join(releases, release, "bin", program)
 }
 
-// eachRelease runs a parallel subtest for every release, and for the commits in MORE_RELEASES.
+// eachRelease runs a parallel subtest for every release.
 func eachRelease(t *testing.T, test func(t *testing.T, release string)) {
+	eachReleaseSince(t, firstRelease, test)
+}
+
+func eachReleaseSince(t *testing.T, oldest string, test func(t *testing.T, release string)) {
 	t.Parallel()
-	for _, release := range append([]string{firstRelease, lastRelease, claimsRelease}, strings.Fields(os.Getenv("MORE_RELEASES"))...) {
+	for _, release := range allReleases[slices.Index(allReleases, oldest):] {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			test(t, release)

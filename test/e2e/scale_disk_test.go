@@ -15,19 +15,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// beforeDisks is a commit without ipfs.disks. It is no release, so .ci/build-releases does not build it.
-const beforeDisks = "34c8f20e"
-
 // BenchmarkOneDisk adds and reads a file of BENCH_BYTES on single peers, with default settings and with one
 // disk in ipfs.disks, and reports their median speeds as multiples of the first peer's. That peer runs
-// beforeDisks if RELEASES has it, and otherwise this tree. The peers take turns in BENCH_ROUNDS rounds.
+// claimsRelease, which has no ipfs.disks, if RELEASES is set, and otherwise this tree. The peers
+// take turns in BENCH_ROUNDS rounds.
 func BenchmarkOneDisk(b *testing.B) {
 	baseline, program := "tree", ""
 	if os.Getenv("RELEASES") != "" {
-		path := releaseProgram(b, beforeDisks, "cluster-service")
-		if _, err := os.Stat(path); err == nil {
-			baseline, program = beforeDisks, path
-		}
+		baseline, program = claimsRelease, releaseProgram(b, claimsRelease, "cluster-service")
 	}
 	b.Run("baseline="+baseline, func(b *testing.B) {
 		sides := []diskSide{{name: "baseline", program: program}, {name: "default"}, {name: "listed", listed: true}}

@@ -1,7 +1,8 @@
-// Package release checks that everything earlier releases offered to programs is still there.
+// Package release checks that everything earlier releases offered to programs is still there,
+// and that new exported Go names have been reviewed.
 //
 // It compares the Go API, commands, flags, settings, environment variables, routes,
 // JSON fields, metrics and alerts. The tests need the build tag e2e, and RELEASES set to
-// a directory that .ci/build-releases has filled. Stored data and mixed versions are
+// the directory that .ci/build-releases prints. Stored data and mixed versions are
 // tested with real processes in test/e2e.
 package release

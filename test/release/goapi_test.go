@@ -19,14 +19,14 @@ const (
 	module = "github.com/holdfast-ipfs/holdfast"
 )
 
-// releases returns the directory of each release to compare with. It contains src and bin.
+// releases returns the directory of each release to compare with, the newest last. It contains src and bin.
 func releases(t *testing.T) []string {
 	t.Helper()
 	dir := os.Getenv("RELEASES")
 	if dir == "" {
 		t.Skip("RELEASES is not set; run 'make release-check'")
 	}
-	return []string{filepath.Join(dir, "69fcfb8"), filepath.Join(dir, "143d6d8e")}
+	return []string{filepath.Join(dir, "69fcfb8"), filepath.Join(dir, "143d6d8e"), filepath.Join(dir, "86abade4")}
 }
 
 // each runs a subtest for each directory of a release.

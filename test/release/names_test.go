@@ -118,11 +118,14 @@ func restNames(t *testing.T, dir string) []string {
 }
 
 func TestCommandsAndFlags(t *testing.T) {
-	dirs, now := releases(t), t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", now+"/", "./cluster-service", "./cluster-ctl")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	dirs, now := releases(t), os.Getenv("E2E_BIN")
+	if now == "" {
+		now = t.TempDir()
+		build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-s -w", "-o", now+"/", "./cluster-service", "./cluster-ctl")
+		build.Dir = root
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
 	}
 	for _, program := range []string{"cluster-service", "cluster-ctl"} {
 		current := helpNames(t, filepath.Join(now, program), nil)

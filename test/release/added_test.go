@@ -1,0 +1,129 @@
+//go:build e2e
+
+package release
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const reviewedList = "added-names.txt"
+
+// extensible are the packages that may gain exported names.
+var extensible = []string{"api", "client", path.Base(module)}
+
+func TestAddedNames(t *testing.T) {
+	dirs := releases(t)
+	before, now := exportedNames(importable(t, dirs[len(dirs)-1]+"/src")), exportedNames(importable(t, root))
+	for _, problem := range checkAdditions(before, now, matches(t, reviewedList, `(?m)^([^#\s]+)`)) {
+		t.Error(problem)
+	}
+}
+
+func checkAdditions(before, now map[string]bool, reviewed []string) (problems []string) {
+	for _, name := range slices.Sorted(maps.Keys(now)) {
+		switch pkg, _, _ := strings.Cut(name, "."); {
+		case before[name]:
+		case !slices.Contains(extensible, pkg):
+			problems = append(problems, fmt.Sprintf("%s is new, and only %v may gain names; unexport it or move it below internal", name, extensible))
+		case !slices.Contains(reviewed, name):
+			problems = append(problems, fmt.Sprintf("%s is new; unexport it, or list it in %s if outside programs need it", name, reviewedList))
+		}
+	}
+	for _, name := range reviewed {
+		if before[name] || !now[name] {
+			problems = append(problems, fmt.Sprintf("%s is not a new name; remove it from %s", name, reviewedList))
+		}
+	}
+	return problems
+}
+
+// exportedNames returns the names in packages as api.Pin, and their fields and methods as api.Pin.Name.
+func exportedNames(packages map[string]*types.Package) map[string]bool {
+	names := map[string]bool{}
+	for importPath, p := range packages {
+		prefix := path.Base(module) + "."
+		if below, ok := strings.CutPrefix(importPath, module+"/"); ok {
+			prefix = below + "."
+		}
+		for _, name := range p.Scope().Names() {
+			if !token.IsExported(name) {
+				continue
+			}
+			names[prefix+name] = true
+			if object, isType := p.Scope().Lookup(name).(*types.TypeName); isType {
+				for _, member := range members(object.Type(), map[types.Type]bool{}) {
+					if token.IsExported(member) {
+						names[prefix+name+"."+member] = true
+					}
+				}
+			}
+		}
+	}
+	return names
+}
+
+// members lists the methods and fields of a type, including those of embedded types.
+func members(of types.Type, seen map[types.Type]bool) (names []string) {
+	if pointer, ok := of.(*types.Pointer); ok {
+		of = pointer.Elem()
+	}
+	if seen[of] {
+		return nil
+	}
+	seen[of] = true
+	for _, receiver := range []types.Type{of, types.NewPointer(of)} {
+		for method := range types.NewMethodSet(receiver).Methods() {
+			names = append(names, method.Obj().Name())
+		}
+	}
+	if fields, ok := of.Underlying().(*types.Struct); ok {
+		for field := range fields.Fields() {
+			if names = append(names, field.Name()); field.Embedded() {
+				names = append(names, members(field.Type(), seen)...)
+			}
+		}
+	}
+	return names
+}
+
+func TestCheckAdditions(t *testing.T) {
+	namesIn := func(pkg, source string) map[string]bool {
+		files := token.NewFileSet()
+		file, err := parser.ParseFile(files, "", "package p; "+source, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := new(types.Config).Check(pkg, files, []*ast.File{file}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return exportedNames(map[string]*types.Package{pkg: p})
+	}
+	const released = "type T struct{ A int }; "
+	for _, c := range []struct{ pkg, source, reviewed, want string }{
+		{"/api", released + "func f() {}; func (T) m() {}", "", ""},
+		{"/api", released + "func F() {}", "api.F", ""},
+		{"", released + "const C = 1", "holdfast.C", ""},
+		{"/api", released + "func F() {}", "", "api.F is new;"},
+		{"/api", released + "func (*T) M() {}", "", "api.T.M is new;"},
+		{"/api", released + "type I interface{ M() }", "api.I", "api.I.M is new;"},
+		{"/client", "type T struct{ A int; *e }; type e struct{ B int; *e }", "", "client.T.B is new;"},
+		{"/state", released + "var V int", "state.V", "state.V is new, and only"},
+		{"/api/more", released + "var V int", "api/more.V", "api/more.V is new, and only"},
+		{"/api", released, "api.T", "api.T is not a new name"},
+	} {
+		got := checkAdditions(namesIn(module+c.pkg, released), namesIn(module+c.pkg, c.source), strings.Fields(c.reviewed))
+		if len(got) > 1 || (len(got) == 1) != (c.want != "") || !strings.HasPrefix(strings.Join(got, ""), c.want) {
+			t.Errorf("%s in %q: got %q, want %q", c.source, c.pkg, got, c.want)
+		}
+	}
+}
