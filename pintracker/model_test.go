@@ -381,7 +381,7 @@ func (w *world) checkEnd() {
 }
 
 // TestConverges checks that the tracker converges after any random history. PINTRACKER_SEED repeats
-// one run; PINTRACKER_RUNS sets the number of runs.
+// one run; PINTRACKER_RUNS sets the number of runs, and SIM_SEED the first seed.
 func TestConverges(t *testing.T) {
 	first, runs := uint64(1), uint64(40)
 	if raced || !slow.Enabled() {
@@ -389,6 +389,9 @@ func TestConverges(t *testing.T) {
 	}
 	if n, err := strconv.ParseUint(os.Getenv("PINTRACKER_RUNS"), 10, 64); err == nil {
 		runs = n
+	}
+	if n, err := strconv.ParseUint(os.Getenv("SIM_SEED"), 10, 64); err == nil {
+		first = n
 	}
 	if n, err := strconv.ParseUint(os.Getenv("PINTRACKER_SEED"), 10, 64); err == nil {
 		first, runs = n, 1

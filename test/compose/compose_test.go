@@ -73,12 +73,6 @@ func TestDeployment(t *testing.T) {
 	}
 }
 
-// TestImage only builds the image. CI runs it while other tests are waiting.
-func TestImage(t *testing.T) {
-	d := &deployment{t: t, env: firstImage}
-	d.must(buildTime, "build")
-}
-
 func build(d *deployment, _ content) {
 	d.must(buildTime, "build")
 	d.must(buildTime, "build") // already built
