@@ -62,7 +62,7 @@ race: ## the same with the race detector; packages without tests are not built
 	SLOW=1 go test -race -timeout 40m $$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 
 e2e: build ## real processes, one package at a time: they share ports and cores
-	go test -tags e2e -count 1 -p 1 -timeout 30m -v ./test/...
+	go test -tags e2e -count 1 -p 1 -parallel 5 -timeout 60m -v ./test/...
 
 deployment: build ## three public peers behind nginx, in network namespaces, until Ctrl-C; needs root
 	BY_HAND=1 E2E_BIN=$(CURDIR)/bin go test -tags e2e -count 1 -timeout 0 -v -run '^TestDeploymentByHand$$' ./test/e2e

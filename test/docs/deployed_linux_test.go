@@ -17,6 +17,7 @@ import (
 // TestCommandsOfPages runs the sh blocks of each page in one shell, as an administrator of public
 // peers behind nginx. Each request reaches another peer.
 func TestCommandsOfPages(t *testing.T) {
+	t.Parallel()
 	d := fixture.Start(t, fixture.Options{Bin: build(t), Env: []string{"CLUSTER_IPFS_GATEWAY_ROUTING=true"}})
 	d.Admin.Env = append(d.Admin.Env, goEnvironment(t)...)
 	pages := slices.DeleteFunc(pagesWithCommands(t), func(page string) bool { return slices.Contains(devPages, page) })
@@ -34,6 +35,7 @@ func TestCommandsOfPages(t *testing.T) {
 
 // The examples work with public peers behind nginx, given the variables in examples/README.md.
 func TestExamples(t *testing.T) {
+	t.Parallel()
 	d := fixture.Start(t, fixture.Options{Bin: build(t), Env: []string{"CLUSTER_WEBHOOKS_ALLOW=" + fixture.Subnet}})
 	for _, user := range []*fixture.User{d.Admin, d.Alice} {
 		user.Run("rm", ".curlrc") // an example must send its token itself

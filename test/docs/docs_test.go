@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -76,20 +77,24 @@ func runPage(t *testing.T, shell *exec.Cmd) []byte {
 	return out
 }
 
-// build runs the README's build command and returns the directory of the programs.
+// build returns the directory of the programs that the README's build command makes.
 func build(t *testing.T) string {
 	t.Helper()
-	shell := exec.CommandContext(t.Context(), "bash", "-c", buildCommand)
-	shell.Dir = root
-	if out, err := shell.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", buildCommand, err, out)
-	}
-	bin, err := filepath.Abs(filepath.Join(root, "bin"))
+	bin, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return bin
 }
+
+var built = sync.OnceValues(func() (string, error) {
+	shell := exec.Command("bash", "-c", buildCommand)
+	shell.Dir = root
+	if out, err := shell.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%s: %w\n%s", buildCommand, err, out)
+	}
+	return filepath.Abs(filepath.Join(root, "bin"))
+})
 
 // pagesWithCommands returns the README and every page with an sh block, except the tutorial, which
 // has its own test.

@@ -117,14 +117,14 @@ func TestAcknowledgedPins(t *testing.T) {
 	random := seeded(t)
 	c := newCluster(t, 3, ackedSettings)
 	r := &pinners{t: t, peers: c.peers, clients: 64, seed: random.Uint64()}
-	const total, kills = 10_000, 5
+	total, kills := sized(5000, 10_000), sized(2, 5)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	ended := make(chan struct{})
 	begun := time.Now()
 	go func() {
 		defer close(ended)
-		r.run(ctx, total)
+		r.run(ctx, uint64(total))
 	}()
 	for k := range kills {
 		waitAcked(t, r, ended, total*(k+1)/(kills+2))
@@ -171,7 +171,7 @@ func TestFrozenLeader(t *testing.T) {
 	r := &pinners{t: t, peers: c.peers, clients: 32, seed: random.Uint64()}
 	ended, stop := r.start()
 	defer stop()
-	for round := range 3 {
+	for round := range sized(1, 3) {
 		waitAcked(t, r, ended, 200*(round+1))
 		frozen := c.leader()
 		frozen.signal(syscall.SIGSTOP)
@@ -243,7 +243,7 @@ func (c *testCluster) otherLeader(not *testPeer) *testPeer {
 // All peers are killed right after the last acknowledgement.
 func TestAcknowledgedPinsAllKilled(t *testing.T) {
 	c := newCluster(t, 3, ackedSettings)
-	c.checkAcksAfterPowerCuts(seeded(t), 3)
+	c.checkAcksAfterPowerCuts(seeded(t), sized(1, 3))
 	c.noPanic()
 }
 
@@ -253,7 +253,7 @@ func (c *testCluster) checkAcksAfterPowerCuts(random *rand.Rand, cuts int) {
 	t.Helper()
 	for round := range cuts {
 		r := &pinners{t: t, peers: c.peers, clients: 16 + random.IntN(48), seed: random.Uint64()}
-		total := uint64(500 + random.IntN(1000))
+		total := uint64(sized(100, 500) + random.IntN(sized(100, 1000)))
 		r.run(t.Context(), total)
 		c.powerCut()
 		for _, p := range c.peers {
@@ -273,7 +273,7 @@ func TestKillMinusNineSinglePeer(t *testing.T) {
 	p := c.peers[0]
 	files := newUploads(p)
 	acked := map[string]api.Pin{}
-	for round := range 20 {
+	for round := range sized(5, 20) {
 		r := &pinners{t: t, peers: c.peers, clients: 8, seed: random.Uint64()}
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -298,7 +298,7 @@ func TestKillMinusNineSinglePeer(t *testing.T) {
 		}
 		files.check(pinset)
 	}
-	t.Logf("%d pins and %d files acknowledged in 20 rounds", len(acked), len(files.acked))
+	t.Logf("%d pins and %d files acknowledged", len(acked), len(files.acked))
 	c.noPanic()
 }
 

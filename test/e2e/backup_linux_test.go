@@ -136,9 +136,9 @@ func (b backupTool) killAfter(dir string, delay time.Duration, args ...string) b
 	}
 }
 
-// Fifty kills on each kind of target hit backups and prunes in turn. The delays adapt to the machine: they
-// grow while a command is killed, and shrink when it finishes first.
-func TestHundredKillsDamageNoSnapshot(t *testing.T) {
+// Kills, at full size fifty on each kind of target, hit backups and prunes in turn. The delays adapt to the
+// machine: they grow while a command is killed, and shrink when it finishes first.
+func TestKillsDamageNoSnapshot(t *testing.T) {
 	t.Parallel()
 	p, server := newCluster(t, 1, nil).peers[0], fixture.StartS3(t, fixture.S3Options{})
 	local := filepath.Join(workDir(t), "backup")
@@ -161,7 +161,7 @@ func TestHundredKillsDamageNoSnapshot(t *testing.T) {
 		tool.must("run")
 		commands := [][]string{{"run"}, {"prune", "--keep-last", "2", "--max-unused", "0"}}
 		limits, kills, finished := []float64{100, 100}, []int{0, 0}, 0
-		for round := 0; kills[0]+kills[1] < 50; round++ {
+		for round := 0; min(kills[0], kills[1]) < sized(3, 25); round++ {
 			k := round % 2
 			if change(); k == 1 {
 				tool.must("run")

@@ -70,6 +70,7 @@ const addBody = "--x\r\nContent-Disposition: form-data; name=\"file\"; filename=
 
 // Every invalid request gets the right status and a descriptive JSON error, and changes nothing.
 func TestBadInput(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, nil)
 	p := c.peers[1] // forwards, unless it happens to lead
 	if _, err := p.rest.Pin(t.Context(), rawCid(t, 9, 9), api.PinOptions{Name: "stays"}); err != nil {

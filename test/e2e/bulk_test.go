@@ -39,7 +39,7 @@ func TestBulkWhileLeaderDies(t *testing.T) {
 	if via == leader {
 		via = c.peers[1]
 	}
-	const total, killAt = 20_000, 5_000
+	total, killAt := sized(10_000, 20_000), sized(1000, 5000)
 	seed := random.Uint64()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// TestBusyPeers keeps three peers and every core fully loaded for $BUSY (default ten seconds), and
+// TestBusyPeers keeps three peers and every core fully loaded for $BUSY (default three seconds), and
 // logs the number of leader changes and terms. It does not check them, because they depend on the
 // machine; on a fast enough one they are 0.
 func TestBusyPeers(t *testing.T) {
-	length := 10 * time.Second
+	length := 3 * time.Second
 	if text := os.Getenv("BUSY"); text != "" {
 		var err error
 		if length, err = time.ParseDuration(text); err != nil {

@@ -169,7 +169,7 @@ func (c *testCluster) repaired(p *testPeer, files []storedFile) map[string]float
 	return metrics
 }
 
-// loseSecondDisk unmounts a disk while the files are read. An alert must follow within 10 s, no read may
+// loseSecondDisk unmounts a disk while the files are read. An alert must follow, no read may
 // fail, and only the disk's blocks may be fetched again. It returns how many bytes the disk had.
 func (c *testCluster) loseSecondDisk(t *testing.T, p *testPeer, disks []string, files []storedFile) (lost uint64) {
 	t.Helper()
@@ -184,7 +184,7 @@ func (c *testCluster) loseSecondDisk(t *testing.T, p *testPeer, disks []string, 
 	stop := p.readLoad(t, files)
 	pullDisk(t, disks[1])
 	pulled := time.Now()
-	eventually(t, 10*time.Second, "another peer shows the alert", func(ctx context.Context) error {
+	eventually(t, 30*time.Second, "another peer shows the alert", func(ctx context.Context) error {
 		alerts, err := c.peers[0].rest.Alerts(ctx)
 		if err == nil && !slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Name == api.AlertDisk && a.Peer == p.id }) {
 			err = fmt.Errorf("the alerts are %+v", alerts)

@@ -5,7 +5,8 @@
 //	make e2e
 //	go test -tags e2e -count 1 -v -run TestRealTree ./test/e2e
 //
-// Tests that mostly wait are parallel, and run after the others.
+// Tests are parallel, unless they keep all cores busy, need the default ports or fail on a slow response.
+// Sizes and rounds are the smallest that prove the behaviour, and FULL_SIZE=1 raises them.
 //
 // E2E_KEEP=dir keeps the peers' data directories and logs in dir, and
 // E2E_SEED=number repeats the random choices of an earlier run.

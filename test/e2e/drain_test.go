@@ -22,7 +22,7 @@ type added struct {
 }
 
 func (a *added) add(ctx context.Context, p *testPeer, random *rand.Rand) error {
-	content := make([]byte, 1+random.IntN(2<<20))
+	content := make([]byte, 1+random.IntN(sized(600<<10, 2<<20)))
 	for i := range content {
 		content[i] = byte(random.Uint32())
 	}
@@ -42,7 +42,7 @@ func (a *added) add(ctx context.Context, p *testPeer, random *rand.Rand) error {
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, nil)
-	c.drainWhileAdding(80)
+	c.drainWhileAdding(sized(40, 80))
 	c.noPanic()
 }
 
@@ -67,6 +67,7 @@ func (c *testCluster) drainWhileAdding(files int) {
 				if err := uploaded.add(ctx, p, random); err != nil && ctx.Err() == nil {
 					t.Logf("add through %s: %v", p.name, err) // it may coincide with the restart
 				}
+				pause(ctx, time.Duration(sized(300, 0))*time.Millisecond)
 			}
 		})
 	}

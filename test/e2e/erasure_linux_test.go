@@ -16,14 +16,14 @@ import (
 
 // Seven peers store content that is three times as large as each at 4+2. SHARDED_PEER_MIB=512 is the full size.
 func TestErasureLargerThanAPeer(t *testing.T) {
-	limit := envNumber(t, "SHARDED_PEER_MIB", 128) << 20
+	limit := envNumber(t, "SHARDED_PEER_MIB", 64) << 20
 	storeCoded(t, limit, 3*limit, 1.55, false, `cat >content`)
 }
 
 // The same for files of 4 KiB. ERASURE_FILES_MIB=1536 is the full size. Small blocks pass through the write-ahead log
 // of the block database, which keeps three used files of 16 MiB for reuse. The limit applies after a restart, which frees those.
 func TestErasureOfSmallFiles(t *testing.T) {
-	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 64)<<20, 1.7, true,
+	storeCoded(t, 512<<20, envNumber(t, "ERASURE_FILES_MIB", 16)<<20, 1.7, true,
 		`split -b 4M --filter 'mkdir -p content/$FILE && split -a 3 -b 4K - content/$FILE/'`)
 }
 
@@ -56,7 +56,9 @@ func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, restart bool
 	d.Admin.Shell(`cluster-ctl ipfs gc >/dev/null`)
 	holder := firstHolder(t, d.Alice, root, peers)
 	stored, reader := holder.Shell(localIPFS+" refs local | wc -l"), kuboBeside(d, holder)
-	const read = `ipfs pin add $root; ipfs get -o copy $root; diff -r copy content; rm -r copy
+	// A bitswap session can stall on a busy machine; see pinOutside. The next attempt keeps the fetched blocks.
+	read := `for _ in $(seq ` + fmt.Sprint(5+size>>25) + `); do ipfs pin add --timeout 30s $root && break; done
+		ipfs pin ls --type recursive $root; ipfs get -o copy $root; diff -r copy content; rm -r copy
 		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`
 	longShell(t, reader.Machine, sh+`test $(ipfs add -r -Q --only-hash content) = $root; `+read+`; ipfs pin rm $root; ipfs repo gc --silent`)
 	holder.Shell("test $(" + localIPFS + " refs local | wc -l) = " + stored)

@@ -112,26 +112,31 @@ func (c *testCluster) startAgain(peers ...*testPeer) {
 	c.waitHealthy()
 }
 
-// Each of the 21 pairs of seven peers is killed. Each pair has a file that was never read, so that no cache helps.
-func TestErasureSurvivesEveryPair(t *testing.T) {
+// Random pairs of seven peers are killed, at full size all 21. Each pair has a file that was never read, so that no
+// cache helps. TestDecodingWithoutEachPair simulates all pairs.
+func TestErasureSurvivesTwoLosses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 7, withoutRepair(map[string]string{}))
-	var files []codedFile
-	for seed := range byte(21) {
-		files = append(files, c.addCoded(seed))
-	}
-	before := c.shards()
+	var pairs [][2]*testPeer
 	for i, first := range c.peers {
 		for _, second := range c.peers[:i] {
-			c.waitSurvives(files[0].root, 2)
-			first.kill()
-			second.kill()
-			began := time.Now()
-			c.checkReadable(files[0])
-			t.Logf("without %s and %s, the reads took %s", first.name, second.name, time.Since(began).Round(time.Millisecond))
-			c.startAgain(first, second)
-			files = files[1:]
+			pairs = append(pairs, [2]*testPeer{first, second})
 		}
+	}
+	var files []codedFile
+	for seed := range byte(sized(2, len(pairs))) {
+		files = append(files, c.addCoded(seed))
+	}
+	before, order := c.shards(), seeded(t).Perm(len(pairs))
+	for i, file := range files {
+		first, second := pairs[order[i]][0], pairs[order[i]][1]
+		c.waitSurvives(file.root, 2)
+		first.kill()
+		second.kill()
+		began := time.Now()
+		c.checkReadable(file)
+		t.Logf("without %s and %s, the reads took %s", first.name, second.name, time.Since(began).Round(time.Millisecond))
+		c.startAgain(first, second)
 	}
 	c.checkUnmoved(before)
 	c.noPanic()
@@ -186,7 +191,8 @@ func (c *testCluster) namedShards(text string, peers []*testPeer) (n int) {
 	return n
 }
 
-// With default settings, a peer that is down for a minute keeps its shards. When two are down, repair begins at once.
+// With default settings, a peer that restarts keeps its shards. When two are down, repair begins at once.
+// TestStripeMovesNothingInRestarts simulates longer restarts.
 func TestErasureRestartAndRepair(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 7, nil)
@@ -194,7 +200,7 @@ func TestErasureRestartAndRepair(t *testing.T) {
 	away := c.byDataHeld(c.byDataHeld(c.pinnedHolders(f.root)...)...)[0] // it holds the root too
 	shards, pins := c.shards(), c.samePinset(startTime)
 	away.kill()
-	pause(t.Context(), time.Minute)
+	pause(t.Context(), time.Duration(sized(10, 60))*time.Second)
 	c.waitSurvives(f.root, 1)
 	c.startAgain(away)
 	c.waitSurvives(f.root, 2)

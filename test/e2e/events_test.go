@@ -42,10 +42,11 @@ func pinInline(ctx context.Context, c *client.Client, first, count int) (acknowl
 	return acknowledged, nil
 }
 
-// INV-AWAITED: a subscriber on the leader gets one pin.pinned event for each of 10,000 pins, although the
+// INV-AWAITED: a subscriber on the leader gets one pin.pinned event for each pin, although the
 // leader is killed while pins are being accepted and completed. The old leader later serves the same events.
 func TestEventsAcrossLeaderKill(t *testing.T) {
-	const pins, early = 10_000, 6000
+	t.Parallel()
+	pins, early := sized(2000, 10_000), sized(1200, 6000)
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	addrs := []string{loopback(leader.ports.rest)}

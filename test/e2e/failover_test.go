@@ -12,8 +12,9 @@ import (
 // TestFailoverTime kills the leader under default timeouts and logs the time until another peer
 // accepts a write. The time depends on the machine and is not checked.
 func TestFailoverTime(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil)
-	for round := range uint64(3) {
+	for round := range uint64(sized(1, 3)) {
 		leader := c.leader()
 		var other *testPeer
 		for _, p := range c.peers {

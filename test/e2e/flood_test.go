@@ -20,6 +20,7 @@ import (
 // A peer limited to 256 open files keeps accepting writes while 400 idle, unauthenticated clients
 // connect to each listener.
 func TestIdleConnections(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.files = 256
 	p.mustService("init", "--private")

@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -53,32 +55,34 @@ func TestJoinerInheritsPrivacy(t *testing.T) {
 
 // An earlier release does not say whether it is private.
 func TestReleasePrivacyIsInherited(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release string) {
-		program := releaseProgram(t, release, "cluster-service")
-		d := deploy(t)
+	t.Parallel()
+	var programs []string
+	for _, release := range allReleases {
+		programs = append(programs, releaseProgram(t, release, "cluster-service"))
+	}
+	d := deploy(t)
+	for i, release := range allReleases {
 		for _, public := range []string{"true", "false"} {
-			old, joiner := d.NewPeer("old-"+public), d.NewPeer("new-"+public)
-			old.Shell("mkdir bin; ln -s '" + program + "' bin/cluster-service")
+			old, joiner := d.NewPeer(release+"-"+public), d.NewPeer(fmt.Sprint("new", i, "-", public))
+			old.Shell("mkdir bin; ln -s '" + programs[i] + "' bin/cluster-service")
 			old.Env = append(old.Env, "PATH="+old.Home+"/bin", "CLUSTER_IPFS_PUBLIC="+public)
 			old.Run("cluster-service", "init")
 			old.Start()
 			joiner.Run("cluster-service", "init")
 			joiner.Run("cluster-service", "join", old.Run("cluster-service", "token", "create"))
 			if joiner.Start(); admitsStrangers(t, d, joiner) != (public == "true") {
-				t.Errorf("the new peer differs from a cluster whose ipfs.public is %s", public)
+				t.Errorf("the new peer differs from a cluster of %s whose ipfs.public is %s", release, public)
 			}
+			joiner.Stop()
+			old.Kill()
 			if public == "false" {
-				joiner.Stop()
 				joiner.Env = append(joiner.Env, "PATH="+old.Home+"/bin:/usr/bin:/bin")
-				for line := range strings.Lines(joiner.Run("cluster-service", "config", "show")) {
-					if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "ipfs.public" {
-						public = fields[1] + " after the rollback"
-					}
-				}
-				if public != "false after the rollback" {
-					t.Errorf("ipfs.public is %s", public)
+				if settings := joiner.Run("cluster-service", "config", "show"); !privateSetting.MatchString(settings) {
+					t.Errorf("the settings after the rollback to %s are\n%s", release, settings)
 				}
 			}
 		}
-	})
+	}
 }
+
+var privateSetting = regexp.MustCompile(`(?m)^\s*ipfs\.public\s+false\b`)

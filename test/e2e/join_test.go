@@ -37,6 +37,7 @@ func editToken(t *testing.T, token string, change func(map[string]any)) string {
 
 // A token admits one peer to its own cluster, until it expires.
 func TestTokens(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	first := c.peers[0]
 	other := newPeer(t, t.TempDir(), "other", nil)

@@ -18,11 +18,11 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-// TestLargePinset fills LARGE_PEERS peers (default 1) with LARGE_PINS pins (default 50,000),
+// TestLargePinset fills LARGE_PEERS peers (default 1) with LARGE_PINS pins (default 10,000),
 // restarts one, and joins another while pinning continues. It logs times and resource use; try
 // LARGE_PINS=1000000.
 func TestLargePinset(t *testing.T) {
-	pins, peers := envNumber(t, "LARGE_PINS", 50_000), envNumber(t, "LARGE_PEERS", 1)
+	pins, peers := envNumber(t, "LARGE_PINS", 10_000), envNumber(t, "LARGE_PEERS", 1)
 	// Use one replica, or the new peer would be allocated a copy of every pin.
 	c := newCluster(t, int(peers), map[string]string{"CLUSTER_REPLICATION_MAX": "1"})
 	first := c.peers[0]

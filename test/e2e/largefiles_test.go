@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"io"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,25 +21,30 @@ func TestKillMinusNineLargeFiles(t *testing.T) {
 	random := seeded(t)
 	p := newCluster(t, 1, nil).peers[0]
 	acked := map[string]stream{}
-	for round := range 8 {
+	for round := range sized(3, 8) {
 		ctx, cancel := context.WithCancel(t.Context())
-		added := make(chan map[string]stream)
+		added, firstEnded := make(chan map[string]stream), make(chan struct{})
+		endFirst := sync.OnceFunc(func() { close(firstEnded) })
 		go func(dice *rand.Rand) {
 			files := map[string]stream{}
 			for ctx.Err() == nil {
 				file := stream{seed: dice.Uint64(), size: 20<<20 + dice.Int64N(30<<20)}
 				c, err := p.addFrom(ctx, file.reader(), api.NewAddParams())
-				if err != nil {
+				if endFirst(); err != nil {
 					break // killed
 				}
 				files[c.String()] = file
 			}
 			added <- files
 		}(rand.New(rand.NewPCG(random.Uint64(), 0)))
-		pause(ctx, time.Second+time.Duration(random.IntN(1500))*time.Millisecond)
+		<-firstEnded
+		pause(ctx, time.Duration(random.IntN(sized(300, 2500)))*time.Millisecond)
 		p.kill()
 		cancel()
 		files := <-added
+		if len(files) == 0 {
+			t.Fatalf("round %d: the add before the kill failed", round)
+		}
 		p.startReady()
 		for c, file := range files {
 			acked[c] = file

@@ -22,6 +22,7 @@ import (
 // The REST API works over libp2p with the peer's ID and secret, from many connections at once, and
 // refuses a wrong secret.
 func TestRESTThroughLibp2p(t *testing.T) {
+	t.Parallel()
 	port, secret := freePort(t), strings.Repeat("07", 32)
 	p := newPeer(t, workDir(t), "peer0", map[string]string{"CLUSTER_RESTAPI_LIBP2P_LISTEN": loopback(port), "CLUSTER_RESTAPI_LIBP2P_SECRET": secret, "CLUSTER_HTTP_USERS": "ann:right"})
 	if p.rest, _ = client.New(client.Config{Addrs: []string{loopback(p.ports.rest)}, User: "ann", Password: "right"}); p.rest == nil {

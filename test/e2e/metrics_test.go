@@ -58,6 +58,7 @@ func (p *testPeer) waitMetric(metric string, atLeast float64) {
 
 // The metrics of three peers reflect a fetch and the death of the leader.
 func TestMetrics(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	var others []*testPeer

@@ -146,6 +146,7 @@ func newKuboRepo(t testing.TB, profile string) (u kuboUser, folder, block api.Ci
 
 // TestMovingKuboInPlace follows docs/guides/migrate.md with a Kubo repository.
 func TestMovingKuboInPlace(t *testing.T) {
+	t.Parallel()
 	for _, profile := range []string{"test", "test,pebbleds"} {
 		t.Run(profile, func(t *testing.T) {
 			old, folder, block := newKuboRepo(t, profile)
@@ -201,6 +202,7 @@ func TestMovingKuboInPlace(t *testing.T) {
 // TestMovingFromRunningKubo imports the pins of a running Kubo, then imports them into a second
 // cluster through the Pinning Service API.
 func TestMovingFromRunningKubo(t *testing.T) {
+	t.Parallel()
 	old, folder, block := newKuboRepo(t, "test")
 	defer startKubo(t, old)()
 	id := old.run(nil, "id", "--format", "<id>")

@@ -59,17 +59,17 @@ func TestOwnedNameOutlivesItsPublisher(t *testing.T) {
 	})
 }
 
-// publishThroughAllPeers publishes 1,000 times, each on condition that the one before still holds, while the
+// publishThroughAllPeers publishes repeatedly, each on condition that the one before still holds, while the
 // leader changes and an outside node resolves the name.
 func publishThroughAllPeers(t *testing.T, d *fixture.Deployment, name, root string) {
 	var last api.OwnedName
 	var paths []string
 	resolved, start := 0, time.Now()
-	for range 10 {
+	for range sized(3, 10) {
 		_, followers := leaderAndFollowers(t, d)
 		moved := make(chan error, 1)
 		go func() { moved <- followers[0].REST.TransferLeadership(t.Context(), followers[0].ID) }()
-		for range 100 {
+		for range sized(20, 100) {
 			path := api.Path(fmt.Sprintf("/ipfs/%s/%d", root, len(paths)))
 			got, err := d.Peers[len(paths)%3].REST.PublishOwnedName(t.Context(),
 				api.NamePublish{Label: "site", Previous: last.Path, NameTarget: api.NameTarget{Path: path}})

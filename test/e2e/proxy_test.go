@@ -118,6 +118,7 @@ var trailing = regexp.MustCompile(`X-Stream-Error: \["(.+)"\]`)
 // For forwarded commands the proxy's status, headers, body and trailers equal the node's, except
 // for errors after the first output.
 func TestProxyEqualsNode(t *testing.T) {
+	t.Parallel()
 	n := openNode(t, node.Config{Dir: t.TempDir(), SwarmListen: []string{loopback(freePort(t))}})
 	direct := httptest.NewServer(bodydrain.Handler(n.RPC()))
 	defer direct.Close()

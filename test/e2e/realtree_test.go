@@ -29,7 +29,7 @@ import (
 // repaired, and GC removes the tree after it is unpinned.
 func TestRealTree(t *testing.T) {
 	t.Parallel()
-	tree := readTree(t, goSource(t))
+	tree := readTree(t, filepath.Join(goSource(t), []string{"cmd/go", "."}[sized(0, 1)]))
 	// The long grace period must not apply: the pin falls below its minimum of two.
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MAX_GRACE": "1h"})
 	adder := c.peers[0]
@@ -136,7 +136,7 @@ func readTree(t *testing.T, dir string) fileTree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(tree.files) < 10_000 {
+	if len(tree.files) < sized(1000, 10_000) {
 		t.Fatalf("%s has %d files only", dir, len(tree.files))
 	}
 	t.Logf("%s: %d files", dir, len(tree.files))

@@ -17,9 +17,9 @@ import (
 )
 
 // repairedPins is the number of pins in TestRepairTime, each with three copies on five peers.
-const repairedPins = 4000
+var repairedPins = uint64(sized(400, 4000))
 
-// A peer that holds about 2,700 of 4,000 pins is killed. All of them regain three complete copies,
+// A peer that holds about two thirds of the pins is killed. All of them regain three complete copies,
 // and no other pin moves. The duration depends on the machine and is only logged.
 func TestRepairTime(t *testing.T) {
 	c := newCluster(t, 5, nil)
@@ -66,7 +66,7 @@ func (c *testCluster) pinSmall(favoured peer.ID) {
 	c.t.Helper()
 	const seed = 3
 	var content bytes.Buffer // a file whose chunks are the blocks to pin
-	for n := range uint64(repairedPins) {
+	for n := range repairedPins {
 		_ = binary.Write(&content, binary.BigEndian, [2]uint64{seed, n}) // never fails
 	}
 	params := api.NewAddParams()
@@ -76,7 +76,7 @@ func (c *testCluster) pinSmall(favoured peer.ID) {
 		c.t.Fatal(err)
 	}
 	lines := func(yield func(api.BulkLine) bool) {
-		for n := range uint64(repairedPins) {
+		for n := range repairedPins {
 			options := api.PinOptions{ReplicationFactorMin: 3, ReplicationFactorMax: 3}
 			if n%5 == 0 {
 				options.UserAllocations = []peer.ID{favoured}

@@ -208,7 +208,7 @@ func (s *lostService) fill(c *testCluster, small, smallSize, large int) {
 
 // loseService backs up a cluster of two peers to S3, and destroys it.
 func loseService(t *testing.T, settings map[string]string) *lostService {
-	small, smallSize, large := 3000, 4<<10, 6
+	small, smallSize, large := 1000, 4<<10, 2
 	if os.Getenv("RESTORE_FULL_SIZE") != "" { // 100,000 pins and 2 GiB
 		small, smallSize, large = 100_000, 11<<10, 64
 	}
@@ -347,6 +347,7 @@ func TestRestoreLostCluster(t *testing.T) {
 
 // A customer's mistake is undone through nginx, with the token of an administrator.
 func TestRestoreThroughBalancer(t *testing.T) {
+	t.Parallel()
 	d := deploy(t)
 	root := d.Alice.Shell(`head -c 80M /dev/urandom > file; cluster-ctl add -Q file`)
 	d.Admin.Shell(`cluster-ctl backup schedule set --target $PWD/backup --every 1d; cluster-ctl backup schedule run --wait`)

@@ -25,17 +25,18 @@ const (
 	manyLimit  = 30 * time.Minute // for each of its steps
 )
 
-// TestManyPeers joins MANY_PEERS peers and makes MANY_PINS pins (default 100,000) with three copies
-// each. It then kills a tenth of the peers, among them a voter, and waits until every pin has three
-// complete copies on the others. It logs times and resource use, and is skipped unless MANY_PEERS is
-// set; try 100.
+// TestManyPeers joins MANY_PEERS peers (default 8) and makes MANY_PINS pins (default 50 per peer) with
+// three copies each. It then kills a tenth of the peers, among them a voter, and waits until every pin
+// has three complete copies on the others. It logs times and resource use.
 //
 // MANY_FETCHED of the pins (default 200) are blocks that the holders fetch. The others contain their
 // block in the CID: fetches between all pairs of 100 peers need more than two cores.
 func TestManyPeers(t *testing.T) {
-	peers, pins := int(envNumber(t, "MANY_PEERS", 0)), envNumber(t, "MANY_PINS", 100_000)
-	if peers < 5 {
-		t.Skip("set MANY_PEERS to 5 or more")
+	t.Parallel()
+	peers := int(envNumber(t, "MANY_PEERS", 8))
+	pins := envNumber(t, "MANY_PINS", 50*uint64(peers))
+	if peers < 6 {
+		t.Fatal("set MANY_PEERS to 6 or more")
 	}
 	lap := stopwatch(t)
 	c := newLargeCluster(t, "", peers)
@@ -43,8 +44,11 @@ func TestManyPeers(t *testing.T) {
 	c.logTotals("joined")
 
 	source := c.peers[peers-1]
+	// Among more than ten peers, voters and the source of all content need more than an equal share of the machine.
 	for _, p := range c.peers[votersAmong(peers) : peers-1] {
-		// Voters and the source of all content need more than an equal share of the machine.
+		if peers <= 10 {
+			break
+		}
 		if err := syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, 19); err != nil {
 			t.Fatal(err)
 		}

@@ -76,6 +76,7 @@ func TestBootstrapPeerWithoutLog(t *testing.T) {
 
 // In an empty data directory, the error explains how to create a peer.
 func TestNoPeerYet(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	for _, command := range []string{"daemon", "health"} {
 		if out, err := p.service(command); exitCode(err) != 1 || out == "" {
@@ -92,6 +93,7 @@ func TestNoPeerYet(t *testing.T) {
 
 // The files that init writes are private to their owner.
 func TestInitFiles(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init", "--private")
 	if info, err := os.Stat(p.dir); err != nil || info.Mode().Perm() != 0o700 {
@@ -116,6 +118,7 @@ func TestInitFiles(t *testing.T) {
 
 // All configuration errors are reported at once, by setting name.
 func TestBadConfig(t *testing.T) {
+	t.Parallel()
 	p := newPeer(t, workDir(t), "peer0", nil)
 	p.mustService("init")
 	file := `{"restapi": {"listne": []}, "replication": {"min": 3, "max": 2}, "repair": {"below_min_grace": 5},
@@ -158,6 +161,7 @@ func TestBadConfig(t *testing.T) {
 
 // A port in use is named in the error, and nothing is left behind.
 func TestBusyPort(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	p := newPeer(t, c.base, "other", nil)
 	p.mustService("init", "--private")
@@ -182,7 +186,7 @@ func TestSIGTERM(t *testing.T) {
 	r := &pinners{t: t, peers: c.peers, clients: 16, seed: random.Uint64()}
 	ended, stop := r.start()
 	defer stop()
-	for round := range 2 * len(c.peers) {
+	for round := range sized(1, 2) * len(c.peers) {
 		waitAcked(t, r, ended, 100*(round+1))
 		p := c.peers[round%len(c.peers)]
 		took, err := p.stop(15 * time.Second)
@@ -200,6 +204,7 @@ func TestSIGTERM(t *testing.T) {
 
 // A second signal ends the process immediately, without losing data.
 func TestTwoSignals(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, nil)
 	p := c.peers[0]
 	cid := rawCid(t, 1, 1)

@@ -17,7 +17,7 @@ func TestShardedReads(t *testing.T) {
 	t.Parallel()
 	kubo := startOutsideNode(t)
 	c := newCluster(t, 4, map[string]string{"CLUSTER_IPFS_ADMIT": kubo.id, "CLUSTER_IPFS_READ_CACHE": "0"})
-	content := make([]byte, 24<<20)
+	content := make([]byte, sized(8, 24)<<20)
 	_, _ = kubo.random.Read(content) // cannot fail
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -43,7 +43,7 @@ func firstHolder(t *testing.T, u *fixture.User, root string, peers []*fixture.Pe
 
 // Seven peers store two copies of content that is three times as large as each. SHARDED_PEER_MIB=512 is the full size.
 func TestContentLargerThanAPeer(t *testing.T) {
-	limit := int(envNumber(t, "SHARDED_PEER_MIB", 128)) << 20
+	limit := int(envNumber(t, "SHARDED_PEER_MIB", 64)) << 20
 	d := deploy(t, fmt.Sprint("CLUSTER_IPFS_STORAGE_MAX=", limit))
 	peers, size := growTo(d, 7), 3*limit
 	sh := shardFunctions + fmt.Sprintf("content() { noise %d 00000001; }\n", size)

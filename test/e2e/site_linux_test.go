@@ -152,7 +152,7 @@ func TestSiteStaysAvailable(t *testing.T) {
 	step("started")
 
 	stop := s.poll(all)
-	const last = 20
+	last := sized(4, 20)
 	for version := 1; version <= last; version++ {
 		path = s.add(version, sitePageBytes, "")
 		s.dns.Store("site.test", path)

@@ -21,7 +21,8 @@ import (
 )
 
 // Through nginx, one customer stores a directory by every client and publishes it, while another
-// exceeds the limits and the peers restart in turn. An outside Kubo then reads every byte.
+// exceeds the limits and a peer restarts, at full size each in turn. An outside Kubo
+// then reads every byte.
 func TestStorageService(t *testing.T) {
 	fixture.Need(t, "jq")
 	needTuspy(t)
@@ -37,7 +38,7 @@ func TestStorageService(t *testing.T) {
 
 	var all []*storedContent
 	name := "/ipns/" + d.Admin.Run("ipfs", "key", "gen", "alice")
-	for round, p := range d.Peers {
+	for round, p := range d.Peers[:sized(1, 3)] {
 		stored := storeDuringRestart(t, d, p, round)
 		all = append(all, stored...)
 		// Customers have no IPNS keys, so the operator publishes for them.

@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/client"
 )
 
-const trashedPins = 10_000
+var trashedPins = sized(500, 10_000)
 
 // trashedContent returns the content of one file: a few KiB, and two blocks for every hundredth.
 func trashedContent(n int) []byte {
@@ -71,7 +71,7 @@ func pinFilesSingly(t *testing.T, c *testCluster) []api.Cid {
 			t.Fatal(err, result.Err)
 		}
 	}
-	c.waitReplicas(t, 2*trashedPins+3)
+	c.waitReplicas(t, uint64(2*trashedPins+3))
 	p.mustCtl(time.Minute, "pin", "rm", root.String())
 	return cids
 }
@@ -128,6 +128,7 @@ func (c *testCluster) waitReplicas(t *testing.T, want uint64) {
 // INV-TRASH: pins that were unpinned survive GC and the loss of a peer, and come back as they were. The second
 // peer is lost after the restore, so the content can only come from the replicas that were repaired in the trash.
 func TestTrashSurvivesGCAndALostPeer(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, map[string]string{"CLUSTER_REPAIR_BELOW_MIN_GRACE": "2s", "CLUSTER_REPAIR_PINS_PER_SECOND": "2000"})
 	p, cids := c.peers[0], pinFilesSingly(t, c)
 	timed := func(args ...string) string {
@@ -135,7 +136,7 @@ func TestTrashSurvivesGCAndALostPeer(t *testing.T) {
 		defer func() { t.Logf("%s took %v", strings.Join(args[:2], " "), time.Since(start).Round(time.Millisecond)) }()
 		return p.mustCtl(5*time.Minute, args...)
 	}
-	c.waitReplicas(t, 2*trashedPins)
+	c.waitReplicas(t, uint64(2*trashedPins))
 	p.mustCtl(time.Minute, "namespace", "update", "default", "--trash", "7d")
 	before, list := pinsWithoutPlacement(t, p), filepath.Join(t.TempDir(), "cids")
 	if err := os.WriteFile(list, []byte(strings.Trim(strings.ReplaceAll(fmt.Sprint(cids), " ", "\n"), "[]")), 0o600); err != nil {
@@ -148,8 +149,8 @@ func TestTrashSurvivesGCAndALostPeer(t *testing.T) {
 	}
 	timed("ipfs", "gc")
 	c.peers[2].kill()
-	c.waitReplicas(t, 2*trashedPins)
-	if out := timed("trash", "restore", "--since", "1h"); !strings.HasPrefix(out, "restored 10,000 pins") {
+	c.waitReplicas(t, uint64(2*trashedPins))
+	if out := timed("trash", "restore", "--since", "1h"); !strings.HasPrefix(strings.ReplaceAll(out, ",", ""), fmt.Sprintf("restored %d pins", trashedPins)) {
 		t.Errorf("the restore says %q", out)
 	}
 	if after := pinsWithoutPlacement(t, p); len(before) != trashedPins || !reflect.DeepEqual(after, before) {

@@ -36,8 +36,8 @@ func upgradeOneByOne(t *testing.T, release string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	w := &adders{peers: c.peers, seed: random.Uint64(), added: map[string]bool{}}
-	stop := w.start(ctx, 8)
-	w.wait(t, 100)
+	stop := w.start(ctx, sized(2, 8))
+	w.wait(t, sized(20, 100))
 	for _, p := range c.upgradeOrder(random) {
 		if _, err := p.stop(time.Minute); err != nil {
 			t.Fatalf("%s: %v", p.name, err)
@@ -45,7 +45,7 @@ func upgradeOneByOne(t *testing.T, release string) {
 		p.program = ""
 		p.startReady()
 		c.waitHealthy()
-		w.wait(t, w.done()+100)
+		w.wait(t, w.done()+sized(20, 100))
 	}
 	stop()
 	pinset := c.samePinset(time.Minute)

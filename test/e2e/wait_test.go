@@ -70,6 +70,14 @@ func seeded(t testing.TB) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, 0))
 }
 
+// sized returns the size at which a test runs: one that is just enough, or the full one with FULL_SIZE=1.
+func sized(enough, full int) int {
+	if os.Getenv("FULL_SIZE") != "" {
+		return full
+	}
+	return enough
+}
+
 // lastPort is where freePort resumes its search. Ports come from below the ephemeral range, so that
 // an outgoing connection cannot take the port of a restarting peer.
 var lastPort atomic.Uint32

@@ -79,6 +79,7 @@ func (s *signedReceiver) await(n int) {
 // INV-CURSOR: a webhook gets the accepted and pinned events of every pin in the pinset, although the leader
 // is killed once while the receiver fails and once while it is delivering.
 func TestWebhookSurvivesLeaderChanges(t *testing.T) {
+	t.Parallel()
 	const perRound = 500
 	receiver := &signedReceiver{t: t, ids: map[string]string{}, accepted: map[string]bool{}}
 	server := httptest.NewServer(receiver)
