@@ -31,6 +31,9 @@ import (
 // openListeners opens the HTTP listeners and the admin socket.
 func (d *Daemon) openListeners(g *worker.Group) error {
 	d.rest, d.proxy, d.pinsvc, d.gateway = &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}, &httpserver.Server{}
+	if listen := d.opts.Seams.Listen; listen != nil {
+		return d.serveHTTP(g, func(ctx context.Context) error { return admin.ServeOn(ctx, listen("admin"), d) })
+	}
 	if d.opts.Seams.simulated() {
 		return nil
 	}
@@ -53,6 +56,12 @@ func (d *Daemon) openListeners(g *worker.Group) error {
 	if err := checkSwarmPorts(c); err != nil {
 		return err
 	}
+	return d.serveHTTP(g, func(ctx context.Context) error { return admin.Serve(ctx, d.opts.Dir, d) })
+}
+
+// serveHTTP sets up authentication and TLS, and starts the HTTP APIs and serveAdmin.
+func (d *Daemon) serveHTTP(g *worker.Group, serveAdmin func(context.Context) error) error {
+	c := d.opts.Config
 	rules, err := reload.Access(c, d.opts.Cluster.Secret)
 	if err != nil {
 		return err
@@ -82,7 +91,7 @@ func (d *Daemon) openListeners(g *worker.Group) error {
 	if err := d.openAPIs(g, shared); err != nil {
 		return errors.Join(err, g.Stop())
 	}
-	g.Start("admin socket", func(ctx context.Context) error { return admin.Serve(ctx, d.opts.Dir, d) })
+	g.Start("admin socket", serveAdmin)
 	return nil
 }
 
@@ -154,6 +163,9 @@ func (d *Daemon) openAPIs(g *worker.Group, shared httpserver.Shared) error {
 		if len(o.api.Libp2p.Listen) > 0 {
 			o.api.Hint += " or " + config.Variable(o.api.Name+".libp2p_listen")
 		}
+		if listen := d.opts.Seams.Listen; listen != nil {
+			o.api.Listener = listen(o.api.Name)
+		}
 		shared := shared
 		if !d.opts.Config.ServesTLS(o.api.Name) {
 			shared.Certificate = nil
@@ -163,7 +175,7 @@ func (d *Daemon) openAPIs(g *worker.Group, shared httpserver.Shared) error {
 			return err
 		}
 		*o.into = f
-		if len(o.api.Listen)+len(o.api.Libp2p.Listen) > 0 {
+		if len(o.api.Listen)+len(o.api.Libp2p.Listen) > 0 || o.api.Listener != nil {
 			d.metrics.HTTPListens(o.api.Name)
 			g.Start(o.api.Name, f.Run)
 			d.alertSources = append(d.alertSources, f.Conditions)

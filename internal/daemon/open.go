@@ -419,6 +419,7 @@ func (d *Daemon) openAdder() (err error) {
 		Wall:    d.now,
 		Logger:  d.loggerFor("upload"),
 
+		DiskSpace:      d.simulatedSpace(),
 		CheckClock:     d.cluster.CheckClock,
 		CredentialTime: d.cluster.CredentialTime,
 		Unresponsive:   func(id peer.ID) bool { return d.host != nil && d.addresses.Unresponsive(id) },

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"path/filepath"
 	"time"
 
@@ -55,10 +56,24 @@ type Seams struct {
 	Refuses func(peer.ID) time.Duration
 	// Addresses returns the addresses at which other peers reach this one, without the /p2p suffix.
 	Addresses func() []multiaddr.Multiaddr
+	// Listen returns the listener of an HTTP API, by the prefix of its settings, or of the admin socket, "admin".
+	// A simulated peer without it serves no HTTP.
+	Listen func(name string) net.Listener
 }
 
 // simulated reports whether the peer must use no sockets and no files outside FS.
 func (s Seams) simulated() bool { return s.FS != nil }
+
+// simulatedSpace returns a function that gives the free and total bytes of Seams.FS, or nil for a real disk.
+func (d *Daemon) simulatedSpace() func() (free, total uint64, err error) {
+	if !d.opts.Seams.simulated() {
+		return nil
+	}
+	return func() (free, total uint64, err error) {
+		usage, err := d.seams.FS.GetDiskUsage(d.opts.Dir)
+		return usage.AvailBytes, usage.TotalBytes, err
+	}
+}
 
 func (s Seams) wall() func() time.Time {
 	if s.Wall == nil {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -30,7 +32,30 @@ const (
 )
 
 // runningPinset accesses the pinset through the admin socket.
-type runningPinset struct{ dir string }
+type runningPinset struct {
+	dir  string
+	dial func(context.Context) (net.Conn, error) // replaces the socket; may be nil
+}
+
+// DialPinset returns the pinset of a peer that ServeOn serves.
+func DialPinset(dir string, dial func(context.Context) (net.Conn, error)) Pinset {
+	return runningPinset{dir: dir, dial: dial}
+}
+
+func (p runningPinset) send(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
+	if p.dial != nil {
+		return exchange(ctx, p.dir, method, path, body, p.dial)
+	}
+	return send(ctx, p.dir, method, path, body)
+}
+
+func (p runningPinset) get(ctx context.Context, path string, into any) error {
+	response, err := p.send(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	return decodeResponse(response, into)
+}
 
 func (runningPinset) Running() bool { return true }
 func (runningPinset) Close() error  { return nil }
@@ -40,7 +65,7 @@ func (p runningPinset) Dump(ctx context.Context, namespace string, begin func(ui
 	if namespace != "" {
 		path += "/namespaces/" + url.PathEscape(namespace)
 	}
-	response, err := send(ctx, p.dir, http.MethodGet, path, nil)
+	response, err := p.send(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +103,7 @@ func (p runningPinset) Remove(ctx context.Context, pins *importer.Lines) (import
 
 func (p runningPinset) Tenants(ctx context.Context) (importer.TenantsResult, error) {
 	var out importer.TenantsResult
-	return out, call(ctx, p.dir, http.MethodGet, "/pinset/tenants", "", &out)
+	return out, p.get(ctx, "/pinset/tenants", &out)
 }
 
 func (p runningPinset) ImportTenants(ctx context.Context, records *importer.Lines) (importer.ImportResult, error) {
@@ -87,7 +112,7 @@ func (p runningPinset) ImportTenants(ctx context.Context, records *importer.Line
 
 func (p runningPinset) change(ctx context.Context, path string, pins *importer.Lines) (importer.ImportResult, error) {
 	var out importer.ImportResult
-	response, err := send(ctx, p.dir, http.MethodPost, path, bytes.NewReader(pins.Text()))
+	response, err := p.send(ctx, http.MethodPost, path, bytes.NewReader(pins.Text()))
 	if err != nil {
 		return out, err
 	}
@@ -96,10 +121,10 @@ func (p runningPinset) change(ctx context.Context, path string, pins *importer.L
 
 func (p runningPinset) Hash(ctx context.Context) (HashResult, error) {
 	var out HashResult
-	return out, call(ctx, p.dir, http.MethodGet, "/pinset/hash", "", &out)
+	return out, p.get(ctx, "/pinset/hash", &out)
 }
 
 func (p runningPinset) Check(ctx context.Context) (CheckResult, error) {
 	var out CheckResult
-	return out, call(ctx, p.dir, http.MethodGet, "/pinset/check", "", &out)
+	return out, p.get(ctx, "/pinset/check", &out)
 }

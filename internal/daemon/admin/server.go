@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -42,6 +43,11 @@ type Peer interface {
 // Serve serves the admin socket in dir until ctx is done.
 func Serve(ctx context.Context, dir string, peer Peer) error {
 	return serve(ctx, dir, server{peer}.handler())
+}
+
+// ServeOn is like Serve with a listener in place of the socket.
+func ServeOn(ctx context.Context, l net.Listener, peer Peer) error {
+	return httpserver.ServeAdmin(ctx, l, server{peer}.handler())
 }
 
 func serve(ctx context.Context, dir string, handler http.Handler) error {

@@ -138,18 +138,23 @@ func send(ctx context.Context, dir, method, path string, body io.Reader) (*http.
 		return nil, err
 	}
 	defer closePath()
+	return exchange(ctx, dir, method, path, body, func(ctx context.Context) (net.Conn, error) {
+		var dialer net.Dialer
+		c, err := dialer.DialContext(ctx, "unix", socket)
+		if err != nil {
+			return nil, err
+		}
+		if err := checkServer(c, dir); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+		return c, nil
+	})
+}
+
+// exchange is send on a connection from dial.
+func exchange(ctx context.Context, dir, method, path string, body io.Reader, dial func(context.Context) (net.Conn, error)) (*http.Response, error) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			var dialer net.Dialer
-			c, err := dialer.DialContext(ctx, "unix", socket)
-			if err != nil {
-				return nil, err
-			}
-			if err := checkServer(c, dir); err != nil {
-				return nil, errors.Join(err, c.Close())
-			}
-			return c, nil
-		}}}
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }}}
 	request, err := http.NewRequestWithContext(ctx, method, "http://peer"+path, body)
 	if err != nil {
 		return nil, err

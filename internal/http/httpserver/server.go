@@ -38,6 +38,8 @@ type API struct {
 	Libp2p Libp2p   // optional libp2p listener
 	Hint   string   // advice appended to listen errors
 	Deny   func(http.ResponseWriter, *api.Error)
+	// Listener, if set, is served instead of Listen and Libp2p.
+	Listener net.Listener
 	// Open selects the requests that need no credentials and may use any Host. It may be nil.
 	Open func(*http.Request) bool
 	// Signed selects the requests whose URL is their credential, which the handler checks. They may come
@@ -146,13 +148,17 @@ func (s *Server) listen() error {
 	if len(a.Libp2p.Listen) > 0 {
 		count++
 	}
-	limits := s.shared.Limits.orDefaults().split(count)
+	limits := s.shared.Limits.orDefaults().split(max(count, 1))
 	add := func(l net.Listener, encrypted bool) {
 		ll := newLimitListener(l, limits, timeouts.Idle, func(c net.Conn) { s.rejectConn(c, encrypted) })
 		ll.encrypted, ll.onReject = encrypted, func() { a.reportRefused(RefusedConnections) }
 		ll.memory = s.unadmitted
 		ll.isProxy = func(from net.Addr) bool { return s.proxies().Trusts(from.String()) }
 		s.listeners = append(s.listeners, ll)
+	}
+	if a.Listener != nil {
+		add(a.Listener, false)
+		return nil
 	}
 	for _, text := range a.Listen {
 		l, err := listen(text)

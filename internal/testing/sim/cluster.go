@@ -23,6 +23,7 @@ type Options struct {
 	WriteDelay     time.Duration           // time that an IPFS node takes to store a fetched block or a batch
 	LeaseLinger    time.Duration           // how long a finished write delays GC; 0 means the default
 	CommandVersion uint32                  // highest command version that the peers support; 0 means the current one
+	HTTP           bool                    // the peers serve their HTTP APIs; see Peer.Dial
 	// TuneTracker adjusts each peer's tracker settings. It may be nil.
 	TuneTracker func(*pintracker.Config)
 	// ExtendNode adds optional methods to each peer's IPFS node. It may be nil.

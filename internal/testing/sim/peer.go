@@ -70,6 +70,7 @@ type process struct {
 	writes  atomic.Int64                         // writes left until the file system fails; negative means no limit
 	reads   *faultfs.FS                          // injects read faults
 	node    atomic.Pointer[nodeseam.Node]        // nil unless an embedded node has opened
+	ports   ports                                // its HTTP listeners
 }
 
 func (i *process) crashed() bool {
@@ -121,6 +122,9 @@ func (p *Peer) start() error {
 		proc.injectReadFaults(*p.startFaults)
 		p.startFaults = nil
 	}
+	if p.world.options.HTTP {
+		fs = nodeFS{fs, new(atomic.Bool)} // uploads ask for its free space
+	}
 	seams := p.seams(proc, fs)
 	if err := p.embed(proc, &seams); err != nil {
 		return err
@@ -158,6 +162,7 @@ func (p *Peer) seams(proc *process, fs vfs.FS) daemon.Seams {
 		TuneRaft:       p.world.options.TuneConsensus,
 		TuneTracker:    p.world.options.TuneTracker,
 		CommandVersion: p.commandVersion,
+		Listen:         proc.listenFunc(),
 		Raft: func(allowed func(peer.ID) bool) (daemon.RaftBackend, error) {
 			proc.raft.allowed.Store(&allowed)
 			stable, err := consensus.NewStable(fs, fs.PathJoin(dir, "raft", "vote.json"))
