@@ -194,6 +194,7 @@ var layers = []layer{
 	{pkg: "internal/daemon/reload", why: whyFeature,
 		may: []string{"config", "internal/daemon/admin", "internal/http/auth", "internal/http/httpserver", "internal/util"}},
 	{pkg: "internal/daemon", may: peerParts, why: "it wires a peer"},
+	{pkg: "internal/testing/model", may: []string{"client", "internal/archive"}, why: "it uses a cluster as its clients do"},
 	{pkg: "internal/testing/sim", may: peerParts, why: "it runs complete peers"},
 	{pkg: "internal/daemon/dev", why: "it only starts peers",
 		may: []string{"config", "internal/daemon", "internal/daemon/join", "internal/storage/datadir"}},
@@ -227,7 +228,7 @@ type confinement struct {
 var confinements = []confinement{
 	{path: "github.com/ipfs/kubo", to: []string{"node", "adder"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/ipfs/boxo", to: []string{"node", "adder", "internal/content", "internal/denylist", "internal/apps/follow", "internal/apps/naming",
-		"internal/shard/build", "internal/nodeseam", "internal/testing/simnode"}, why: "the IPFS node is behind interfaces"},
+		"internal/shard/build", "internal/nodeseam", "internal/testing/simnode", "internal/testing/model"}, why: "the IPFS node is behind interfaces"},
 	{path: "github.com/libp2p/go-libp2p", exact: true, why: "only these create a libp2p host",
 		to: []string{"node", "internal/p2p/swarm", "internal/http/httpserver"}},
 	{path: "github.com/libp2p/go-libp2p/core/host", why: "only transports use a host",

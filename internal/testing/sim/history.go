@@ -85,8 +85,8 @@ func (h *history) all() []*operation {
 	return slices.DeleteFunc(slices.Clone(h.ops), func(o *operation) bool { return o.kind == opGet && !o.known })
 }
 
-// model is the sequential specification of one key. Its state is the pin's name, or "" if it is not pinned.
-var model = porcupine.Model{
+// register is the sequential specification of one key. Its state is the pin's name, or "" if it is not pinned.
+var register = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
 		o, now := input.(*operation), state.(string)
@@ -117,7 +117,7 @@ func (h *history) check(limit time.Duration) ([]*operation, porcupine.CheckResul
 				ops = append(ops, porcupine.Operation{ClientId: o.client, Input: o, Call: o.call, Return: o.ret})
 			}
 		}
-		if result := porcupine.CheckOperationsTimeout(model, ops, limit); result != porcupine.Ok {
+		if result := porcupine.CheckOperationsTimeout(register, ops, limit); result != porcupine.Ok {
 			return keyOps, result
 		}
 	}

@@ -1,0 +1,86 @@
+package model
+
+import (
+	"context"
+	"net/http"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+)
+
+// Driver runs a cluster that matches a Setup. A method without an error ends the test if it fails.
+type Driver interface {
+	Clients
+	Machines
+	Operator
+	Outside
+}
+
+// Clients gives access to the APIs. Its methods may run beside Machines.Inject.
+type Clients interface {
+	// Endpoint returns the APIs of one peer.
+	Endpoint(Peer) Endpoint
+	// Balancer returns the APIs of a load balancer, if there is one with a live peer behind it.
+	Balancer() (Endpoint, bool)
+}
+
+// Machines starts, stops and damages the peers.
+type Machines interface {
+	// Peers returns the peers that were started with the cluster.
+	Peers() []Peer
+	// Join starts a new member.
+	Join() Peer
+	// Faults returns the names of the temporary faults. None of them loses synced data.
+	Faults() []string
+	// Inject begins a temporary fault. The seed selects its victims.
+	Inject(fault string, seed uint64)
+	// Isolate cuts a peer off from the others.
+	Isolate(Peer)
+	// Heal ends all temporary faults and isolation, and waits until the peers that are left serve requests.
+	Heal()
+	// Destroy takes a peer and its disks for good.
+	Destroy(Peer)
+	// Remove calls request, which reports whether it has ended the peer's membership, and then destroys the peer.
+	Remove(p Peer, request func() bool)
+	// LoseDisk takes one of the peer's ipfs.disks for good.
+	LoseDisk(p Peer, disk int)
+	// Rot flips a bit in some of the peer's stored blocks, and returns those.
+	Rot(p Peer, seed uint64) []cid.Cid
+}
+
+// Operator runs the commands that need a peer's machine.
+type Operator interface {
+	Export(context.Context, Peer) ([]byte, error)
+	// Import restores no tokens.
+	Import(ctx context.Context, p Peer, export []byte) error
+	// Stored returns the blocks in a peer's store, without those that an empty node has.
+	Stored(context.Context, Peer) ([]cid.Cid, error)
+}
+
+// Outside is the IPFS network.
+type Outside interface {
+	// Offer makes a node outside the cluster serve exactly these blocks, and returns its addresses.
+	Offer([]blocks.Block) []multiaddr.Multiaddr
+	// Fetch reads a DAG from the cluster as a CAR, as an IPFS client without credentials would.
+	Fetch(ctx context.Context, from Peer, root cid.Cid) ([]byte, error)
+}
+
+// Peer identifies a member.
+type Peer struct {
+	Number int // from 0, in the order of joining
+	ID     peer.ID
+}
+
+// Endpoint has the base URLs of the APIs, and a transport that reaches them.
+type Endpoint struct {
+	Transport                     http.RoundTripper
+	REST, Proxy, Pinning, Gateway string
+}
+
+// The administrator in the settings of every peer.
+const (
+	AdminUser     = "admin"
+	AdminPassword = "password-of-the-administrator"
+)

@@ -1,0 +1,55 @@
+package model
+
+import "slices"
+
+// knownFault is a fault of the product that is not fixed yet.
+type knownFault struct {
+	name    string // testdata/expected has a plan of this name, which must keep failing until the entry is removed
+	matches func(*Failure, []Step) bool
+}
+
+// knownFaults lists the expected failures. An entry must match as little as it can.
+func knownFaults() []knownFault {
+	return []knownFault{
+		{"shared-code-is-weaker", func(f *Failure, steps []Step) bool {
+			return f.Violation == Unrepaired && f.readable && f.code > 0 && f.code <= f.peers && slices.ContainsFunc(steps, func(s Step) bool {
+				return s.Item == f.claim.item && s.Namespace != f.claim.namespace && (s.Form != "" || s.Max > 2)
+			})
+		}},
+		{"code-of-another-claim-is-too-wide", func(f *Failure, _ []Step) bool {
+			return f.Violation == Unrepaired && f.readable && f.about.width == 0 && f.code > f.peers
+		}},
+		{"code-fails-a-plain-upload", func(f *Failure, steps []Step) bool {
+			return f.Violation == Unavailable && f.claim.item != "" && f.code > 0 && (f.code > f.peers || steps[len(steps)-1].Min > 2)
+		}},
+		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
+		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
+			return f.Violation == Unrestored && f.During == "restore" && f.about.lost
+		}},
+		{"revived-follow-unpins", func(f *Failure, steps []Step) bool {
+			return (f.Violation == Unpinned && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")
+		}},
+	}
+}
+
+// KnownFaults returns the names of the expected failures.
+func KnownFaults() (names []string) {
+	for _, known := range knownFaults() {
+		names = append(names, known.name)
+	}
+	return names
+}
+
+// Expected returns the name of the known fault that the run has failed with, or "".
+func (r Result) Expected() string {
+	for _, known := range knownFaults() {
+		if r.Failure != nil && known.matches(r.Failure, r.Plan.Steps) {
+			return known.name
+		}
+	}
+	return ""
+}
+
+func hasStep(steps []Step, kinds ...string) bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return slices.Contains(kinds, s.Kind) })
+}

@@ -1,0 +1,58 @@
+package model
+
+import "fmt"
+
+// Violation is a kind of broken promise.
+type Violation string
+
+// The violations.
+const (
+	Unpinned    Violation = "unpinned"    // a claim is gone, or has less than it was promised
+	Unreadable  Violation = "unreadable"  // stored content cannot be read
+	WrongBytes  Violation = "wrong bytes" // a read gave other bytes than were stored, or denied ones
+	Unrepaired  Violation = "unrepaired"  // a claim does not get the safety that it asks for
+	Overstated  Violation = "overstated"  // content does not survive what the cluster says
+	Surplus     Violation = "surplus"     // something exists that nobody asked for, or that was removed
+	Misbilled   Violation = "misbilled"   // the usage of a namespace differs from its claims
+	Unrestored  Violation = "unrestored"  // a snapshot lacks stored content, or cannot be restored
+	Refused     Violation = "refused"     // a valid request is refused
+	Permitted   Violation = "permitted"   // a request that must be refused succeeds
+	Unavailable Violation = "unavailable" // a request, GC or drain does not end
+)
+
+// Failure is a violation that a run has found.
+type Failure struct {
+	Violation
+	During string // the kind of step
+	Text   string
+
+	claim                claimID // as far as it is known
+	about                claim
+	code                 int  // the widest erasure code that the item may have, or 0
+	billedTwice, revived bool // the namespace has a target of a name in its trash; it follows a name beside versions that it has kept
+	readable             bool // the cluster says that it has the content
+	peers                int  // that are running
+}
+
+func (f *Failure) Error() string {
+	return fmt.Sprintf("%s, during %s: %s", f.Violation, f.During, f.Text)
+}
+
+func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
+	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, about: r.claims[id], peers: len(r.live)}
+	for other, c := range r.claims {
+		if other.namespace == id.namespace {
+			f.billedTwice = f.billedTwice || other.is(byName) && r.exists(entriesOf(other.namespace, other.item))
+			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]
+		}
+		if other.item == id.item {
+			f.code = max(f.code, c.width)
+		}
+	}
+	return f
+}
+
+// fail ends the run.
+func (r *run) fail(v Violation, id claimID, format string, args ...any) {
+	panic(r.failure(v, id, format, args...))
+}

@@ -1,0 +1,313 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// checkKinds are the steps that only look, or let time pass.
+func checkKinds() []kind {
+	return []kind{
+		{name: "audit", weight: 3, draw: clusterWide, perform: func(r *run, _ Step) { r.audit(r.rng.IntN(2) == 0) }},
+		{name: "read", weight: 2, perform: func(r *run, s Step) { r.read(s.id()); r.result.Reached[stepPrefix+s.Kind]++ },
+			possible: func(r *run, s Step) bool { return r.isReadable(s.id()) }},
+		{name: "wait", weight: 2, perform: func(r *run, s Step) { time.Sleep(s.For); r.result.Reached[stepPrefix+s.Kind]++ },
+			draw: func(g generator, s *Step) {
+				clusterWide(g, s)
+				s.For = oneOf(g.rng, time.Second, 3*time.Second, 12*time.Second)
+			}},
+	}
+}
+
+// audit checks every promise.
+func (r *run) audit(collect bool) {
+	r.settle()
+	if collect {
+		r.collectGarbage()
+	}
+	for _, id := range r.ids(isStored) {
+		r.read(id)
+	}
+	r.await(r.checkNames)
+	r.checkDenied()
+	r.probe()
+	r.result.Reached[stepPrefix+"audit"]++
+}
+
+// settle ends the faults, and waits until the cluster has repaired itself. It helps with nothing but a scrub,
+// for which it would otherwise wait a month.
+func (r *run) settle() {
+	r.heal()
+	if len(r.draining) > 0 {
+		r.leave()
+	}
+	if r.unnoticed {
+		r.scrub()
+	}
+	safety := map[claimID]int{}
+	r.await(func() *Failure {
+		clear(safety)
+		for _, namespace := range r.Namespaces {
+			if failure := r.checkNamespace(namespace); failure != nil {
+				return failure
+			}
+		}
+		return r.checkSafety(safety)
+	})
+	for id, survives := range safety {
+		c := r.claims[id]
+		c.source, c.spare, c.lost = complete, min(survives, c.survives), false
+		r.claims[id] = c
+	}
+	r.losses, r.shaken = 0, false
+	if len(r.offered) > 0 {
+		clear(r.offered)
+		r.update(func(_ claimID, c claim) bool { return c.source == outside }, func(c *claim) { c.source = nowhere })
+		r.offer()
+	}
+}
+
+// listing is what a namespace has at one time.
+type listing struct {
+	pins    []api.Pin
+	entries []api.TrashEntry
+	usage   api.NamespaceUsage
+}
+
+func (r *run) list(namespace string) listing {
+	return ask(r, func(ctx context.Context) (l listing, err error) {
+		c := r.reader(namespace)
+		// A claim moves from the pins to the trash by itself, but not back.
+		if l.pins, err = collect(c.Allocations(ctx, api.PinFilter{})); err != nil {
+			return l, err
+		}
+		if l.entries, err = collect(r.admin(namespace).Trash(ctx, api.TrashQuery{})); err != nil {
+			return l, err
+		}
+		n, err := r.admin("").Namespace(ctx, namespace)
+		l.usage = n.Usage
+		return l, err
+	})
+}
+
+// has reports whether the pins or the trash have a CID, at least to the given depth.
+func (l listing) has(c api.Cid, direct, trashed bool) bool {
+	if trashed {
+		return slices.ContainsFunc(l.entries, func(e api.TrashEntry) bool { return e.Cid == c && (direct || e.Options.Mode != api.ModeDirect) })
+	}
+	return slices.ContainsFunc(l.pins, func(p api.Pin) bool { return p.Cid == c && (direct || p.Mode != api.ModeDirect) })
+}
+
+// checkNamespace compares a namespace with the model. A missing claim ends the run. Whatever else differs may be
+// on its way, and is returned.
+func (r *run) checkNamespace(namespace string) *Failure {
+	l := r.list(namespace)
+	r.expire(time.Now())
+	for _, id := range r.ids(func(id claimID, _ claim) bool { return id.namespace == namespace && !id.is(byFiles) }) {
+		c, root := r.claims[id], r.pool[id.item].cid()
+		if !c.doubt && !l.has(root, c.direct, id.trashed) && !(c.replaced && l.has(root, c.direct, false)) {
+			r.fail(Unpinned, id, "%s is not listed with its depth", id)
+		}
+		if !c.doubt && !id.trashed && id.is(bySync) {
+			r.checkListedByName(id)
+		}
+	}
+	r.resolveDoubts(namespace, l)
+	for _, name := range itemNames {
+		id, root := claimID{namespace: namespace, item: name}, r.pool[name].cid()
+		if l.has(root, true, false) && !r.exists(r.staying(pinsOf(namespace, name))) {
+			return r.failure(Surplus, id, "%s is pinned", id)
+		}
+		if l.has(root, true, true) && !r.exists(r.staying(entriesOf(namespace, name))) {
+			return r.failure(Surplus, id.inTrash(true), "%s is listed", id.inTrash(true))
+		}
+	}
+	if namespace == api.DefaultNamespace {
+		return nil // it has no usage
+	}
+	return r.checkUsage(namespace, l.usage)
+}
+
+// staying narrows a match to the claims that need not be gone yet.
+func (m *promises) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
+	return func(id claimID, c claim) bool {
+		expired := !c.goneAt.IsZero() && time.Now().After(c.goneAt)
+		return match(id, c) && !expired && !m.claims[c.successor].stored()
+	}
+}
+
+// resolveDoubts forgets the claims in doubt that the cluster does not have.
+func (r *run) resolveDoubts(namespace string, l listing) {
+	for _, id := range r.ids(func(id claimID, c claim) bool { return id.namespace == namespace && c.doubt && !id.is(byFiles) }) {
+		root := r.pool[id.item].cid()
+		if !l.has(root, true, false) && !(id.trashed && l.has(root, true, true)) && !r.mayReturn(id) {
+			delete(r.claims, id)
+		}
+	}
+	r.update(func(id claimID, c claim) bool {
+		return id.namespace == namespace && c.replaced && !l.has(r.pool[id.item].cid(), true, false) && len(r.ids(entriesOf(namespace, id.item))) == 1
+	}, func(c *claim) { c.replaced = false })
+}
+
+// checkUsage checks the bill of a customer. Without claims in doubt, its bounds are equal.
+func (r *run) checkUsage(namespace string, usage api.NamespaceUsage) *Failure {
+	least := r.bill(func(id claimID, c claim) bool { return id.namespace == namespace && !c.doubt && !c.replaced }, false)
+	most := r.bill(r.staying(func(id claimID, _ claim) bool { return id.namespace == namespace }), true)
+	if usage.Pins < least.Pins || usage.Pins > most.Pins || usage.Bytes < least.Bytes || usage.Bytes > most.Bytes {
+		return r.failure(Misbilled, claimID{namespace: namespace}, "%s has %d pins and %d bytes; its claims are %d to %d, with %d to %d bytes: %v",
+			namespace, usage.Pins, usage.Bytes, least.Pins, most.Pins, least.Bytes, most.Bytes,
+			r.ids(func(id claimID, _ claim) bool { return id.namespace == namespace }))
+	}
+	if least == most {
+		r.result.Reached[checkPrefix+"exact usage"]++
+	}
+	return nil
+}
+
+// bill returns the most or the least that claims cost. The target of a name costs nothing beside another claim.
+func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.NamespaceUsage) {
+	targets, others := map[string]uint64{}, map[string]uint64{}
+	for _, id := range m.ids(match) {
+		c := m.claims[id]
+		size := m.pool[id.item].size(c.direct && !(most && c.loose))
+		if !most && !c.stored() {
+			size = 0
+		}
+		if id.is(byName) {
+			targets[id.item] = max(targets[id.item], size)
+		} else {
+			others[id.item] += size
+		}
+		if !id.trashed {
+			usage.Pins++
+		}
+	}
+	for _, name := range itemNames {
+		usage.Bytes += max(targets[name], others[name])
+	}
+	return usage
+}
+
+// report is what the cluster says about the safety of a claim.
+type report struct {
+	survives   int // further failures of peers; -1 if it is incomplete
+	width      int // of its code, or of the one that it is getting
+	converting bool
+	text       string
+}
+
+func (r *run) report(id claimID) (rep report) {
+	info := ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) {
+		return r.reader(id.namespace).Status(ctx, r.pool[id.item].cid(), false)
+	})
+	rep.survives = -1
+	for _, p := range slices.Concat(r.live, r.dead) {
+		holder, listed := info.PeerMap[p.ID.String()]
+		if holder.Status == api.StatusPinned && holder.UnprovenSince == nil {
+			rep.survives++
+		}
+		if listed && holder.Status != api.StatusRemote {
+			rep.text += fmt.Sprintf("peer%d %s %s; ", p.Number, holder.Status, holder.Error)
+		}
+	}
+	if s := info.Sharding; s != nil {
+		rep.survives, rep.width, rep.converting = s.Survives, s.Erasure.Width(), s.State != api.ShardsStored || s.Next != nil
+		if rep.text += fmt.Sprintf("%+v", *s); s.Next != nil {
+			rep.width = max(rep.width, s.Next.Erasure.Width())
+			rep.text += fmt.Sprintf(" %+v", *s.Next)
+		}
+	}
+	return rep
+}
+
+// hasStatus reports whether the cluster shows a status for the claim alone.
+func (m *promises) hasStatus(id claimID, c claim) bool {
+	return !c.doubt && !id.trashed && !id.is(byFiles) &&
+		!(c.direct && m.exists(func(other claimID, c claim) bool { return other.item == id.item && !c.stored() }))
+}
+
+// checkSafety checks that the stored claims survive what they ask for, as far as there are peers. It notes what the
+// cluster says of each that it calls complete, which is promised from then on.
+func (r *run) checkSafety(safety map[claimID]int) *Failure {
+	for _, id := range r.ids(r.hasStatus) {
+		rep := r.report(id)
+		r.expire(time.Now())
+		c := r.claims[id]
+		if c.doubt || !c.stored() && (rep.survives < 0 || rep.converting) {
+			continue
+		}
+		want, tooWide := min(c.survives, len(r.live)-1), c.width > 0 && max(c.width, rep.width) > len(r.live)
+		if rep.width > 0 {
+			want = min(want, c.assured)
+		}
+		if tooWide {
+			want = max(0, min(want, c.spare))
+		}
+		if c.stored() && (rep.survives < want || rep.converting && rep.width <= len(r.live) && !tooWide) {
+			failure := r.failure(Unrepaired, id, "%s should survive %d failures, and survives %d: %s", id, want, rep.survives, rep.text)
+			failure.code, failure.readable = rep.width, rep.survives >= 0
+			return failure
+		}
+		safety[id] = rep.survives
+	}
+	return nil
+}
+
+// scrub has the peers read all that they hold, and then reads the rotten blocks that no pin needs.
+func (r *run) scrub() {
+	began := time.Now()
+	time.Sleep(time.Second)
+	r.insist(func(ctx context.Context) error { return ignore(r.admin("").Scrub(ctx, api.ScrubRequest{Start: true})) })
+	r.await(func() *Failure {
+		scrubs := ask(r, func(ctx context.Context) ([]api.Scrub, error) { return r.admin("").Scrub(ctx, api.ScrubRequest{}) })
+		for _, p := range r.live {
+			i := slices.IndexFunc(scrubs, func(s api.Scrub) bool { return s.Peer == p.ID })
+			if i >= 0 && scrubs[i].Last != nil && scrubs[i].Last.Began.After(began) {
+				continue
+			}
+			if i < 0 || scrubs[i].State != api.ScrubRunning { // it has missed the request
+				_ = attempt(func(ctx context.Context) error {
+					return ignore(r.admin("").Scrub(ctx, api.ScrubRequest{Peer: p.ID, Start: true}))
+				})
+			}
+			return r.failure(Unavailable, claimID{}, "the scrub of peer%d does not end: %+v", p.Number, scrubs)
+		}
+		return nil
+	})
+	r.readRotten()
+	time.Sleep(3 * time.Second) // until the holders report what was found
+	r.unnoticed = false
+}
+
+// collectGarbage runs GC on every peer. It must complete unless a pin may be waiting for lost content.
+func (r *run) collectGarbage() {
+	if !r.allStored() {
+		r.gc(r.step)
+		return
+	}
+	clear(r.unpinned)
+	r.await(func() *Failure {
+		result := r.gcEverywhere()
+		for _, p := range r.live {
+			if gc, ran := result.PeerMap[p.ID.String()]; !ran || gc.Error != "" {
+				return r.failure(Unavailable, claimID{}, "GC fails on peer%d: %s", p.Number, gc.Error)
+			}
+		}
+		return nil
+	})
+}
+
+// gcEverywhere returns the result of a GC, or none if the request fails. The peers take turns, and each may wait.
+func (r *run) gcEverywhere() api.GlobalRepoGC {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(len(r.live))*requestTimeout)
+	defer cancel()
+	result, err := r.admin("").RepoGC(ctx, false)
+	if err != nil {
+		r.notef("  %v", err)
+	}
+	return result
+}

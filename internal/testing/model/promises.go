@@ -1,0 +1,349 @@
+package model
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// promises is the model. Its rules are those of the manual, and share no code with the cluster's.
+type promises struct {
+	pool   pool
+	claims map[claimID]claim
+	trash  map[string]time.Duration // how long each namespace keeps what it unpins
+	coded  map[string]bool          // the namespaces that have had a default erasure code
+	denied map[string]bool          // items whose root block is denied
+	// unpinned has the items whose blocks are on the peers because no GC has run since their unpin.
+	unpinned map[string]bool
+	losses   int // since the cluster was last seen to be repaired
+	serial   int
+}
+
+func newPromises(p pool) *promises {
+	return &promises{pool: p, claims: map[claimID]claim{}, trash: map[string]time.Duration{}, coded: map[string]bool{},
+		denied: map[string]bool{}, unpinned: map[string]bool{}}
+}
+
+// ids returns the claims that match, in a fixed order.
+func (m *promises) ids(match func(claimID, claim) bool) (ids []claimID) {
+	for id, c := range m.claims {
+		if match(id, c) {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, compareIDs)
+	return ids
+}
+
+func (m *promises) exists(match func(claimID, claim) bool) bool { return len(m.ids(match)) > 0 }
+
+// pinsOf matches the claims that make an item appear in the pins of a namespace.
+func pinsOf(namespace, item string) func(claimID, claim) bool {
+	return func(id claimID, _ claim) bool {
+		return id.namespace == namespace && id.item == item && !id.trashed && !id.is(byFiles)
+	}
+}
+
+// entriesOf matches the entries of an item in the trash of a namespace.
+func entriesOf(namespace, item string) func(claimID, claim) bool {
+	return func(id claimID, _ claim) bool { return id.namespace == namespace && id.item == item && id.trashed }
+}
+
+func isStored(_ claimID, c claim) bool { return c.stored() }
+
+// update changes the claims that match.
+func (m *promises) update(match func(claimID, claim) bool, change func(*claim)) {
+	for _, id := range m.ids(match) {
+		c := m.claims[id]
+		change(&c)
+		m.claims[id] = c
+	}
+}
+
+func everything(claimID, claim) bool { return true }
+
+// maybe applies a change that may or may not have happened: only what holds either way stays promised.
+func (m *promises) maybe(change func()) {
+	before, unpinned := maps.Clone(m.claims), maps.Clone(m.unpinned)
+	change()
+	m.unpinned = unpinned
+	for id, c := range m.claims {
+		if _, existed := before[id]; !existed {
+			c.doubt = true
+			m.claims[id] = c
+		}
+	}
+	for id, old := range before {
+		c, exists := m.claims[id]
+		if !exists {
+			c, old.doubt = old, true
+		}
+		m.claims[id] = either(old, c)
+	}
+}
+
+// expiryMargin allows for the precision of stored times, and for the duration of a request.
+const expiryMargin = 2 * time.Second
+
+// expire ends the promises whose time is up.
+func (m *promises) expire(now time.Time) {
+	m.update(func(_ claimID, c claim) bool { return !c.until.IsZero() && now.Add(expiryMargin).After(c.until) },
+		func(c *claim) { c.doubt = true })
+}
+
+// cover reports whether the cluster must have all the blocks, and how many losses they survive.
+func (m *promises) cover(wanted []blocks.Block) (spare int, covered bool) {
+	spare = maxPeers
+	for _, b := range wanted {
+		best := -1
+		for id, c := range m.claims {
+			if c.stored() && c.source != outside && hasBlock(m.pool[id.item].kept(c.direct), b.Cid()) {
+				best = max(best, c.spare)
+			}
+		}
+		for item := range m.unpinned {
+			if hasBlock(m.pool[item].blocks, b.Cid()) {
+				best = max(best, 0)
+			}
+		}
+		spare = min(spare, best)
+	}
+	return spare, spare >= 0
+}
+
+func (m *promises) covers(item string) bool {
+	_, covered := m.cover(m.pool[item].blocks)
+	return covered
+}
+
+// link gives a claim the blocks that the cluster has for others, if it has them all.
+func (m *promises) link(id claimID, c *claim) {
+	c.source, c.spare = nowhere, 0
+	if spare, covered := m.cover(m.pool[id.item].kept(c.direct)); covered {
+		// A holder may already have blocks that have rotted unnoticed.
+		c.source, c.spare = linked, min(spare, c.survives-m.losses)
+	}
+	if c.spare < 0 {
+		c.source = nowhere
+	}
+}
+
+func (m *promises) isLost(item string) bool {
+	return m.exists(func(id claimID, c claim) bool { return id.item == item && c.lost })
+}
+
+// request is an acknowledged write of a claim.
+type request struct {
+	claimID
+	want claim
+	// merges says that the write changes only the options that it names, and never shortens a life.
+	merges, namesCopies bool
+	mayUnpin, force     bool
+	stores              int  // complete copies that the cluster reported; 0 for a pin by CID
+	warned              bool // the answer says that something is not in effect
+	offered             bool // a node outside the cluster has the item
+	calm                bool // no fault or loss keeps the cluster from placing it as it likes
+}
+
+// write records a request. Whatever the cluster answered, a promise shrinks only if the caller had the right.
+func (m *promises) write(r request, now time.Time) {
+	c := r.want
+	old, exists := m.claims[r.claimID]
+	mayKeepLess := r.mayUnpin && (!old.protected || r.force)
+	if exists {
+		c = rewritten(old, r, mayKeepLess)
+	}
+	m.link(r.claimID, &c)
+	switch {
+	case r.stores > 0:
+		c.source, c.spare = complete, min(r.stores-1, c.survives)
+	case old.stored() && old.source >= c.source && (c.direct || !old.direct):
+		c.source, c.spare = old.source, min(old.spare, c.survives)
+		if c.survives < old.survives { // the copies that stay may be those that have rotted
+			c.spare = min(c.spare, c.survives-m.losses)
+		}
+	}
+	if c.spare < 0 {
+		c.source = nowhere
+	}
+	if r.offered && c.source == nowhere {
+		c.source, c.spare = outside, 0
+	}
+	if r.stores == 0 && c.source != complete && m.isLost(r.item) { // only an upload or a restore replaces lost shards
+		c.source, c.lost = nowhere, true
+	}
+	c.zoned = r.calm && !r.warned && !m.exists(func(id claimID, _ claim) bool { return id.item == r.item })
+	if m.coded[r.namespace] {
+		c.width = max(c.width, defaultCode.Width())
+	}
+	m.serial++
+	c.serial = m.serial
+	m.put(r.claimID, c)
+	if exists && (c.direct && !old.direct || !later(c.until, old.until).Equal(c.until)) {
+		m.discard(r.claimID, old, now, true)
+	}
+}
+
+// rewritten returns the options of a claim that is written again.
+func rewritten(old claim, r request, mayKeepLess bool) claim {
+	c := r.want
+	c.width = max(c.width, old.width)
+	switch {
+	case r.merges && !r.namesCopies:
+		c.copies, c.survives, c.assured = old.copies, old.survives, old.assured
+		if old.doubt {
+			c.copies, c.survives = min(c.copies, r.want.copies), min(c.survives, r.want.survives)
+		}
+	case !mayKeepLess && !old.doubt:
+		c.copies, c.survives, c.assured = max(c.copies, old.copies), max(c.survives, old.survives), max(c.assured, old.assured)
+	}
+	if r.merges || !mayKeepLess {
+		c.loose = c.direct
+		c.goneAt = later(c.goneAt, old.goneAt)
+		if r.merges && r.want.until.IsZero() {
+			c.until = old.until
+		}
+		if !old.doubt {
+			c.direct, c.protected, c.until = c.direct && old.direct, c.protected || old.protected, later(c.until, old.until)
+		}
+	}
+	return c
+}
+
+// put stores a claim, with its effect on the namespace's other claims on the item.
+func (m *promises) put(id claimID, c claim) {
+	m.claims[id] = c
+	if id.trashed {
+		return
+	}
+	m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.replaced = true })
+	primary, exists := m.claims[claimID{namespace: id.namespace, item: id.item}]
+	m.update(pinsOf(id.namespace, id.item), func(other *claim) {
+		if other.inherits && exists && primary.copies < other.copies {
+			other.copies, other.survives = primary.copies, min(other.survives, primary.copies-1)
+			other.spare = min(other.spare, other.survives)
+		}
+	})
+}
+
+// unpin removes a claim, through the trash if there is one.
+func (m *promises) unpin(id claimID, now time.Time) {
+	c := m.claims[id]
+	m.drop(id)
+	if m.trash[id.namespace] == 0 { // it may have taken the place of an entry
+		m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.doubt = entry.doubt || entry.replaced })
+	}
+	m.discard(id, c, now, false)
+}
+
+// drop removes a claim, and leaves its blocks to the next GC.
+func (m *promises) drop(id claimID) {
+	if c := m.claims[id]; c.stored() && c.source == complete && !c.direct && m.losses == 0 && c.spare == c.survives {
+		m.unpinned[id.item] = true
+	}
+	delete(m.claims, id)
+}
+
+// discard promises that the trash keeps a claim. stays says that a pin of the item may keep it for now.
+func (m *promises) discard(id claimID, c claim, now time.Time, stays bool) {
+	keep := m.trash[id.namespace]
+	if keep == 0 || !id.usesTrash() {
+		return
+	}
+	c.restored, c.until, c.replaced, c.successor = c.until, earlier(c.until, now.Add(keep)), stays, claimID{}
+	if c.goneAt = now.Add(keep + requestTimeout); stays {
+		c.goneAt = time.Time{} // its time may begin later
+	}
+	c.doubt = c.doubt || m.denied[id.item] || c.source != complete && id.namespace != api.DefaultNamespace
+	if old, exists := m.claims[id.inTrash(true)]; exists {
+		c = mergeEntries(old, c)
+	}
+	m.claims[id.inTrash(true)] = c
+}
+
+// mergeEntries returns the one entry that stays of two.
+func mergeEntries(old, next claim) claim {
+	c := either(old, next)
+	switch {
+	case old.doubt && !next.doubt:
+		c.direct, c.until, c.source, c.spare, c.replaced = next.direct, next.until, next.source, min(next.spare, c.survives), next.replaced
+	case next.doubt || next.direct && !old.direct:
+		c.direct, c.until, c.source, c.spare, c.replaced = old.direct, old.until, old.source, min(old.spare, c.survives), old.replaced
+	default:
+		c.direct, c.until, c.source, c.spare, c.replaced = next.direct, next.until, next.source, min(next.spare, c.survives), next.replaced
+	}
+	c.doubt = old.doubt && next.doubt
+	return c
+}
+
+// replace has a claim removed once its successor is complete.
+func (m *promises) replace(id, successor claimID, now time.Time) {
+	c, exists := m.claims[id]
+	if !exists || id == successor {
+		return
+	}
+	m.discard(id, c, now, true)
+	if m.trash[id.namespace] == 0 {
+		m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.doubt = entry.doubt || entry.replaced })
+	}
+	c.doubt, c.successor = true, successor
+	m.claims[id] = c
+}
+
+// convert records that all claims on an item get another form, at the request of a namespace or the operator.
+func (m *promises) convert(s Step) {
+	code := s.code()
+	for _, id := range m.ids(func(id claimID, _ claim) bool { return id.item == s.Item }) {
+		c := m.claims[id]
+		c.survives, c.width = min(c.survives, c.copies-1), max(c.width, code.Width())
+		if code != "" && id.namespace == s.Namespace && id.key == "" && !id.trashed && !c.direct {
+			c.copies, c.survives, c.assured = min(c.copies, code.Parity()+1), code.Parity(), code.Parity()
+		}
+		c.spare = min(c.spare, c.survives)
+		m.claims[id] = c
+	}
+}
+
+// lose records that n peers, or their blocks, are gone. With zone, they were all the peers of one.
+func (m *promises) lose(n int, zone bool) {
+	m.losses += n
+	clear(m.unpinned)
+	m.update(everything, func(c *claim) {
+		if c.spare -= n; zone && c.zoned {
+			c.spare = max(c.spare, 0)
+		}
+		if c.zoned = false; c.spare < 0 {
+			c.source, c.lost = nowhere, true
+		}
+	})
+	// A tree is one pin, which cannot be completed without all its files.
+	for _, lost := range m.ids(func(id claimID, c claim) bool { return id.is(byFiles) && !c.stored() }) {
+		m.update(func(id claimID, _ claim) bool { return id.key == lost.key }, func(c *claim) { c.source = nowhere })
+	}
+}
+
+// survives reports whether all stored content survives n more losses.
+func (m *promises) survives(n int, zone bool) bool {
+	return !m.exists(func(_ claimID, c claim) bool {
+		return c.stored() && c.spare < n && !(zone && c.zoned)
+	})
+}
+
+// allStored reports whether the cluster can complete every pin that it may have.
+func (m *promises) allStored() bool {
+	return !m.exists(func(_ claimID, c claim) bool { return c.source == nowhere || c.doubt && c.source != complete })
+}
+
+// isDenied reports whether any of the blocks is denied.
+func (m *promises) isDenied(content []blocks.Block) bool {
+	for item := range m.denied {
+		if hasBlock(content, m.pool[item].root.Cid()) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,130 @@
+package model
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// lossKinds are the permanent losses. With Force, one may exceed what was promised, which ends those promises.
+func lossKinds() []kind {
+	draw := func(g generator, s *Step) {
+		if holders := g.holders(s.Item); len(holders) > 0 && g.chance(70) {
+			s.Peer = oneOf(g.rng, holders...).Number
+		}
+		clusterWide(g, s)
+		s.Force = g.has(disasters)
+	}
+	bearable := func(r *run, s Step) bool {
+		_, live := r.peer(s.Peer)
+		return live && r.exists(isStored) && (s.Force || r.survives(1, false))
+	}
+	return []kind{
+		{name: "destroy peer", feature: losses, weight: 5, draw: draw, perform: (*run).destroyPeer,
+			possible: func(r *run, s Step) bool { return bearable(r, s) && len(r.live) > minPeers }},
+		{name: "destroy zone", feature: losses, weight: 3, draw: clusterWide, perform: (*run).destroyZone,
+			possible: func(r *run, s Step) bool {
+				return r.Zones > 2 && len(r.zone(s.Peer)) > 0 && len(r.live)-len(r.zone(s.Peer)) >= minPeers
+			}},
+		{name: "lose disk", feature: losses, weight: 2, draw: draw, perform: (*run).loseDisk,
+			possible: func(r *run, s Step) bool { return bearable(r, s) && r.lostDisks[s.Peer] < r.Disks-1 }},
+		{name: "rot", feature: losses, weight: 3, draw: draw, possible: bearable, perform: (*run).rot},
+		{name: "replace peer", feature: losses, weight: 4, draw: clusterWide, perform: (*run).replacePeer,
+			possible: func(r *run, _ Step) bool { return len(r.dead) > 0 }},
+	}
+}
+
+// holders returns the live peers to which an item is allocated, if the cluster answers at once.
+func (r *run) holders(item string) []Peer {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	pin, _ := r.admin(api.AllNamespaces).Allocation(ctx, r.pool[item].cid())
+	return slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return !slices.Contains(pin.Allocations, p.ID) })
+}
+
+// zone returns the live peers in the zone of a peer.
+func (r *run) zone(number int) []Peer {
+	return slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return r.Zone(p.Number) != r.Zone(number) })
+}
+
+// keepsQuorum reports whether most voters are left without the victims.
+func (r *run) keepsQuorum(victims []Peer) bool {
+	voters, left := 0, 0
+	for _, member := range ask(r, func(ctx context.Context) ([]api.ID, error) { return collect(r.admin("").Peers(ctx)) }) {
+		isMember := func(p Peer) bool { return p.ID == member.ID }
+		if member.Role != string(api.RoleLearner) {
+			if voters++; !slices.ContainsFunc(r.live, isMember) {
+				return false // the leader may be replacing it
+			}
+			if !slices.ContainsFunc(victims, isMember) {
+				left++
+			}
+		}
+	}
+	return left > voters/2
+}
+
+// destroy takes peers for good, unless that would cost the quorum.
+func (r *run) destroy(victims []Peer, zone bool) {
+	// Roles change by themselves while peers are down, join or leave.
+	if r.shaken || len(r.dead) > 0 {
+		r.awaitLeader()
+	}
+	if !r.keepsQuorum(victims) {
+		return
+	}
+	isVictim := func(p Peer) bool { return slices.Contains(victims, p) }
+	if slices.ContainsFunc(r.draining, isVictim) {
+		r.draining = nil
+	}
+	for _, p := range victims {
+		r.machines().Destroy(p)
+	}
+	r.live, r.dead = slices.DeleteFunc(r.live, isVictim), append(r.dead, victims...)
+	r.lose(len(victims), zone)
+	r.disturb()
+	r.faulty = true // the cluster may have no leader for a while
+	r.result.Reached[stepPrefix+r.step.Kind]++
+}
+
+func (r *run) destroyPeer(s Step) {
+	p, _ := r.peer(s.Peer)
+	r.destroy([]Peer{p}, false)
+}
+
+func (r *run) destroyZone(s Step) {
+	r.settle()
+	if victims := r.zone(s.Peer); len(r.live)-len(victims) >= minPeers && r.survives(len(victims), !r.warnsOfZones()) {
+		r.destroy(victims, true)
+	}
+}
+
+func (r *run) loseDisk(s Step) {
+	p, _ := r.peer(s.Peer)
+	r.machines().LoseDisk(p, r.lostDisks[s.Peer])
+	r.lostDisks[s.Peer]++
+	r.unnoticed = true
+	r.lose(1, false)
+	r.disturb()
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+func (r *run) rot(s Step) {
+	p, _ := r.peer(s.Peer)
+	if rotten := r.machines().Rot(p, s.Seed); len(rotten) > 0 {
+		r.rotten[p], r.unnoticed = append(r.rotten[p], rotten...), true
+		r.lose(1, false)
+		r.result.Reached[stepPrefix+s.Kind]++
+	}
+}
+
+// replacePeer does what the manual says about peers that are gone for good.
+func (r *run) replacePeer(s Step) {
+	r.heal()
+	r.dead = slices.DeleteFunc(r.dead, func(p Peer) bool { return r.remove(p, false) || r.remove(p, true) })
+	if len(r.live) < maxPeers {
+		r.join(s)
+	}
+}

@@ -1,0 +1,276 @@
+package model
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/archive"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/restore"
+	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
+)
+
+// saved is the model of exports and content backups.
+type saved struct {
+	exports   map[string]savedState
+	snapshots map[string]savedState
+	target    target.Target
+}
+
+// savedState is an export or a snapshot, with the claims at its time.
+type savedState struct {
+	claims   map[claimID]claim
+	export   []byte
+	snapshot api.BackupSnapshot
+	foreign  bool            // one of its namespaces has been created again, so the cluster refuses it as another customer's
+	complete map[string]bool // the items whose recursive claims the snapshot calls complete
+}
+
+func newSaved() saved {
+	return saved{exports: map[string]savedState{}, snapshots: map[string]savedState{}, target: target.Directory(vfs.NewMem(), "/backup")}
+}
+
+// savingKinds are the steps that save the cluster's state, and put an old one into the live cluster.
+func savingKinds() []kind {
+	drawName := func(g generator, s *Step) { clusterWide(g, s); s.Name = oneOf(g.rng, "first", "first", "second") }
+	hasClaims := func(r *run, _ Step) bool { return len(r.claims) > 0 }
+	return []kind{
+		{name: "export", feature: exports, weight: 3, draw: drawName, perform: (*run).export,
+			possible: func(r *run, s Step) bool { return hasClaims(r, s) && r.saved.exports[s.Name].export == nil }},
+		{name: "import", feature: exports, weight: 5, draw: drawName, perform: (*run).importExport,
+			possible: func(r *run, s Step) bool {
+				return r.saved.exports[s.Name].export != nil && !r.saved.exports[s.Name].foreign
+			}},
+		{name: "backup", feature: backups, weight: 3, routes: []string{"POST /backup/pinset", "POST /backup/blocks"}, draw: drawName, perform: (*run).backup,
+			possible: func(r *run, s Step) bool { return hasClaims(r, s) && r.saved.snapshots[s.Name].claims == nil }},
+		{name: "restore", feature: backups, weight: 4, routes: []string{"POST /restore/check", "POST /restore/records", "POST /restore/content"},
+			draw: drawName, perform: (*run).restore, possible: func(r *run, s Step) bool {
+				return r.saved.snapshots[s.Name].claims != nil && !r.saved.snapshots[s.Name].foreign
+			}},
+		{name: "prune", feature: backups, weight: 1, draw: clusterWide, perform: (*run).prune,
+			possible: func(r *run, _ Step) bool { return len(r.saved.snapshots) > 1 }},
+	}
+}
+
+// state returns the claims that something which is saved now may have, or must have.
+func (r *run) state() map[claimID]claim {
+	r.expire(time.Now())
+	claims := maps.Clone(r.claims)
+	maps.DeleteFunc(claims, func(id claimID, _ claim) bool { return id.is(byFiles) })
+	for id, c := range claims { // a conversion that has not ended is not saved
+		c.assured, c.survives = min(c.assured, max(c.spare, 1)), min(c.survives, max(c.spare, c.copies-1))
+		claims[id] = c
+	}
+	return claims
+}
+
+func (r *run) export(s Step) {
+	r.awaitLeader()
+	export := ask(r, func(ctx context.Context) ([]byte, error) { return r.driver.Export(ctx, oneOf(r.rng, r.live...)) })
+	r.saved.exports[s.Name] = savedState{claims: r.state(), export: export}
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+func (r *run) importExport(s Step) {
+	state := r.saved.exports[s.Name]
+	r.write(func(ctx context.Context) error {
+		return r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
+	},
+		func() { r.revive(state, true) })
+	r.adoptSettings()
+}
+
+// revive records that saved claims are back. With overwrite, existing ones may get their saved options.
+func (r *run) revive(state savedState, overwrite bool) {
+	r.expire(time.Now())
+	next := map[claimID]claim{}
+	for id, c := range state.claims {
+		live, exists := r.claims[id]
+		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && time.Now().Add(expiryMargin).After(c.until)
+		managed := id.is(byName) || id.is(byFollow)
+		c.doubt = c.doubt || managed || c.replaced || r.denied[id.item]
+		switch r.link(id, &c); {
+		case !exists && r.isLost(id.item):
+			c.source, c.lost = nowhere, true
+		case !exists:
+		case live.doubt:
+			c = either(c, live)
+		case overwrite:
+			stays := c.successor == claimID{} && !managed
+			if c = either(c, live); stays || managed {
+				c.doubt, c.source, c.spare = false, live.source, min(live.spare, c.survives)
+			}
+		default:
+			c = live
+		}
+		next[id] = c
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(next), compareIDs) {
+		if r.put(id, next[id]); next[id].doubt || overwrite {
+			c := next[id]
+			c.doubt = true
+			r.discardUnlessKept(id, c)
+		}
+	}
+	r.update(func(id claimID, _ claim) bool { return id.trashed && r.exists(pinsOf(id.namespace, id.item)) }, func(c *claim) { c.replaced = true })
+}
+
+// discardUnlessKept allows for an entry of the trash that a revived claim may become.
+func (r *run) discardUnlessKept(id claimID, c claim) {
+	if _, exists := r.claims[id.inTrash(true)]; !exists {
+		r.discard(id, c, time.Now(), true)
+	}
+}
+
+// adoptSettings reads what an import or a restore may have brought back beside claims.
+func (r *run) adoptSettings() {
+	for _, rule := range ask(r, func(ctx context.Context) ([]api.DenyRule, error) { return collect(r.admin("").DenyRules(ctx)) }) {
+		r.denied[r.pool.named(rule.Cid)] = true
+	}
+	for _, name := range r.Namespaces {
+		namespace := ask(r, func(ctx context.Context) (api.Namespace, error) { return r.admin("").Namespace(ctx, name) })
+		r.changeTrash(name, time.Duration(namespace.Trash.RetentionSeconds)*time.Second)
+		if len(ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.admin(name).Follows(ctx)) })) > 0 {
+			r.sites.followers[name] = true
+			r.mayFollow(name)
+		}
+	}
+}
+
+func (r *run) openArchive(ctx context.Context) (*archive.Archive, error) {
+	return archive.Open(ctx, r.saved.target, archive.Options{Cache: r.options.TempDir, Create: true})
+}
+
+// backup repeats the run, as the manual advises, until it has all that is stored.
+func (r *run) backup(s Step) {
+	state, repeated := savedState{}, false
+	r.await(func() *Failure {
+		if repeated {
+			r.heal()
+		}
+		repeated = true
+		state.snapshot = ask(r, func(ctx context.Context) (api.BackupSnapshot, error) {
+			backups, err := r.openArchive(ctx)
+			if err != nil {
+				return api.BackupSnapshot{}, err
+			}
+			return backups.Backup(ctx, r.admin(api.AllNamespaces), archive.BackupOptions{})
+		})
+		if state.claims = r.state(); state.snapshot.Stale {
+			return r.failure(Unrestored, claimID{}, "the snapshot is stale")
+		}
+		return r.checkSnapshot(&state)
+	})
+	r.saved.snapshots[s.Name] = state
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// checkSnapshot checks that a snapshot lists the promised claims, and calls the stored ones complete.
+func (r *run) checkSnapshot(state *savedState) *Failure {
+	pins := ask(r, func(ctx context.Context) ([]archive.Pin, error) {
+		backups, err := r.openArchive(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return collect(backups.Pins(ctx, state.snapshot, false))
+	})
+	state.complete = map[string]bool{}
+	for _, pin := range pins {
+		if pin.Missing == nil && pin.MaxDepth != 0 {
+			state.complete[r.pool.named(pin.Cid)] = true
+		}
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
+		c := state.claims[id]
+		if c.stored() && c.source != outside && !slices.ContainsFunc(pins, func(pin archive.Pin) bool {
+			return pin.Cid == r.pool[id.item].cid() && pin.Missing == nil && (c.direct || pin.MaxDepth != 0)
+		}) {
+			return r.failure(Unrestored, id, "the snapshot lacks %s", id)
+		}
+	}
+	return nil
+}
+
+func (r *run) prune(s Step) {
+	result := ask(r, func(ctx context.Context) (archive.PruneResult, error) {
+		backups, err := r.openArchive(ctx)
+		if err != nil {
+			return archive.PruneResult{}, err
+		}
+		return backups.Prune(ctx, archive.PruneOptions{Keep: api.BackupRetention{Last: 1}, MaxUnused: new(uint(0))})
+	})
+	newest := slices.MaxFunc(slices.Collect(maps.Values(r.saved.snapshots)), func(a, b savedState) int { return a.snapshot.Time.Compare(b.snapshot.Time) })
+	if slices.Contains(result.Removed, newest.snapshot.ID) {
+		r.fail(Unrestored, claimID{}, "the prune has removed the newest snapshot")
+	}
+	maps.DeleteFunc(r.saved.snapshots, func(_ string, state savedState) bool { return slices.Contains(result.Removed, state.snapshot.ID) })
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// restore puts a snapshot into the cluster as it is. It must bring back every complete claim, and remove nothing.
+func (r *run) restore(s Step) {
+	state := r.saved.snapshots[s.Name]
+	var failures []api.RestoreFailure
+	for range 2 { // the manual advises a second run once peers or space are back
+		r.insist(func(ctx context.Context) (err error) {
+			failures, err = r.sendSnapshot(ctx, state.snapshot)
+			return err
+		})
+		r.notef("  failures: %+v", failures)
+		if len(failures) == 0 || slices.ContainsFunc(failures, func(f api.RestoreFailure) bool { return f.Reason == api.CodeInvalid }) {
+			break
+		}
+		r.heal()
+		time.Sleep(15 * time.Second) // until the cluster knows which peers are up
+	}
+	r.revive(state, false)
+	r.adoptSettings()
+	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
+		c := r.claims[id]
+		if !state.complete[id.item] || r.denied[id.item] {
+			c.doubt = c.doubt || r.denied[id.item] && c.source != complete
+			r.claims[id] = c
+			continue
+		}
+		if i := slices.IndexFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() }); i >= 0 && !c.doubt {
+			// A code needs all its peers up, or the dead ones removed.
+			if failures[i].Reason != api.CodeNotEnoughPeers || len(r.dead) == 0 {
+				r.fail(Unrestored, id, "%s is complete in the snapshot, and is not restored: %s", id, failures[i].Message)
+			}
+			c.doubt = true
+			r.claims[id] = c
+			continue
+		}
+		// The restore trusts holders that report their copy as complete.
+		if c.source == nowhere && !r.unnoticed && !state.claims[id].direct {
+			c.source, c.spare = linked, 0
+			r.claims[id] = c
+		}
+	}
+	r.result.Reached[stepPrefix+"restore"]++
+}
+
+func (r *run) sendSnapshot(ctx context.Context, snapshot api.BackupSnapshot) (failures []api.RestoreFailure, _ error) {
+	backups, err := r.openArchive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	reader, err := backups.Read(ctx, snapshot)
+	if err != nil {
+		return nil, fmt.Errorf("open the snapshot: %w", err)
+	}
+	defer reader.Close()
+	_, err = restore.Run(ctx, reader, r.admin(api.AllNamespaces), restore.Options{SkipTokens: true, SkipSecrets: true, WaitTimeout: time.Minute,
+		Log: io.Discard, Failure: func(f api.RestoreFailure) { failures = append(failures, f) }})
+	if errors.Is(err, restore.ErrWaitTimeout) { // the checks wait longer
+		err = nil
+	}
+	return failures, err
+}

@@ -1,0 +1,140 @@
+package sim
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+)
+
+// runPlan runs a plan in a bubble of its own. A violation of the simulation's own invariants fails t, and one
+// of the model is in the result.
+func runPlan(t *testing.T, plan model.Plan) (result model.Result) {
+	cache := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t, optionsFor(plan.Setup))
+		defer c.Close()
+		driver := &modelDriver{cluster: c, nemesis: nemesis{world: c.world}}
+		defer driver.nemesis.undoAll()
+		if result = model.Run(driver, plan, model.Options{Patience: 10 * time.Minute, TempDir: cache}); result.Failure == nil {
+			c.until("equal pinsets", func() error { return c.checkHashes(c.members()) })
+			c.Check()
+		}
+	})
+	return result
+}
+
+// reportPlan fails t unless the run has passed, or has met a known fault.
+func reportPlan(t *testing.T, result model.Result) {
+	switch known := result.Expected(); {
+	case known != "":
+		t.Logf("expected failure %s: %v", known, result.Failure)
+	case result.Failure != nil || t.Failed():
+		t.Errorf("%v\n%s\nTo replay it, name a file with these lines in SIM_PLAN:\n%s", result.Failure, strings.Join(result.Trace, "\n"), result.Plan)
+	}
+}
+
+// shrink logs a short plan that fails as the result does.
+func shrink(t *testing.T, result model.Result, tries int) {
+	short := model.Shrink(result.Plan, tries, func(plan model.Plan) bool {
+		again := runPlan(t, plan)
+		return again.Failure != nil && again.Failure.Violation == result.Failure.Violation && again.Expected() == result.Expected()
+	})
+	t.Logf("shrunk from %d to %d steps:\n%s", len(result.Plan.Steps), len(short.Steps), short)
+}
+
+// coverageRuns is the number of seeds from which every step, fault and check must be reached.
+const coverageRuns = 100
+
+// TestCombined runs the combined test on SIM_RUNS seeds from SIM_SEED. SIM_SHRINK is the number of further runs that
+// may be spent on shrinking each failure. SIM_FEATURES skips the seeds that lack one of the features in it.
+func TestCombined(t *testing.T) {
+	runs := uint64(2)
+	if slow.Enabled() && !raced {
+		runs = 6
+	}
+	first, runs, tries := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", runs), int(envNumber(t, "SIM_SHRINK", 0))
+	features := strings.Fields(os.Getenv("SIM_FEATURES"))
+	var mu sync.Mutex
+	reached, began := model.Coverage{}, time.Now()
+	missing := func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return reached.Missing((&modelDriver{}).Faults())
+	}
+	complete := runs >= coverageRuns && len(features) == 0
+	var taken, done atomic.Uint64
+	var workers sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		workers.Go(func() {
+			// Further seeds run while something is missing, so that chance alone does not fail the test.
+			for n := taken.Add(1); n <= runs || complete && n <= 4*runs && len(missing()) > 0; n = taken.Add(1) {
+				plan := model.NewPlan(first + n - 1)
+				if !plan.Enables(features) {
+					continue
+				}
+				t.Run(fmt.Sprint(plan.Seed), func(t *testing.T) {
+					result := runPlan(t, plan)
+					if reportPlan(t, result); result.Failure != nil && t.Failed() && tries > 0 {
+						shrink(t, result, tries)
+					}
+					mu.Lock()
+					defer mu.Unlock()
+					reached.Add(result.Reached)
+					done.Add(1)
+				})
+			}
+		})
+	}
+	workers.Wait()
+	t.Logf("%d seeds, %.0f a minute; not reached: %q", done.Load(), float64(done.Load())/time.Since(began).Minutes(), missing())
+	if complete && done.Load() >= runs && len(missing()) > 0 {
+		t.Error("the seeds have not reached everything")
+	}
+}
+
+func readPlan(t *testing.T, file string) model.Plan {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan, err := model.ParsePlan(text)
+	if err != nil {
+		t.Fatalf("%s: %v", file, err)
+	}
+	return plan
+}
+
+// TestPlans replays the plans of faults that are fixed, or the files that the pattern SIM_PLAN matches.
+func TestPlans(t *testing.T) {
+	pattern, chosen := os.LookupEnv("SIM_PLAN")
+	if !chosen {
+		slow.Test(t)
+		pattern = "../model/testdata/fixed/*"
+	}
+	files, _ := filepath.Glob(pattern)
+	if len(files) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			result := runPlan(t, readPlan(t, file))
+			if reportPlan(t, result); result.Expected() != "" && !chosen {
+				t.Error("the plan no longer reaches its end")
+			}
+			if tries := int(envNumber(t, "SIM_SHRINK", 0)); result.Failure != nil && tries > 0 {
+				shrink(t, result, tries)
+			}
+		})
+	}
+}
