@@ -364,8 +364,9 @@ func (c *Cluster) Run(ctx context.Context) error {
 func (c *Cluster) Lead(ctx context.Context) {
 	c.leader.TakeOver()
 	_ = c.AwaitClock(ctx) // repair must run even if the clocks disagree
+	guard, _ := c.deps.Guard.(sharding.Guard)
 	worker.Run(ctx, worker.Loop("proof-examiner", c.Prover.Examine), worker.Nested(c.recordEvents), worker.Nested(c.duties.Lead),
-		worker.Loop("shards", c.shards.Run))
+		worker.Loop("shards", c.shards.Run), worker.Loop("shard-sweep", func(ctx context.Context) { c.shards.Sweep(ctx, guard) }))
 }
 
 // Repairs returns the counts of lost peers and of the pins that this peer has repaired as leader.

@@ -15,10 +15,21 @@ import (
 // fetchFromShards fetches content whose blocks are on other members than its holders. It leaves those that it
 // does not find in f.missing.
 func (f *fetch) fetchFromShards(ctx context.Context) error {
-	if !f.sharded {
+	if !f.sharded && !f.mayLinkToStripes() {
 		return nil
 	}
 	return f.memberSession(ctx, searchingFetcher(f.node.config.Elsewhere()), nil)
+}
+
+// mayLinkToStripes reports whether missing blocks may have to be decoded from the shards of another pin (INV-LINKED).
+// Bitswap gets those from the holders of its root, unless it reaches none of them or this node is the only one.
+func (f *fetch) mayLinkToStripes() bool {
+	config := &f.node.config
+	isRelayed := func(c cid.Cid) bool {
+		_, found := config.Relay.Size(c)
+		return found
+	}
+	return config.Elsewhere != nil && (f.stalled || config.Relay != nil && slices.ContainsFunc(f.missing, isRelayed))
 }
 
 // searchingFetcher ends a request at the first block that no member has.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // openShardIndex must precede the node, which relays through the index.
@@ -18,6 +19,7 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 	d.shardIndex = index.New(index.Deps{
 		Self:       d.ID(),
 		Pinset:     d.state,
+		Leased:     d.isLeased,
 		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
 		Peers:      func() index.Peers { return d.blockSources() },
 		Stripes:    d.decoder,
@@ -29,6 +31,11 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		Logger: d.loggerFor("shard-index"),
 	})
 	g.AtStop("shard index", d.shardIndex.Close)
+}
+
+func (d *Daemon) isLeased(layout string) (bool, error) {
+	lease, err := d.state.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: layout})
+	return lease.Revision != 0, err
 }
 
 // holdersOfBlock returns the peers that are known to have a block. Without any, all peers are asked.

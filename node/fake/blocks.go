@@ -133,19 +133,31 @@ type source func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error)
 
 func (n *Node) sourceOf(pin api.Pin, holders []peer.AddrInfo) source {
 	await := func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error) { return n.await(ctx, c, holders, had) }
-	if pin.Sharding == nil || n.config.Elsewhere == nil {
+	if n.config.Elsewhere == nil {
 		return await
 	}
-	members := n.config.Elsewhere()
-	return func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error) {
-		if _, stored := n.config.World.find(n.disk.id, n.sources(holders), dag.Key(c)); !stored {
-			for b, err := range members(ctx, []cid.Cid{c}) {
-				if err == nil {
-					return b.RawData(), nil
-				}
+	members, inShards := n.config.Elsewhere(), pin.Sharding != nil
+	fromMembers := func(ctx context.Context, c cid.Cid) ([]byte, bool) {
+		for b, err := range members(ctx, []cid.Cid{c}) {
+			if err == nil {
+				return b.RawData(), true
 			}
 		}
-		return await(ctx, c, had)
+		return nil, false
+	}
+	return func(ctx context.Context, c cid.Cid, had uint64) ([]byte, error) {
+		if _, stored := n.config.World.find(n.disk.id, n.sources(holders), dag.Key(c)); !stored && inShards {
+			if data, found := fromMembers(ctx, c); found {
+				return data, nil
+			}
+		}
+		data, err := await(ctx, c, had)
+		if api.CodeOf(err) == api.CodeUnavailable && ctx.Err() == nil && !inShards { // it may link to a sharded pin
+			if data, inShards = fromMembers(ctx, c); inShards {
+				err = nil
+			}
+		}
+		return data, err
 	}
 }
 

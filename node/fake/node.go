@@ -39,7 +39,7 @@ type Config struct {
 	LeaseLinger  time.Duration
 	// Wanted supplies additional GC roots, as in the embedded node.
 	Wanted contract.Wanted
-	// Elsewhere, if set, supplies the blocks of sharded pins that no reachable node has.
+	// Elsewhere, if set, supplies the blocks that no reachable node has. An unsharded pin asks it after a stall.
 	Elsewhere func() contract.Reading
 	// Opening is how long the node takes to open.
 	Opening time.Duration

@@ -69,9 +69,13 @@ const (
 func (l *Leader) Run(ctx context.Context) {
 	l.renewals.keepOnly(nil)
 	aligned := map[string]uint64{}
+	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned)) })
+}
+
+func inRounds(ctx context.Context, round func(context.Context) error) {
 	for pause := roundInterval; backoff.Sleep(ctx, pause); {
 		start := time.Now()
-		worker.Report(ctx, errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned), l.sweep(ctx)))
+		worker.Report(ctx, round(ctx))
 		pause = min(max(roundInterval, idleFactor*time.Since(start)), maxPause)
 	}
 }

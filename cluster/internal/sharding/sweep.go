@@ -88,41 +88,79 @@ func (l *Leader) expireLeases(ctx context.Context) (failed error) {
 // inUse reports whether a layout has a lease or a pin. The pinset lets a pin take the layout of an add only
 // while it has a lease, so read in this order, false is final (INV-SWEPT).
 func (l *Leader) inUse(layout string) (bool, error) {
-	if record, err := l.State.Record(leaseKey(layout)); err != nil || record.Revision != 0 {
-		return true, err
-	}
-	_, exists, err := l.State.PinOfLayout(layout)
-	return exists || err != nil, err
+	_, used, err := l.userOf(layout)
+	return used, err
 }
 
-// sweep removes the shards of the layouts that are not in use.
-func (l *Leader) sweep(ctx context.Context) (failed error) {
-	var unused []string
-	for layout, err := range l.State.ShardLayouts() {
-		if err != nil {
-			return err
+// userOf is inUse, and also returns the CID of the layout's pin if it has one.
+func (l *Leader) userOf(layout string) (root api.Cid, used bool, _ error) {
+	lease, err := l.State.Record(leaseKey(layout))
+	if err != nil {
+		return root, true, err
+	}
+	pin, exists, err := l.State.PinOfLayout(layout)
+	return pin.Cid, lease.Revision != 0 || exists || err != nil, err
+}
+
+// Sweep removes the shards that nothing needs until ctx is cancelled, which must happen when leadership ends. It is
+// apart from Run, because the first search for pending pins reads the entire pinset.
+func (l *Leader) Sweep(ctx context.Context, guard Guard) {
+	s := sweeper{Leader: l, guard: guard}
+	inRounds(ctx, s.sweep)
+}
+
+// sweeper has what the sweeps of one term have seen.
+type sweeper struct {
+	*Leader
+	guard   Guard // may be nil
+	layouts map[string]layoutUse
+}
+
+// sweep removes the shards of the layouts that are not in use, unless a pending pin may need them.
+func (s *sweeper) sweep(ctx context.Context) error {
+	unused, failed := s.unused()
+	if failed != nil {
+		return failed
+	}
+	horizon := sync.OnceValues(func() (uint64, error) { return s.guard.StripeHorizon(ctx) })
+	for _, layout := range unused {
+		needed, err := s.mayBeNeeded(ctx, layout, horizon)
+		if err == nil && !needed {
+			err = s.eachShard(ctx, layout, s.removeUnused)
 		}
-		if used, err := l.inUse(layout); err != nil {
-			return err
-		} else if !used {
-			unused = append(unused, layout)
+		failed = cmp.Or(failed, err)
+	}
+	return failed
+}
+
+// unused updates layouts, and returns those that are not in use.
+func (s *sweeper) unused() (unused []string, _ error) {
+	layouts := map[string]layoutUse{}
+	for layout, err := range s.State.ShardLayouts() {
+		if err != nil {
+			return nil, err
+		}
+		if root, used, err := s.userOf(layout); err != nil {
+			return nil, err
+		} else if used {
+			layouts[layout] = layoutUse{root: root, adding: !root.Defined()}
+		} else {
+			layouts[layout], unused = s.layouts[layout], append(unused, layout)
 		}
 	}
-	if len(unused) == 0 {
-		return nil
+	if s.layouts = layouts; len(unused) == 0 {
+		return nil, nil
 	}
-	for pin, err := range l.State.ShardedPins() { // GC cannot find the base of an unfinished update from its root
+	for pin, err := range s.State.ShardedPins() { // GC cannot find the base of an unfinished update from its root
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if base := pin.Sharding.Base; base != "" {
+		if base := pin.Sharding.Base; slices.Contains(unused, base) {
+			layouts[base] = layoutUse{root: pin.Cid}
 			unused = slices.DeleteFunc(unused, func(layout string) bool { return layout == base })
 		}
 	}
-	for _, layout := range unused {
-		failed = cmp.Or(failed, l.eachShard(ctx, layout, l.removeUnused))
-	}
-	return failed
+	return unused, nil
 }
 
 func (l *Leader) removeUnused(ctx context.Context, id api.Cid) error {

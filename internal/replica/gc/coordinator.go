@@ -47,6 +47,9 @@ type Coordinator struct {
 	deps   CoordinatorDeps
 	guard  *Guard
 	unpins *Guard // postpones unpins on an external node; else nil
+	// stripes postpones the leader's removal of stripes, and polls only when it is asked. It has no Node, because
+	// a pin of a single block may need a stripe to decode that block.
+	stripes *Guard
 }
 
 // Init prepares the Coordinator for use. It must be called before any other method.
@@ -57,6 +60,9 @@ func (c *Coordinator) Init(deps CoordinatorDeps) {
 		c.unpins = NewGuard(deps.GuardDeps)
 	}
 	c.guard = NewGuard(deps.GuardDeps)
+	deps.Node, deps.forAllPeers = nil, true
+	c.stripes = NewGuard(deps.GuardDeps)
+	c.stripes.absence = c.guard.absence
 }
 
 // Run keeps track of which unpinned content incomplete pins may still need, until ctx is done.
@@ -107,6 +113,18 @@ func (c *Coordinator) Needed(ctx context.Context, cids []cid.Cid) []bool {
 	}
 	return needed
 }
+
+// StripeHorizon polls the pending pins, and returns a log index such that none of them can depend on stripes
+// whose pin was removed at or before it.
+func (c *Coordinator) StripeHorizon(ctx context.Context) (uint64, error) {
+	if _, err := c.stripes.refresh(ctx, latest); err != nil {
+		return 0, err
+	}
+	return c.stripes.horizon(), nil
+}
+
+// GCHorizon returns the log index up to which this peer's GC no longer keeps unpinned content.
+func (c *Coordinator) GCHorizon() uint64 { return c.guard.horizon() }
 
 // Roots returns the function that lists what one GC run must keep (see Roots.Each). The function
 // fails, which cancels the run before it deletes anything, if this peer's pinset may differ from

@@ -50,6 +50,9 @@ type GuardDeps struct {
 	// Completed counts this peer's completed GC runs. If it is nil, every run counts as completed.
 	Completed func() uint64
 	Logger    *slog.Logger
+
+	// forAllPeers says that the caller frees space on every peer, so a pin that lacks space anywhere has stalled.
+	forAllPeers bool
 }
 
 // Guard keeps unpinned content while an incomplete pin may link to it (INV-LINKED). It maintains a
@@ -185,10 +188,12 @@ func (g *Guard) Prepare(ctx context.Context) error {
 	return nil
 }
 
-func (g *Guard) reached(target uint64) bool {
+func (g *Guard) reached(target uint64) bool { return g.horizon() >= target }
+
+func (g *Guard) horizon() uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.incomplete.horizon >= target
+	return g.incomplete.horizon
 }
 
 // Conditions returns an alert if GC has been deferred for longer than alertAfter.
@@ -257,6 +262,9 @@ func (g *Guard) refresh(ctx context.Context, towards uint64) (target uint64, err
 		return 0, err
 	}
 	checker := newStallChecker(g.absence, g.deps.View(), g.deps.Tracker)
+	if g.deps.forAllPeers {
+		checker.full = func() bool { return true }
+	}
 	scanned := false
 	if err := g.update(func(in *incomplete) { scanned = in.seen > 0 }); err != nil {
 		return 0, err
@@ -368,7 +376,7 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies.Reports {
 	infos := map[cid.Cid]copies.Reports{}
 	for _, pin := range pins {
-		if pin.Sharding.Complete() || g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
+		if pin.Sharding.Complete() || g.isShardWithoutPin(pin) || g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
@@ -378,6 +386,7 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies
 			infos[info.Cid.Cid] = copies.In(info)
 		}
 	}
+	g.addDecodable(ctx, pins, infos)
 	return infos
 }
 

@@ -185,9 +185,7 @@ func (in *incomplete) explain(outcome string) error {
 	if oldest == nil {
 		return api.Errorf(api.CodeUnavailable, "%s because the pinset changed too fast; run the GC again", outcome)
 	}
-	if pinset, ok := in.pinset.(owner.Pinset); ok {
-		example = owner.Cid(pinset, api.NewCid(example)).Cid
-	}
+	example = owner.Cid(in.pinset, api.NewCid(example)).Cid
 	which := "pin " + example.String()
 	if oldest.why != "" {
 		which += " (" + oldest.why + ")"

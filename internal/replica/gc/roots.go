@@ -22,6 +22,8 @@ type Pinset interface {
 	Get(cid.Cid) (pin api.Pin, exists bool, err error)
 	ClaimsOn(cid.Cid) ([]api.Claim, error)
 	Pins(api.PinFilter) iter.Seq2[api.Pin, error]
+	PinOfLayout(layout string) (pin api.Pin, exists bool, err error)
+	Shards(layout string) iter.Seq2[api.Pin, error]
 	// Changes returns the changes after an index, if they are still known.
 	Changes(since uint64) (changes []api.Change, known bool)
 }

@@ -22,6 +22,7 @@ type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 	Shards(layout string) iter.Seq2[api.Pin, error]
 	ShardedPins() iter.Seq2[api.Pin, error]
+	ShardLayouts() iter.Seq2[string, error]
 	Changed() <-chan struct{}
 }
 
@@ -44,6 +45,7 @@ type Stripes interface {
 type Deps struct {
 	Self       peer.ID
 	Pinset     Pinset
+	Leased     func(layout string) (bool, error) // whether an add is writing it
 	LocalBlock func(context.Context, cid.Cid) ([]byte, error)
 	Peers      func() Peers
 	Stripes    Stripes
@@ -59,6 +61,8 @@ type Index struct {
 	store atomic.Pointer[store] // nil until it is needed; written under mu
 	wake  chan struct{}         // capacity 1
 	roots codedRoots
+
+	orphans map[string]bool // as of the last round; only Run uses it
 
 	mu      sync.Mutex
 	layouts map[string]*layoutState // those in store

@@ -59,6 +59,16 @@ func (w *world) ShardedPins() iter.Seq2[api.Pin, error] {
 	return w.where(func(p api.Pin) bool { return p.Sharding != nil })
 }
 
+func (w *world) ShardLayouts() iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for shard := range w.where(api.Pin.IsShard) {
+			if !yield(shard.ShardOf, nil) {
+				return
+			}
+		}
+	}
+}
+
 func (w *world) Available() []peer.ID { return []peer.ID{"a", "b"} }
 
 func (w *world) Changed() <-chan struct{} { return nil }

@@ -39,19 +39,26 @@ func (x *Index) Coded(wanted []api.Cid) (shards []api.Cid) {
 }
 
 // Locate is Coded on this peer or, if that finds nothing, on the first other holder of a coded pin that finds something.
+// Shards without a pin do not end the search, because they may have been replaced as unreadable.
 func (x *Index) Locate(ctx context.Context, cids []cid.Cid) []api.Cid {
-	holders, everywhere := x.roots.get(x.deps.Pinset)
-	if len(holders) == 0 && !everywhere {
+	known := x.codedLayouts()
+	if len(known.holders) == 0 && !known.everywhere {
 		return nil
 	}
 	wanted := make([]api.Cid, len(cids))
 	for i, c := range cids {
 		wanted[i] = api.NewCid(c)
 	}
-	if shards := x.Coded(wanted); len(shards) > 0 {
-		return shards
+	hasPin := func(id api.Cid) bool {
+		shard, _, _ := x.deps.Pinset.Get(id.Cid) // it only decides whether to search on
+		_, orphan := known.orphans[shard.ShardOf]
+		return !orphan
 	}
-	asked := slices.DeleteFunc(x.deps.Peers().Available(), func(id peer.ID) bool { return !everywhere && !holders[id] })
+	found := x.Coded(wanted)
+	if slices.ContainsFunc(found, hasPin) {
+		return found
+	}
+	asked := slices.DeleteFunc(x.deps.Peers().Available(), func(id peer.ID) bool { return !known.everywhere && !known.holders[id] })
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -64,48 +71,63 @@ func (x *Index) Locate(ctx context.Context, cids []cid.Cid) []api.Cid {
 		})
 	}
 	for range asked {
-		if shards := <-answers; len(shards) > 0 {
-			return shards
+		shards := <-answers
+		if found = slices.Concat(shards, found); slices.ContainsFunc(shards, hasPin) {
+			break
 		}
 	}
-	return nil
+	return found
 }
 
-// codedRoots caches the holders of erasure-coded pins.
+// codedLayouts says which peers may have indexed stripes. It is never modified.
+type codedLayouts struct {
+	holders    map[peer.ID]bool // of erasure-coded pins
+	everywhere bool             // such a pin is on every peer, or there are orphans
+	orphans    map[string]api.Stripe
+}
+
+// codedRoots caches the codedLayouts.
 type codedRoots struct {
-	mu         sync.Mutex
-	holders    map[peer.ID]bool // never modified; nil until the pins have been listed
-	everywhere bool             // such a pin is on every peer
-	changed    <-chan struct{}
-	keepUntil  time.Time // even after a change, so that listing many pins takes a small share of the time
+	mu        sync.Mutex
+	known     *codedLayouts // nil until the pins have been listed
+	changed   <-chan struct{}
+	keepUntil time.Time // even after a change, so that listing many pins takes a small share of the time
 }
 
-func (r *codedRoots) get(pinset Pinset) (holders map[peer.ID]bool, everywhere bool) {
+func (x *Index) codedLayouts() codedLayouts {
+	r := &x.roots
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	select {
 	case <-r.changed:
 		if !time.Now().Before(r.keepUntil) {
-			r.holders = nil
+			r.known = nil
 		}
 	default:
 	}
-	if r.holders != nil {
-		return r.holders, r.everywhere
+	if r.known != nil {
+		return *r.known
 	}
-	holders, r.changed, r.keepUntil = map[peer.ID]bool{}, pinset.Changed(), time.Now()
-	for pin, err := range pinset.ShardedPins() {
+	known, owned := codedLayouts{holders: map[peer.ID]bool{}}, map[string]bool{}
+	r.changed, r.keepUntil = x.deps.Pinset.Changed(), time.Now()
+	for pin, err := range x.deps.Pinset.ShardedPins() {
 		if err != nil {
-			return nil, true
+			return codedLayouts{everywhere: true}
 		}
+		owned[pin.Sharding.Layout], owned[pin.Sharding.Target().Layout] = true, true
 		if r.keepUntil = r.keepUntil.Add(pausePerPin / 10); pin.Sharding.Erasure == "" && pin.Sharding.Target().Erasure == "" && pin.Sharding.Base == "" {
 			continue
 		}
-		everywhere = everywhere || len(pin.Allocations) == 0
+		known.everywhere = known.everywhere || len(pin.Allocations) == 0
 		for _, id := range pin.Allocations {
-			holders[id] = true
+			known.holders[id] = true
 		}
 	}
-	r.holders, r.everywhere = holders, everywhere
-	return holders, everywhere
+	orphans, err := x.listOrphans(owned)
+	if err != nil {
+		return codedLayouts{everywhere: true}
+	}
+	known.orphans, known.everywhere = orphans, known.everywhere || len(orphans) > 0
+	r.known = &known
+	return known
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // Run loads the complete layouts of the pins that are allocated to this peer, and drops the layouts of other
-// pins, until ctx ends.
+// pins, until ctx ends. For layouts without a pin, see keepOrphans.
 func (x *Index) Run(ctx context.Context) {
 	_, err := x.deps.FS.Stat(x.deps.Dir)
 	for stored, retry := err == nil, time.Duration(0); ; stored = false {
@@ -52,10 +52,12 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 		return 0, err
 	}
 	var incomplete []api.Sharding
+	owned := map[string]bool{}
 	for pin, err := range x.deps.Pinset.ShardedPins() {
 		if err != nil {
 			return pins, err
 		}
+		owned[pin.Sharding.Layout], owned[pin.Sharding.Target().Layout] = true, true
 		if pins++; !pin.AllocatedTo(x.deps.Self) {
 			continue
 		}
@@ -76,6 +78,15 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 			delete(unwanted, next.Layout)
 		}
 	}
+	orphans, err := x.keepOrphans(owned, unwanted)
+	if err != nil {
+		return pins, err
+	}
+	return pins, x.update(ctx, unwanted, append(incomplete, orphans...))
+}
+
+// update drops some layouts and loads others.
+func (x *Index) update(ctx context.Context, unwanted map[string]layoutState, incomplete []api.Sharding) (err error) {
 	for _, layout := range slices.Sorted(maps.Keys(unwanted)) {
 		err = cmp.Or(err, x.drop(ctx, layout))
 	}
@@ -89,7 +100,7 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 	} else if s != nil {
 		s.flush()
 	}
-	return pins, err
+	return err
 }
 
 // known returns the layouts in the database.
