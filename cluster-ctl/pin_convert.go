@@ -50,7 +50,10 @@ func (p *program) convertPin(c *cli.Context) error {
 	case form.To == ops.ToShards:
 		pin, err = p.cluster.Shard(c.Context, id, form.ShardSize)
 	case form.To == ops.ToErasure:
-		pin, err = p.cluster.ErasureCode(c.Context, id, form.Erasure, form.ShardSize)
+		var result api.PinResult
+		result, err = p.cluster.ConvertToErasure(c.Context, id, form.Erasure, form.ShardSize)
+		pin = result.Pin
+		p.warn(result.Warning)
 	default:
 		pin, err = p.cluster.Unshard(c.Context, id)
 	}

@@ -22,6 +22,9 @@ func runConverting(t *testing.T, args string, forms ...string) (code int, output
 	})
 	mux.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(&queries, r.URL.RawQuery)
+		if r.URL.Query().Get("erasure") == "2+1" {
+			w.Header().Set("X-Cluster-Warning", "too few zones")
+		}
 		fmt.Fprintf(w, `{"cid":%q}`, root)
 	})
 	mux.HandleFunc("GET /allocations/", func(w http.ResponseWriter, _ *http.Request) {
@@ -54,6 +57,12 @@ func TestErasureFlag(t *testing.T) {
 		if code, output := runConverting(t, args); !strings.Contains(output, want) || (code == exitOK) != strings.Contains(want, "=") {
 			t.Errorf("%s: exit code %d: %s", args, code, output)
 		}
+	}
+}
+
+func TestConvertShowsAWarning(t *testing.T) {
+	if code, output := runConverting(t, "pin convert --erasure 2+1"); code != exitOK || !strings.Contains(output, "few zones") {
+		t.Errorf("exit code %d: %s", code, output)
 	}
 }
 

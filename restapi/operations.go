@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/forwarded"
+	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
 )
@@ -23,7 +24,8 @@ func (s *server) endpoints(endpoints []operation.Endpoint) []entry {
 	var entries []entry
 	for _, e := range endpoints {
 		entries = append(entries, s.entryOf(e, func(w http.ResponseWriter, r *http.Request, q *query) {
-			values := e.Serve(r.Context(), operation.Request{Source: s.source(r, q), ID: func() (string, error) { return requestID(r) }})
+			values := e.Serve(r.Context(), operation.Request{Source: s.source(r, q), ID: func() (string, error) { return requestID(r) },
+				Warn: func(text string) { route.Warn(w.Header(), text) }})
 			if e.Stream {
 				stream(s.responder, w, r, values, encodeItem)
 				return

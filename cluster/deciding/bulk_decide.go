@@ -71,7 +71,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
-			result.Warning = pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin})
+			result.Warning = c.withSpreadWarning(pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin}), result.Pin)
 		} else if result.Err == nil {
 			result.Warning = c.namedWarning(d.by, result.Pin)
 		} else if lines[i].Unpin && lines[i].Claim == nil {

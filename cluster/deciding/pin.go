@@ -57,6 +57,8 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 	}
 	if req.Reallocate {
 		result.Pin, err = c.viewOf(req.By.In(), result.Pin)
+	} else {
+		result.Warning = c.withSpreadWarning(result.Warning, result.Pin)
 	}
 	return result, err
 }

@@ -24,7 +24,21 @@ type Endpoint struct {
 // Request is a REST request.
 type Request struct {
 	param.Source
-	ID func() (string, error) // the same for the retries of a request that has an Idempotency-Key
+	ID   func() (string, error) // the same for the retries of a request that has an Idempotency-Key
+	Warn func(string)           // adds a warning to the response
+}
+
+// Warned is a response type with a warning, which the REST API sends in a header.
+type Warned interface {
+	Split() (body any, warning string)
+}
+
+// split returns the body and the warning of a response.
+func split[Out any](out Out) (body any, warning string) {
+	if warned, ok := any(out).(Warned); ok {
+		return warned.Split()
+	}
+	return out, ""
 }
 
 // Endpoint describes the operation's route, without its variants and without a handler.
@@ -34,7 +48,8 @@ func (o Op[In, Out]) Endpoint() Endpoint {
 	if _, ok := any(o.Sample).(File); ok {
 		r.Responses, r.Media = []any{""}, "application/octet-stream"
 	} else if o.responds() {
-		r.Responses = []any{o.Sample}
+		body, _ := split(o.Sample)
+		r.Responses = []any{body}
 	}
 	if o.Body != nil {
 		r.Body = &route.Body{Media: BodyMedia, Description: o.Body.Description, Example: o.Body.Example}
@@ -104,8 +119,12 @@ func (o Op[In, Out]) endpoints(handle func(context.Context, Request, In) (Out, e
 			if v := reflect.ValueOf(&out).Elem(); v.Kind() == reflect.Slice && v.IsNil() {
 				v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // [] instead of null
 			}
+			body, warning := split(out)
+			if warning != "" {
+				req.Warn(warning)
+			}
 			if err != nil || o.responds() {
-				yield(out, err)
+				yield(body, err)
 			}
 		}
 	}

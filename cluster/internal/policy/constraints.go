@@ -58,6 +58,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 				return
 			}
 			consider, resting := s.Pins.Consider(), s.Peers.Resting()
+			s.noteCrowded(page, &unmet.crowded)
 			for _, pin := range page {
 				if !s.handles(pin) {
 					continue
@@ -117,12 +118,21 @@ type violations struct {
 	pins  int
 	cid   api.Cid // of the first
 	first string
+
+	crowded crowdedPins
 }
 
-// Conditions returns the alert about pins that violate their constraints, if any.
+// Conditions returns the alerts about pins that violate their constraints or have crowded stripes, if any.
 func (e *Enforcer) Conditions() []api.Condition {
 	v := e.violations.Load()
-	if v == nil || v.pins == 0 {
+	if v == nil {
+		return nil
+	}
+	return append(v.conditions(), v.crowded.conditions()...)
+}
+
+func (v *violations) conditions() []api.Condition {
+	if v.pins == 0 {
 		return nil
 	}
 	return alerts.Raise(api.Condition{Name: api.AlertPlacement, Count: uint64(v.pins), Cids: api.NewCidList(v.cid), Detail: fmt.Sprintf(

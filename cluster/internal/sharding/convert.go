@@ -17,7 +17,7 @@ import (
 )
 
 // convert starts a conversion, and returns the pin as the caller's namespace sees it.
-func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, error) {
+func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (ops.ConvertResult, error) {
 	by := caller.Of(ctx)
 	missing := api.Errorf(api.CodeNotFound, "%s is not pinned in namespace %s; 'cluster-ctl pin add --shard' pins it in shards", req.Cid, by.In())
 	err := l.update(ctx, req.Cid, func(pin api.Pin) (agreement.Command, error) {
@@ -33,14 +33,14 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (api.Pin, 
 		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize, req.Erasure)
 	})
 	if err != nil {
-		return api.Pin{}, err
+		return ops.ConvertResult{}, err
 	}
 	view, exists, err := l.State.View(by.In(), req.Cid.Cid)
 	if err == nil && !exists {
 		err = missing
 	}
 	view.Allocations = append([]peer.ID{}, view.Allocations...) // never null in JSON
-	return view, err
+	return ops.ConvertResult{Pin: view, Warning: SpreadWarning(l.State, l.Pins, l.Defaults.SpreadBy, view)}, err
 }
 
 func errShared(id api.Cid) error {

@@ -24,8 +24,17 @@ type ConvertRequest struct {
 	Erasure   api.Erasure `codec:",omitempty"`
 }
 
+// ConvertResult is the response of Convert. Between peers it is a pin with one more field.
+type ConvertResult struct {
+	api.Pin
+	Warning string `codec:",omitempty"` // as in api.PinResult
+}
+
+// Split implements operation.Warned.
+func (r ConvertResult) Split() (body any, warning string) { return r.Pin, r.Warning }
+
 // Convert changes the form in which a pin is stored.
-var Convert = operation.Op[ConvertRequest, api.Pin]{
+var Convert = operation.Op[ConvertRequest, ConvertResult]{
 	Name: "Pins.Convert", Roles: operation.Members, Since: api.ShardingSince,
 	Method: "POST", Path: "/pins/{cid}/convert", Scope: api.ScopePin, Reach: route.OneNamespace, Strict: true,
 	Summary: "Starts to [convert](../guides/sharding.md#convert-a-pin) a pin into shards, erasure-coded shards or whole copies. " +
@@ -39,9 +48,9 @@ var Convert = operation.Op[ConvertRequest, api.Pin]{
 	},
 	Validate: validateConvert, Example: "to=shards",
 	Errors: route.WithCodes(route.WriteErrors, api.CodeNotFound, api.CodeConflict, api.CodeNotEnoughPeers, api.CodeOverQuota, api.CodeUnsupported),
-	Sample: api.Pin{Cid: deniedSample, Type: api.TypeData, MaxDepth: -1, Timestamp: trashSampleTime, Allocations: []peer.ID{},
+	Sample: ConvertResult{Pin: api.Pin{Cid: deniedSample, Type: api.TypeData, MaxDepth: -1, Timestamp: trashSampleTime, Allocations: []peer.ID{},
 		PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2, Mode: api.ModeRecursive},
-		Sharding:   &api.Sharding{State: api.ShardsSplitting, Layout: "KX3Q7TZ2MV5HNB4WJD6YRPL2CA", ShardSize: api.DefaultShardSize}},
+		Sharding:   &api.Sharding{State: api.ShardsSplitting, Layout: "KX3Q7TZ2MV5HNB4WJD6YRPL2CA", ShardSize: api.DefaultShardSize}}},
 }
 
 func validateConvert(r ConvertRequest) error {

@@ -94,7 +94,7 @@ var layers = []layer{
 	{pkg: "cluster/internal/sharding", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/relocate", may: with(useCase, "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/internal/drain", may: mover, why: whyUseCase},
-	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims"), why: whyUseCase},
+	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims", "cluster/internal/sharding"), why: whyUseCase},
 	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
 	{pkg: "cluster/internal/repair", may: with(mover, "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/leading", may: with(mover, "cluster/internal", "internal/replica/tenantfault"), why: whyUseCase},

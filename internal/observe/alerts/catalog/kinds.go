@@ -48,7 +48,7 @@ var kinds = []Kind{
 		Meaning: "The leader's clock disagrees with the majority, or is unconfirmed since its start, so no pin expires.",
 		Remedy:  runNTP},
 	{Name: "placement", Summary: "some pins violate their placement constraints", Leader: true, Scanned: true,
-		Meaning: "Pins violate their tag constraints.",
+		Meaning: "Pins violate their tag constraints. With the subject `stripes`: erasure-coded pins would not survive the loss of one failure domain, such as a zone.",
 		Remedy:  "Tag or add peers, or pin these again with other constraints; they then move automatically."},
 	{Name: "replicas", Summary: "some pins have fewer copies than their minimum", Leader: true, Scanned: true,
 		Meaning: "Pins are below their minimum or lack erasure-coded shards, and no peer can take them.",
