@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -79,5 +80,24 @@ func (t takedowns) collect(ctx context.Context, id api.Cid, find func(api.Cid) (
 			return out, err
 		}
 	}
+	if err == nil && len(out.Claims) == 0 {
+		err = t.refuseShard(forms)
+	}
 	return out, err
+}
+
+// refuseShard fails if one of the CIDs is a shard, which has no claims but stays stored.
+func (t takedowns) refuseShard(forms []api.Cid) error {
+	for _, form := range forms {
+		pin, _, err := t.leader.deps.State.Get(form.Cid)
+		if err != nil {
+			return err
+		}
+		if root := owner.Of(t.leader.deps.State, pin); root.Cid != pin.Cid {
+			return api.Errorf(api.CodeInvalid, "%s is a shard of the pin %s, and is removed only with it; take down that pin", form, root.Cid)
+		} else if pin.IsShard() {
+			return api.Errorf(api.CodeInvalid, "%s is a shard of an add in progress, or of a layout that is about to be removed; try again later", form)
+		}
+	}
+	return nil
 }

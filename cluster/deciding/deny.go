@@ -36,11 +36,15 @@ const takedownBatch = 500
 // TakeDown removes the claims of all namespaces on a CID, also protected ones and those in a trash, and
 // returns them. The claims that they were about to replace stay. It checks no rights; by is for the audit log.
 func (c *Decider) TakeDown(ctx context.Context, id api.Cid, by api.Caller) (removed []api.Claim, _ error) {
-	for {
+	for tried := uint64(0); ; {
 		set, err := claims.Read(c.deps.State, id)
 		if err != nil || len(set.Claims) == 0 {
 			return removed, err
 		}
+		if set.Pin.Revision == tried {
+			return removed, api.Errorf(api.CodeConflict, "the claims on %s could not be removed; try again", id)
+		}
+		tried = set.Pin.Revision
 		batch := set.Claims[:min(len(set.Claims), takedownBatch)]
 		for _, claim := range batch {
 			if err := c.releasePredecessors(ctx, claim); err != nil {

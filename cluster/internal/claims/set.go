@@ -16,7 +16,7 @@ import (
 type Set struct {
 	Cid    api.Cid
 	Pin    api.Pin     // the pin that satisfies all claims; its Revision is 0 if the CID is not pinned
-	Claims []api.Claim // oldest first; a pin without claim records appears as one claim of the default namespace
+	Claims []api.Claim // oldest first; a pin without claim records appears as one claim of the default namespace, and a shard has none
 
 	// ShallowCopies reports that every peer completes shallower claims first, without the pin's size limit.
 	ShallowCopies bool
@@ -47,6 +47,9 @@ func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
 	}
 	if pin.Revision == 0 {
 		return Set{Cid: id}, nil
+	}
+	if pin.IsShard() {
+		return Set{Cid: id, Pin: pin, ShallowCopies: shallow}, nil
 	}
 	return Set{Cid: id, Pin: pin, Claims: []api.Claim{state.PlainClaim(pin)}, ShallowCopies: shallow}, nil
 }
