@@ -41,9 +41,9 @@ func (p stoppedPeer) wantForms(sharded, building, shards int, flags ...string) {
 func TestShardedPinsAreRebuiltOnANewPeer(t *testing.T) {
 	first, second := newStoppedPeer(t), newStoppedPeer(t)
 	first.mustImport(shardedPins(t)+shardLine(t, 14, "unused"), "4 shards: 4 stored")
-	first.wantForms(4, 0, 4)
-	first.wantForms(2, 0, 0, "--namespace", "a")
-	first.wantForms(2, 0, 0, "--namespace", "default")
+	first.wantForms(0, 4, 4) // until a leader has checked the shards
+	first.wantForms(0, 2, 0, "--namespace", "a")
+	first.wantForms(0, 2, 0, "--namespace", "default")
 	export := first.export()
 	second.mustImport(export, "4 shards: 4 stored")
 	second.mustImport(export, "4 shards: 0 stored", "--replace")

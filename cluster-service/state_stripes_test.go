@@ -47,7 +47,7 @@ func TestImportedStripesWaitForTheirHolders(t *testing.T) {
 	}
 	p.mustImport(text, "3 peers that are not members", "--replication-min", "2", "--replication-max", "2")
 	export := p.export()
-	for _, want := range append(holders, `"state":"sharded"`) {
+	for _, want := range append(holders, `"state":"building"`) {
 		if strings.Count(export, want) != 1 || strings.Count(export, `"type":"coded-shard"`) != 3 || strings.Contains(export, `"next"`) {
 			t.Fatalf("want %s, three shards and no next layout in:\n%s", want, export)
 		}

@@ -60,6 +60,9 @@ func (c *Decider) placeInStripe(ctx context.Context, shard api.Pin, named []peer
 //
 // A layout with a lease has just been written from a content backup. If that had every block, it replaces other
 // shards. It is stored as unfinished, so that a holder checks and measures it.
+//
+// The blocks of any other layout may have been removed since the export. It is stored as unfinished too, until the
+// leader has found its shards complete or has had new ones built (INV-FORM).
 func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pin) (*state.ShardingChange, error) {
 	saved := line.Import.Sharding
 	next.Sharding = current.Sharding
@@ -73,8 +76,11 @@ func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pi
 		return nil, err
 	}
 	next.Sharding = new(*saved)
-	if next.Sharding.Next = nil; saved.Complete() && saved.Shards == 0 {
+	next.Sharding.Next, next.Sharding.Base = nil, ""
+	if saved.Complete() && saved.Shards == 0 {
 		next.Sharding = &api.Sharding{State: api.ShardsBuilding, Layout: saved.Layout, ShardSize: saved.ShardSize, Erasure: saved.Erasure}
+	} else if saved.State == api.ShardsStored {
+		next.Sharding.State = api.ShardsBuilding
 	}
 	return &state.ShardingChange{To: next.Sharding, Leased: leased}, nil
 }

@@ -43,8 +43,9 @@ type Leader struct {
 	Wall      func() time.Time
 	Logger    *slog.Logger
 
-	renewals renewals
-	written  recentWrites
+	renewals   renewals
+	written    recentWrites
+	unreadable map[string]time.Time // since when each unfinished layout has been out of reach; only Run uses it
 }
 
 // Bindings returns the handlers of the operations on shards.
@@ -68,6 +69,7 @@ const (
 // Run works until ctx is cancelled, which must happen when leadership ends.
 func (l *Leader) Run(ctx context.Context) {
 	l.renewals.keepOnly(nil)
+	l.unreadable = map[string]time.Time{}
 	aligned := map[string]uint64{}
 	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned)) })
 }

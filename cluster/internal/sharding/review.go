@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
@@ -67,12 +68,13 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 		if err != nil {
 			return err
 		}
-		exists[pin.Sharding.Layout] = true
+		exists[pin.Sharding.Layout], exists[pin.Sharding.Target().Layout] = true, true
 		if aligned[pin.Sharding.Layout] != pin.Revision || !pin.RootOnly() || !pin.Sharding.Target().Complete() || exceedsLimit(pin) || mayLackParity(pin) {
 			due = append(due, pin)
 		}
 	}
 	maps.DeleteFunc(aligned, func(layout string, _ uint64) bool { return !exists[layout] })
+	maps.DeleteFunc(l.unreadable, func(layout string, _ time.Time) bool { return !exists[layout] })
 	for _, pin := range due {
 		if layout := pin.Sharding.Layout; aligned[layout] != pin.Revision {
 			align := func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) }
@@ -139,7 +141,7 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		}
 		return nil, ready, err
 	}
-	if some, err := l.hasShards(now.Layout); !some {
+	if some, err := l.hasShards(now.Layout); err != nil || !some && now.Shards == 0 {
 		return nil, false, err
 	}
 	if refused, err := l.refusedForSize(ctx, pin); err != nil || refused {
@@ -178,26 +180,6 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 		return shard.MayReplace(whole) && mayReplaceStripes(shard, pin.Sharding.Erasure)
 	})
 	return ready && found >= layout.Shards && ctx.Err() == nil, err
-}
-
-// lostShard reports whether a build that has stopped has a shard whose manifest none of its holders can find, as
-// after a restart and a GC just before it was pinned. That layout can never be complete.
-func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding) (lost bool, err error) {
-	if layout.Shards == 0 && layout.Problem == "" && (layout.State != api.ShardsBuilding || l.statusOf(ctx, pin).Failed == 0) {
-		return false, nil
-	}
-	if layout.Erasure != "" {
-		return l.lostStripe(ctx, layout)
-	}
-	_, _, err = l.everyShard(ctx, layout.Layout, func(shard copies.Summary) bool {
-		lost = failedEverywhere(shard, api.ReasonOfSilence(0))
-		return !lost
-	})
-	return lost, err
-}
-
-func failedEverywhere(shard copies.Summary, reason api.PinReason) bool {
-	return shard.Count(func(h copies.Holder) bool { return h.State() == copies.Failed && h.Reason == reason }) >= max(len(shard.Pin.Allocations), 1)
 }
 
 // everyShard reports whether the copies of each shard of a layout are ok, and if so how many shards there are.

@@ -118,12 +118,3 @@ func (l *Leader) stripesReady(ctx context.Context, pin api.Pin, layout api.Shard
 	ready, found, err := l.everyStripe(ctx, layout, func(s copies.Stripe) bool { return s.Survives() >= needed })
 	return ready && found >= layout.Shards && ctx.Err() == nil, err
 }
-
-// lostStripe reports whether more shards of a stripe lack blocks on their holders than can be rebuilt.
-func (l *Leader) lostStripe(ctx context.Context, layout api.Sharding) (lost bool, err error) {
-	_, _, err = l.everyStripe(ctx, layout, func(s copies.Stripe) bool {
-		lost = s.Count(func(shard copies.Summary) bool { return failedEverywhere(shard, api.ReasonIncomplete) }) > s.Erasure.Parity()
-		return !lost
-	})
-	return lost, err
-}

@@ -372,11 +372,13 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 
 // statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
 // complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
-// that keeps only its own pins. A sharded pin counts too, because each shard is tracked itself.
+// that keeps only its own pins. A pin in the state sharded counts too, because each shard is tracked
+// itself, and so does one in another state whose shards are readable.
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies.Reports {
-	infos := map[cid.Cid]copies.Reports{}
+	infos, shards := map[cid.Cid]copies.Reports{}, statusWithShards(ctx, g.deps.Cluster, pins, mayBeInShards)
 	for _, pin := range pins {
-		if pin.Sharding.Complete() || g.isShardWithoutPin(pin) || g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
+		if inShards(pin) || shardsReadable(shards[pin.Cid.Cid]) || g.isShardWithoutPin(pin) ||
+			g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}

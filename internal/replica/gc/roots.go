@@ -142,8 +142,10 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 		more := true
 		switch {
 		case err != nil:
-		case pin.RootOnly() && pin.Sharding.Complete(): // its shards keep the content
-			more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored())
+		case inShards(pin): // other blocks stay only while its shards lack some (INV-FORM)
+			if more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored()); more && (first || pin.Revision > r.since) {
+				more, err = others.add(ctx, pin)
+			}
 		case !pin.AllocatedTo(r.deps.Self):
 			if first || pin.Revision > r.since {
 				more, err = others.add(ctx, pin)

@@ -66,6 +66,7 @@ func third() peer.ID { return peer.ID(hash("third")) }
 
 // world is a peer with a real pinset, whose pins are known by their names.
 type world struct {
+	shards *api.ShardStatus // of every sharded pin
 	*testing.T
 	pinset  *state.Pinset
 	names   map[api.Cid]string
@@ -112,6 +113,9 @@ func (w *world) StatusOf(_ context.Context, pins []api.Pin, _ api.StatusQuery) (
 	w.asked++
 	for _, pin := range pins {
 		info := pin.GlobalInfo()
+		if pin.Sharding != nil {
+			info.Sharding = w.shards
+		}
 		for i, status := range w.holders[pin.Name] {
 			info.PeerMap[pin.Allocations[i].String()] = status
 		}

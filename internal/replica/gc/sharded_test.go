@@ -14,11 +14,22 @@ import (
 
 func TestWhatEachFormKeeps(t *testing.T) {
 	whole := []string{"a", "b"}
-	for form, want := range map[api.ShardingState][]string{
-		api.ShardsBuilding: whole, api.ShardsSplitting: whole, api.ShardsJoining: whole, api.ShardsStored: {"root of a"},
+	for name, test := range map[string]struct {
+		form   api.ShardingState
+		shards *api.ShardStatus
+		want   []string
+	}{
+		"building":  {api.ShardsBuilding, nil, whole},
+		"splitting": {api.ShardsSplitting, nil, whole},
+		"joining":   {api.ShardsJoining, nil, whole},
+		"sharded":   {api.ShardsStored, &api.ShardStatus{}, []string{"root of a"}},
+		"degraded":  {api.ShardsStored, &api.ShardStatus{Degraded: 1}, append(whole, "root of a")},
+		"lost":      {api.ShardsStored, &api.ShardStatus{Unavailable: 1}, append(whole, "root of a")},
+		"unknown":   {api.ShardsStored, nil, append(whole, "root of a")},
 	} {
-		t.Run(string(form), func(t *testing.T) {
-			w := newWorld(t)
+		t.Run(name, func(t *testing.T) {
+			w, form, want := newWorld(t), test.form, test.want
+			w.shards, w.free = test.shards, 100<<30
 			for name, holder := range map[string]peer.ID{"a": self(), "b": other()} {
 				w.pin(name, holder)
 				w.whole[name] = true

@@ -122,8 +122,8 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		pins = append(pins, one.pin)
 	}
 	pins = slices.CompactFunc(pins, func(a, b api.Pin) bool { return a.Cid == b.Cid })
-	infos := map[cid.Cid]api.GlobalPinInfo{}
-	for _, info := range s.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{}) {
+	infos := statusWithShards(ctx, s.deps.Cluster, pins, inShards)
+	for _, info := range s.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), slices.DeleteFunc(pins, inShards), api.StatusQuery{}) {
 		infos[info.Cid.Cid] = info
 	}
 	full, err := nearlyFull(ctx, s.deps.Node)
@@ -133,6 +133,9 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	corrupt := len(s.deps.Node.Damaged()) > 0 // GC fails at a corrupt block, and nothing repairs other peers' pins here, so check them first
 	for _, one := range batch {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
+		if inShards(one.pin) {
+			settled, refused = shardsSuffice(infos[one.pin.Cid.Cid], full), false
+		}
 		floor, err := s.shallowMode(one)
 		if err != nil {
 			return nil, err
@@ -143,7 +146,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		if settled || full && one.blocks.Cid != one.pin.Cid {
 			continue
 		}
-		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) {
+		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) && !inShards(one.pin) {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
 			if (err != nil || missing.Defined()) && floor.MaxDepth() > 0 {
 				one.blocks.Mode = floor

@@ -1,0 +1,92 @@
+package sharding
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+)
+
+const (
+	// holderPatience is how long a build waits for the holders of an unreadable shard.
+	holderPatience = 10 * time.Minute
+	// importPatience is how long it waits for an import to add its shards, or for enough peers to join.
+	importPatience = time.Hour
+)
+
+// loss says whether the shards of a layout can still be completed.
+type loss int
+
+const (
+	noLoss     loss = iota
+	outOfReach      // the holders that may have some blocks do not answer
+	gone            // the holders have looked for some blocks in vain
+)
+
+// lostShard reports whether a build that has stopped must start again in a new layout: a holder collected a shard
+// just before it was pinned, an import named shards that no longer exist, or holders are lost.
+func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
+	since := l.unreadable[layout.Layout]
+	delete(l.unreadable, layout.Layout)
+	if layout.Shards == 0 && layout.Problem == "" && since.IsZero() && (layout.State != api.ShardsBuilding || l.statusOf(ctx, pin).Failed == 0) {
+		return false, nil
+	}
+	shards, err := l.shardsOf(layout.Layout)
+	if err != nil {
+		return false, err
+	}
+	found, missing := outOfReach, uint64(len(shards)) < layout.Shards
+	if !missing {
+		found, err = l.lossOf(ctx, layout)
+	}
+	if err != nil || found != outOfReach {
+		return found == gone, err
+	}
+	if since.IsZero() {
+		since = time.Now()
+	}
+	l.unreadable[layout.Layout] = since
+	waited := time.Since(since)
+	return waited >= importPatience ||
+		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
+}
+
+// lossOf returns the loss of the worst shard or stripe of a layout.
+func (l *Leader) lossOf(ctx context.Context, layout api.Sharding) (worst loss, err error) {
+	note := func(found loss) bool {
+		worst = max(worst, found)
+		return worst != gone
+	}
+	if layout.Erasure == "" {
+		_, _, err = l.everyShard(ctx, layout.Layout, func(shard copies.Summary) bool { return note(lossOfShard(shard)) })
+		return worst, err
+	}
+	_, _, err = l.everyStripe(ctx, layout, func(s copies.Stripe) bool {
+		for _, level := range []loss{gone, outOfReach} {
+			if s.Count(func(shard copies.Summary) bool { return lossOfShard(shard) >= level }) > s.Erasure.Parity() {
+				return note(level)
+			}
+		}
+		return true
+	})
+	return worst, err
+}
+
+func lossOfShard(shard copies.Summary) loss {
+	failed := func(h copies.Holder) bool { return h.State() == copies.Failed && lacksBlocks(h) }
+	mayComplete := func(h copies.Holder) bool {
+		return h.State() != copies.Unreachable && !lacksBlocks(h) && h.Reason != api.ReasonUnanswered
+	}
+	switch {
+	case shard.Count(failed) >= max(len(shard.Pin.Allocations), 1):
+		return gone
+	case !shard.Any(mayComplete):
+		return outOfReach
+	}
+	return noLoss
+}
+
+func lacksBlocks(h copies.Holder) bool {
+	return h.Reason == api.ReasonNoProviders || h.Reason == api.ReasonNoProgress || h.Reason == api.ReasonIncomplete
+}
