@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"mime/multipart"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -301,7 +302,7 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			root.Allocations = pin.Allocations
 			continue
 		}
-		if !waits || s.plan.params.Local && !pin.RootOnly() {
+		if !waits || s.plan.params.Local && !pin.RootOnly() && !slices.ContainsFunc(stored, func(id peer.ID) bool { return !pin.AllocatedTo(id) }) {
 			if len(stored) == 0 { // no destination is known to still have the blocks (INV-KEPT)
 				return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but its blocks may be lost: every peer that received them "+
 					"restarted or disconnected before the pin was made; add the content again", roots[len(roots)-1].Cid)
@@ -313,6 +314,9 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			writeack.Write{Pin: pin, Stored: stored, Failed: s.failed(), Bytes: s.written, NoRoom: s.diskFull()})
 		if errors.Is(err, writeack.ErrUnpinned) {
 			return err
+		}
+		if err == nil {
+			result.Copies, err = a.verify(ctx, s, pinned[root.Cid.Cid], stored, result.Copies)
 		}
 		if err != nil {
 			return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but has too few replicas: %w; %s", root.Cid, err, retryAdvice(pin))

@@ -238,6 +238,7 @@ func (c *Decider) chooseHolders(ctx context.Context, req api.PinRequest, current
 	}
 	request := c.newRepinRequest(ctx, by, current, req.Cid, options, have)
 	request.Affinity = req.Affinity
+	request.Copied = request.Copied || req.Shards != nil && options.Shard // a shard has the root, so a dead holder of it is replaced
 	decision, err := by.place(ctx, request)
 	if err == nil && req.Keep && current.Revision == 0 && len(have)+len(options.UserAllocations) == 0 {
 		return c.withinReach(req, options, decision.Allocations), nil

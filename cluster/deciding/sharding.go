@@ -78,7 +78,12 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 			return false
 		}
 	}
-	if current.Sharding.Erasure != "" || req.Shards.Erasure != "" { // while it is readable, it is repaired or converted
+	switch old, built := current.Sharding.Erasure, req.Shards.Erasure; {
+	case built != "" && built == old:
+		wanted = built.Copies()
+	case built != "": // a stripe is written with at least k+1 shards
+		wanted = 2
+	case old != "": // while it is readable, it is repaired
 		wanted = 1
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)

@@ -22,6 +22,7 @@ func (d *Daemon) reuseServer() reuse.Server {
 // reusePeers lets this peer's adds ask any member which blocks it has.
 func (d *Daemon) reusePeers() *reuse.Peers {
 	return &reuse.Peers{
+		Pinset: d.state,
 		At: func(id peer.ID) reuse.Peer {
 			if id == d.ID() {
 				return d.reuseServer()

@@ -223,9 +223,9 @@ func (n *Node) store(ctx context.Context, bs []blocks.Block) error {
 		fresh, size := map[string][]byte{}, uint64(0)
 		for _, b := range bs {
 			key := dag.Key(b.Cid())
-			if _, present := n.disk.blocks[key]; !present && fresh[key] == nil {
+			if old, present := n.disk.blocks[key]; (!present || !slices.Equal(old, b.RawData())) && fresh[key] == nil { // a write repairs a corrupt block
 				fresh[key] = slices.Clone(b.RawData())
-				size += uint64(len(b.RawData()))
+				size += uint64(max(0, len(b.RawData())-len(old)))
 			}
 		}
 		if size > n.disk.free() {

@@ -45,13 +45,13 @@ type Request struct {
 	ShardSize uint64
 	Erasure   api.Erasure   // empty asks for replicated shards, but leaves a coded pin as it is
 	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
-	// Replaces reports whether Built may take the place of the pin's finished layout: that has fewer copies than a
-	// write waits for, and the add has made enough.
+	// Replaces reports whether Built may take the place of the pin's finished layout: that has fewer copies than the
+	// add promises, and the add has made enough.
 	Replaces func() bool
 }
 
 // Change returns the new form of the pin, or nil if it stays. No change gives up a form that may be complete for
-// one that is not (INV-FORM). An add whose shards are not taken waits for the copies of the existing form.
+// one that is not (INV-FORM). An add whose shards are not taken verifies the copies of the existing form.
 func (r Request) Change() *state.ShardingChange {
 	change := state.ShardingChange{}
 	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Replaces()) {

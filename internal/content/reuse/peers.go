@@ -29,6 +29,8 @@ type Peer interface {
 type Peers struct {
 	At func(peer.ID) Peer
 	Up func() []peer.ID // the members that are not known to be down
+	// Pinset is needed only by Verify.
+	Pinset Pinset
 }
 
 // Locate returns the peers that have some of the blocks, those with most first. It returns none if

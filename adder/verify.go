@@ -1,0 +1,52 @@
+package adder
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+)
+
+// verify returns how many of the copies that the holders of a pin report are intact (INV-COPIES). The leader keeps
+// the form and the holders of existing content, and these may not have noticed corrupt blocks. stored are the
+// peers to which the add has written a whole copy.
+func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stored []peer.ID, reported int) (int, error) {
+	pin := pinned.Pin
+	reader, ok := a.deps.Cluster.(consistentReader)
+	if !ok || a.deps.Reuse == nil || a.deps.Reuse.Pinset == nil || pin.Mode.MaxDepth() >= 0 || s.wroteAll(pin, stored) {
+		return reported, nil
+	}
+	if _, err := reader.ReadAt(ctx, api.ReadPoint{Index: pinned.Index}); err != nil {
+		return 0, err
+	}
+	wanted := reported
+	if pin.RootOnly() && pin.Sharding.Erasure != "" { // more holders of the root are no more copies
+		wanted = min(wanted, pin.Sharding.Erasure.Copies())
+	}
+	intact, err := a.deps.Reuse.Verify(ctx, reuse.Existing{Root: pin.Cid, Namespace: api.CallerOf(ctx).In(), Wanted: wanted, Failed: s.failed(),
+		Written: slices.DeleteFunc(slices.Clone(stored), func(id peer.ID) bool { return !pin.AllocatedTo(id) })})
+	switch {
+	case err != nil:
+		return 0, err
+	case intact == wanted:
+		return reported, nil
+	case intact < min(wanted, max(pin.ReplicationFactorMin, min(2, s.plan.params.Erasure.Copies()))): // k+1 shards equal two copies
+		return 0, fmt.Errorf("only %d of its %d copies were found intact", intact, wanted)
+	}
+	return intact, nil
+}
+
+// wroteAll reports whether the add has itself written the form that a pin has or is converted to.
+func (s *sink) wroteAll(pin api.Pin, stored []peer.ID) bool {
+	if s.shards != nil {
+		return pin.Sharding != nil && (pin.Sharding.Layout == s.shards.layout || pin.Sharding.Target().Layout == s.shards.layout)
+	}
+	if pin.RootOnly() || pin.Sharding != nil && pin.Sharding.Shards > 0 || len(stored) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool { return !slices.Contains(stored, id) })
+}

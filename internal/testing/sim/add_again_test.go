@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+)
+
+// addedDAG is a file that is uploaded more than once.
+type addedDAG struct {
+	movedDAG
+	content *dataset
+}
+
+func (c *Cluster) newAddedDAG() addedDAG {
+	d := addedDAG{c.newMovedDAG(), newDataset(c.world.report, "abcdef")}
+	d.root, d.blocks = d.content.root, d.content.blocks
+	c.WaitAllUp()
+	c.createNamespace(api.Namespace{Name: "other"})
+	return d
+}
+
+func (d addedDAG) add(namespace string, options api.PinOptions) (out api.AddedOutput) {
+	d.t.Helper()
+	upload, params := d.content.upload("unixfs")
+	params.PinOptions = options
+	by := api.Caller{Namespace: namespace}
+	if namespace != api.DefaultNamespace {
+		by.Token, by.Scopes, params.ShardSize = "t", api.NewScopes(api.ScopePin, api.ScopeAdd), 0
+	}
+	d.must(d.Leader().proc.Load().daemon.Adder().Add(api.WithCaller(context.Background(), by), upload, params,
+		func(added api.AddedOutput) error { out = added; return nil }))
+	return out
+}
+
+// INV-COPIES: every copy of every leaf is corrupt, and no peer has noticed.
+func TestAddOverUnnoticedCorruption(t *testing.T) {
+	forms := map[string]api.PinOptions{"whole": replicas(1, 2), "shards": inLargeShards(""), "stripes": {Erasure: "2+1"}}
+	for first, before := range forms {
+		for second, after := range forms {
+			for _, namespace := range []string{api.DefaultNamespace, "other"} {
+				t.Run(first+"/"+second+"/"+namespace, func(t *testing.T) {
+					simulate(t, Options{Peers: 4}, func(c *Cluster) {
+						d := c.newAddedDAG()
+						d.add(api.DefaultNamespace, before)
+						time.Sleep(5 * time.Second)
+						for _, p := range c.Peers() {
+							for _, leaf := range d.blocks[:len(d.blocks)-1] {
+								p.Disk.Spoil(leaf.Cid())
+							}
+						}
+						if namespace != api.DefaultNamespace { // a token may not choose them
+							after.ReplicationFactorMin, after.ReplicationFactorMax = 0, 0
+						}
+						d.add(namespace, after)
+						time.Sleep(30 * time.Second)
+						d.collectRunning()
+						for _, p := range c.Peers() {
+							p.Disk.Scrub()
+						}
+						d.wantCopies(2)
+					})
+				})
+			}
+		}
+	}
+}
+
+// INV-COPIES: repair would wait for the dead holder.
+func TestCodedAddWithADeadHolder(t *testing.T) {
+	for _, namespace := range []string{api.DefaultNamespace, "other"} {
+		t.Run(namespace, func(t *testing.T) {
+			simulate(t, Options{Peers: 4, Configure: keepDegraded}, func(c *Cluster) {
+				d := c.newAddedDAG()
+				d.add(api.DefaultNamespace, api.PinOptions{Erasure: "2+1"})
+				_, shards := d.stored()
+				dead := c.ByID(shards[slices.IndexFunc(shards, func(s api.Pin) bool { return !s.AllocatedTo(c.Leader().ID) })].Allocations[0])
+				dead.Crash(0)
+				defer c.Start(dead)
+				time.Sleep(20 * time.Second)
+				if added := d.add(namespace, api.PinOptions{Erasure: "2+1"}); added.Copies != 2 {
+					c.t.Errorf("the add has made %d copies", added.Copies)
+				}
+				time.Sleep(30 * time.Second)
+				d.collectRunning()
+				d.wantCopies(2)
+			})
+		})
+	}
+}
+
+func TestTakedownOfAShardNamesItsPin(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d := c.newAddedDAG()
+		d.add("other", api.PinOptions{Erasure: "2+1"})
+		_, shards := d.stored()
+		c.must(c.Use(c.Follower(), 10*time.Second, func(ctx context.Context, via *cluster.Cluster) error {
+			ctx, shard := caller.Self(ctx), shards[0].Cid
+			_, err := ops.Deny.Call(ctx, via.Operations(), ops.DenyRequest{Cid: shard, Reason: "complaint"})
+			_, refusal := ops.RemoveClaims.Call(ctx, via.Operations(), shard)
+			if api.CodeOf(refusal) != api.CodeInvalid || !strings.Contains(refusal.Error(), d.root.String()) {
+				c.t.Errorf("want a refusal that names %s, got %v", d.root, refusal)
+			}
+			return err
+		}))
+		if _, after := d.stored(); len(after) != len(shards) {
+			c.t.Errorf("%d of %d shards are left", len(after), len(shards))
+		}
+	})
+}
