@@ -897,6 +897,7 @@ paths:
                     parameters:
                       - force
                       - confirm
+                      - name
                       - dry-run
                       - namespace
                     path: /pins/{cid}
@@ -904,6 +905,7 @@ paths:
                     parameters:
                       - force
                       - confirm
+                      - name
                       - dry-run
                       - namespace
                     path: /pins/ipfs/{path...}
@@ -911,6 +913,7 @@ paths:
                     parameters:
                       - force
                       - confirm
+                      - name
                       - dry-run
                       - namespace
                     path: /pins/ipns/{path...}
@@ -918,6 +921,7 @@ paths:
                     parameters:
                       - force
                       - confirm
+                      - name
                       - dry-run
                       - namespace
                     path: /pins/ipld/{path...}
@@ -6482,6 +6486,11 @@ paths:
           name: confirm
           schema:
             type: string
+        - description: remove only the pins, requests and sync versions of the CID that have this name
+          in: query
+          name: name
+          schema:
+            type: string
         - description: change nothing; report whether the pin is protected and whether another pin covers its content
           in: query
           name: dry-run
@@ -6653,7 +6662,7 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too
+        - description: remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too
           in: query
           name: force
           schema:
@@ -7178,6 +7187,11 @@ paths:
           name: confirm
           schema:
             type: string
+        - description: remove only the pins, requests and sync versions of the CID that have this name
+          in: query
+          name: name
+          schema:
+            type: string
         - description: change nothing; report whether the pin is protected and whether another pin covers its content
           in: query
           name: dry-run
@@ -7279,7 +7293,7 @@ paths:
           required: true
           schema:
             type: string
-        - description: remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too
+        - description: remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too
           in: query
           name: force
           schema:
@@ -14181,6 +14195,9 @@ components:
         scopes:
           description: those that the caller may use
           type: string
+        warning:
+          description: names the requested options that the given version would not get
+          type: string
       required:
         - scopes
         - same_options
@@ -14356,6 +14373,11 @@ components:
           type:
             - boolean
             - "null"
+        other_names:
+          description: the names, besides that of Pin, under which the namespace pins the CID and which are removed too
+          items:
+            type: string
+          type: array
         other_namespaces:
           description: the other namespaces that pin the CID. Only administrators get it
           items:

@@ -17,6 +17,9 @@ type SyncVersion struct {
 type SyncCheck struct {
 	Scopes      Scopes `json:"scopes"`       // those that the caller may use
 	SameOptions bool   `json:"same_options"` // the newest version already has the pin options of the request
+
+	// Warning names the requested options that the given version would not get.
+	Warning string `json:"warning,omitempty"`
 }
 
 // SyncPin describes the pin of a new version or part.

@@ -43,6 +43,8 @@ type UnpinPreview struct {
 	KeeperPending bool `json:"keeper_pending,omitempty"`
 	// OtherNamespaces lists the other namespaces that pin the CID. Only administrators get it.
 	OtherNamespaces []string `json:"other_namespaces,omitempty"`
+	// OtherNames lists the names, besides that of Pin, under which the namespace pins the CID and which are removed too.
+	OtherNames []string `json:"other_names,omitempty"`
 	// TrashUntil is set if the pin would go to the trash, and is when it would leave it. The other fields then
 	// describe what happens after that time.
 	TrashUntil *time.Time `json:"trash_until,omitempty"`

@@ -77,19 +77,38 @@ func (c *Client) Unpin(ctx context.Context, id api.Cid) (api.PinResult, error) {
 type UnpinOptions struct {
 	Force   bool   // unpin even if the pin is protected
 	Confirm string // the token (api.Error.Confirm) from an error with api.CodeUnconfirmed
+	Name    string // if set, the CID stays pinned under its other names
 }
 
 // UnpinPath is like Unpin for any input of api.ParsePath. A requestid removes only that request.
 func (c *Client) UnpinPath(ctx context.Context, path string, o UnpinOptions) (api.PinResult, error) {
-	at, err := pinURLPath(path)
+	k, err := unpinCall(path, o)
 	if err != nil {
 		return api.PinResult{}, err
 	}
+	return c.write(ctx, k)
+}
+
+// PreviewUnpin is a dry run of UnpinPath.
+func (c *Client) PreviewUnpin(ctx context.Context, path string, o UnpinOptions) (api.UnpinPreview, error) {
+	k, err := unpinCall(path, o)
+	if err != nil {
+		return api.UnpinPreview{}, err
+	}
+	k.query.Set("dry-run", "true")
+	return fetch[api.UnpinPreview](ctx, c.sender, k)
+}
+
+func unpinCall(path string, o UnpinOptions) (call, error) {
+	at, err := pinURLPath(path)
 	if key := api.RequestKey(path); key != nil {
 		at += "." + *key
 	}
 	q := ops.UnpinOverrides.Values(api.UnpinRequest{Force: o.Force, Confirm: o.Confirm})
-	return c.write(ctx, call{method: http.MethodDelete, path: at, query: q, optional: overrides})
+	if o.Name != "" {
+		q.Set("name", o.Name)
+	}
+	return call{method: http.MethodDelete, path: at, query: q, optional: overrides}, err
 }
 
 // ConfirmUnpins allows the unpins that were refused as a possible mass unpin; token is from that

@@ -23,7 +23,7 @@ func pinAddCommand(p *program) *cli.Command {
 			"Examples:\n  cluster-ctl pin add --name photos --replication 3 --wait CID\n  cluster-ctl pin add --from cids.txt",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "force", Usage: "for an existing pin: remove its protection (unless --protect is set), allow a smaller depth, " +
-				"and allow an earlier expiry despite protection"},
+				"and allow fewer copies or an earlier expiry despite protection"},
 		}, pinFlags(), waitFlags(), fromFlags()),
 		Action: func(c *cli.Context) error {
 			if c.IsSet("from") {

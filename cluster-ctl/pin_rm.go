@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +24,8 @@ func pinRmCommand(p *program) *cli.Command {
 		Name:      "rm",
 		Usage:     "Unpin a CID or IPFS path",
 		ArgsUsage: "CID|PATH",
-		Description: "Removes the pin from the namespace. Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
+		Description: "Removes the pin from the namespace. A CID loses all its names; with --name, it stays pinned under the others. " +
+			"Blocks that no other pin needs stay on disk until 'cluster-ctl ipfs gc' runs " +
 			"or a peer is low on space.\n\nExamples:\n  cluster-ctl pin rm CID\n  cluster-ctl pin rm --name photos\n  cluster-ctl pin rm --from cids.txt --dry-run",
 		Flags: slices.Concat([]cli.Flag{pinNameFlag(), &cli.BoolFlag{Name: "force", Usage: "unpin even if the pin is protected"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "confirm a mass unpin without prompting"},
@@ -38,6 +40,13 @@ func pinRmCommand(p *program) *cli.Command {
 			if err != nil {
 				return err
 			}
+			options := client.UnpinOptions{Force: c.Bool("force")}
+			if options.Name, err = p.unpinName(c, path); err != nil {
+				return err
+			}
+			if c.Bool("dry-run") && options.Name != "" {
+				return p.previewNamedUnpin(c.Context, path, options)
+			}
 			if c.Bool("dry-run") {
 				line, err := api.ParseBulkText(path, true, api.PinOptions{})
 				if err != nil {
@@ -47,7 +56,6 @@ func pinRmCommand(p *program) *cli.Command {
 				return p.previewUnpins(c.Context, slices.Values([]api.BulkLine{line}), line.Force)
 			}
 			return p.changePin(c, api.StatusUnpinned, func() (api.PinResult, error) {
-				options := client.UnpinOptions{Force: c.Bool("force")}
 				result, err := p.cluster.UnpinPath(c.Context, path, options)
 				if refusal := api.AsError(err); errors.Is(err, api.ErrUnconfirmed) {
 					if err := p.confirmPrompt(c)(refusal); err != nil {
@@ -69,6 +77,35 @@ func (p *program) unpinArg(c *cli.Context) (string, error) {
 	}
 	id, err := namedPin(c, p.upToDate())
 	return id.String(), err
+}
+
+// unpinName returns the --name of an unpin of the CID id, or "" if the peer is too old to remove one name alone.
+func (p *program) unpinName(c *cli.Context, id string) (string, error) {
+	if !c.IsSet("name") {
+		return "", nil
+	}
+	capabilities, err := p.cluster.Capabilities(c.Context)
+	if errors.Is(err, api.ErrNotFound) {
+		return "", nil
+	}
+	if route, _ := capabilities.Route(http.MethodDelete, "/pins/"+id); !slices.Contains(route.Parameters, "name") {
+		return "", err
+	}
+	return c.String("name"), nil
+}
+
+// previewNamedUnpin prints what an unpin of one name would do, as previewUnpins does.
+func (p *program) previewNamedUnpin(ctx context.Context, id string, options client.UnpinOptions) error {
+	preview, err := p.cluster.PreviewUnpin(ctx, id, options)
+	if err != nil {
+		return err
+	}
+	return show.One(&p.Screen, preview, func(w io.Writer, preview api.UnpinPreview) {
+		var sum show.Unpins
+		sum.Add(preview, options.Force)
+		show.Unpin(w, preview)
+		sum.Text(w)
+	})
 }
 
 // unpinFrom unpins every entry of the --from file.

@@ -39,6 +39,10 @@ func (s *server) pin(w http.ResponseWriter, r *http.Request, q *query) {
 
 func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 	req, dry := read(q, ops.UnpinOverrides, api.UnpinRequest{}), read(q, ops.DryRun, false)
+	name, claim := read(q, ops.UnpinName, ""), api.RequestKey(pinTarget(r))
+	if q.err == nil && name != "" && claim != nil {
+		q.err = api.Errorf(api.CodeInvalid, "a requestid already selects one request; omit the parameter name, or give the CID")
+	}
 	if q.err != nil {
 		s.fail(w, r, q.err)
 		return
@@ -53,30 +57,37 @@ func (s *server) unpin(w http.ResponseWriter, r *http.Request, q *query) {
 		s.fail(w, r, err)
 		return
 	}
-	claim := api.RequestKey(pinTarget(r))
-	if dry {
+	req.Cid, req.Claim, req.AnyProtects, req.RequestID = c, claim, claim != nil, id
+	if dry || name != "" {
 		s.refresh(w, r)
-		s.previewUnpin(w, r, api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true, Force: req.Force})
-		return
 	}
-	result, err := s.service.Unpin(r.Context(), api.UnpinRequest{Cid: c, Claim: claim, AnyProtects: claim != nil,
-		RequestID: id, Force: req.Force, Confirm: req.Confirm})
-	if api.CodeOf(err) == api.CodeNotFound {
-		s.hintOtherForm(w, r, c)
+	switch line := (api.BulkLine{Line: 1, Cid: c, Claim: claim, Unpin: true, Force: req.Force}); {
+	case dry && name != "":
+		preview, err := s.previewNamed(r.Context(), line, name)
+		s.respond(w, r, preview, nothingNamed(err, name))
+	case dry:
+		preview, err := s.previewUnpin(r.Context(), line)
+		s.respond(w, r, preview, nothingToUnpin(err, claim))
+	case name != "":
+		result, err := s.unpinNamed(r.Context(), req, name)
+		s.respondWrite(w, r, result, nothingNamed(err, name))
+	default:
+		result, err := s.service.Unpin(r.Context(), req)
+		if api.CodeOf(err) == api.CodeNotFound {
+			s.hintOtherForm(w, r, c)
+		}
+		s.respondWrite(w, r, result, nothingToUnpin(err, claim))
 	}
-	s.respondWrite(w, r, result, nothingToUnpin(err, claim))
 }
 
-func (s *server) previewUnpin(w http.ResponseWriter, r *http.Request, line api.BulkLine) {
-	for preview := range s.service.PreviewUnpins(r.Context(), slices.Values([]api.BulkLine{line})) {
+func (s *server) previewUnpin(ctx context.Context, line api.BulkLine) (api.UnpinPreview, error) {
+	for preview := range s.service.PreviewUnpins(ctx, slices.Values([]api.BulkLine{line})) {
 		if preview.Err != nil {
-			s.fail(w, r, nothingToUnpin(preview.Err, line.Claim))
-			return
+			return preview, preview.Err
 		}
-		s.respond(w, r, preview, nil)
-		return
+		return preview, nil
 	}
-	s.fail(w, r, api.Errorf(api.CodeUnavailable, "the request ended before the dry run finished: %w", context.Cause(r.Context())))
+	return api.UnpinPreview{}, api.Errorf(api.CodeUnavailable, "the request ended before the dry run finished: %w", context.Cause(ctx))
 }
 
 // pinTarget returns the CID, requestid or content path that follows /pins in the request path.
@@ -121,6 +132,14 @@ func nothingToUnpin(err error, request *string) error {
 		return notPinned(err)
 	}
 	return api.Errorf(api.CodeNotFound, "%w: no pin request has this ID; it may have been deleted or replaced", notPinned(err))
+}
+
+// nothingNamed is notPinned for an unpin by name.
+func nothingNamed(err error, name string) error {
+	if api.CodeOf(err) != api.CodeNotFound {
+		return err
+	}
+	return api.Errorf(api.CodeNotFound, "%w under the name %q", notPinned(err), name)
 }
 
 // hintOtherForm adds a warning if c is pinned only under its other CID version.

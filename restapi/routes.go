@@ -107,7 +107,7 @@ const (
 )
 
 var forcePinParam = route.Param{Name: "force", Kind: route.Bool,
-	Description: "remove protection (unless `protect` is set) and allow an earlier expiry or a smaller depth; needs the `unpin` scope too"}
+	Description: "remove protection (unless `protect` is set) and allow a smaller depth, and fewer copies or an earlier expiry despite protection; needs the `unpin` scope too"}
 
 // formerly returns e under the path that it once had in IPFS Cluster.
 func formerly(path string, e entry) entry {
@@ -154,7 +154,7 @@ func (s *server) pinOperations() []entry {
 }
 
 func (s *server) unpinOperations() []entry {
-	params := slices.Concat(ops.UnpinOverrides.Docs(), ops.DryRun.Docs())
+	params := slices.Concat(ops.UnpinOverrides.Docs(), ops.UnpinName.Docs(), ops.DryRun.Docs())
 	return append([]entry{
 		op("DELETE", byCid, s.unpin, route.Route{
 			Scope: api.ScopeUnpin, Reach: route.OneNamespace,

@@ -257,6 +257,17 @@ func (m *model) dailyUsage(name string, now time.Time) (out []api.DailyUsage) {
 	return out
 }
 
+// viewNamed is viewOf for a listing by name, which shows the newest claim that has the name and is not replaced.
+func viewNamed(pin api.Pin, own []api.Claim, name string) api.Pin {
+	view := viewOf(pin, own)
+	named := keep(own, func(claim api.Claim) bool { return claim.Options.Name == name && !claim.ReplacedBy.Defined() })
+	if name != "" && view.Name != name && len(named) > 0 {
+		last := named[len(named)-1]
+		view.Name, view.Metadata, view.Timestamp = name, last.Options.Metadata, last.Created
+	}
+	return view
+}
+
 // compareViews checks one namespace's views and claims, with a sample of the filters.
 func compareViews(t testingT, p *state.Pinset, m *model, name string, order []api.Pin) {
 	t.Helper()
@@ -282,8 +293,8 @@ func compareViews(t testingT, p *state.Pinset, m *model, name string, order []ap
 		var claims []api.Claim
 		for _, pin := range keep(order, placement.Selects) {
 			own := claimsIn(m.claimsOn(pin.Cid), name)
-			if len(own) > 0 && conditions.Selects(viewOf(pin, own)) {
-				views = append(views, viewOf(pin, own))
+			if len(own) > 0 && conditions.Selects(viewNamed(pin, own, filter.Name)) {
+				views = append(views, viewNamed(pin, own, filter.Name))
 			}
 			claims = append(claims, keep(own, func(claim api.Claim) bool { return conditions.Selects(viewOf(pin, []api.Claim{claim})) })...)
 		}

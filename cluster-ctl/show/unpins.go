@@ -13,6 +13,9 @@ import (
 // Unpin writes one line for the effect that an unpin would have.
 func Unpin(w io.Writer, p api.UnpinPreview) {
 	fmt.Fprintf(w, "%s | %s", p.Pin.Cid, Name(p.Pin.Name))
+	if len(p.OtherNames) > 0 {
+		fmt.Fprintf(w, " | also unpins: %s", Name(strings.Join(p.OtherNames, ", ")))
+	}
 	if p.Protected {
 		fmt.Fprint(w, " | protected")
 	}

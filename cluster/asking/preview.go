@@ -134,6 +134,9 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 			} else if p.Protected && p.Pin.Claimed {
 				p.Err = api.AsError(c.leaveNames(p, namespace, lines[i].Force))
 			}
+			if p.Err == nil && p.Pin.Claimed && lines[i].Claim == nil {
+				p.Err = api.AsError(c.addOtherNames(p, namespace, lines[i].Force))
+			}
 			if p.Err == nil {
 				p.Err = api.AsError(c.addTrash(p, cmp.Or(namespace, api.DefaultNamespace), lines[i].Claim))
 			}
@@ -157,6 +160,17 @@ func (c *Previews) preview(searchCtx context.Context, namespace, searched string
 		}
 	}
 	return out
+}
+
+// addOtherNames notes the further names that an unpin of the entire CID removes.
+func (c *Previews) addOtherNames(p *api.UnpinPreview, namespace string, force bool) error {
+	all, err := c.state.ClaimsOf(namespace, p.Cid.Cid)
+	for _, claim := range claims.Removable(c.state, all, force) {
+		if name := claim.Options.Name; name != "" && name != p.Pin.Name && !slices.Contains(p.OtherNames, name) {
+			p.OtherNames = append(p.OtherNames, name)
+		}
+	}
+	return err
 }
 
 // addTrash notes in a preview until when the trash would keep the pin. key, if set, selects one claim.

@@ -71,7 +71,7 @@ func (c *Decider) decideBulk(ctx context.Context, lines []api.BulkLine) (_ []api
 		if lines[i].Import != nil { // importers ignore the pin, so do not send it back
 			d.results[i].Pin = api.Pin{}
 		} else if result := &d.results[i]; result.Err == nil && !lines[i].Unpin {
-			result.Warning = c.withSpreadWarning(pinWarning(&lines[i].Options, &api.PinResult{Pin: result.Pin}), result.Pin)
+			result.Warning = c.withSpreadWarning(c.resultWarning(new(d.request(&lines[i])), &api.PinResult{Pin: result.Pin}), result.Pin)
 		} else if result.Err == nil {
 			result.Warning = c.namedWarning(d.by, result.Pin)
 		} else if lines[i].Unpin && lines[i].Claim == nil {
@@ -199,8 +199,9 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, d.place, &d.counted[i])
 		return cmd, false, err
 	case isPlain(d.by, "", current) && (line.Import == nil || line.Import.Claim == nil):
-		cmd, err = d.decidePlain(ctx, line, current, now)
-		return cmd, current.Revision == 0, err
+		if cmd, err = d.decidePlain(ctx, line, current, now); err != nil || !d.c.needsClaims(current, cmd) {
+			return cmd, current.Revision == 0, err
+		}
 	}
 	set, err := claims.Load(d.c.deps.State, line.Cid, current)
 	if err != nil {

@@ -74,18 +74,18 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 			return state.ClaimCommand{}, err
 		}
 	}
-	entry, set, supersedes := set.Superseded(claim)
-	claim = chargeNew(ctx, by, set, namespace, claim, entry, req.Size)
+	trashed, set, err := c.planOverwrite(ctx, removal{set: set, by: req.By, force: req.Force, now: now, holders: by.holders}, claim)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	claim = chargeNew(ctx, by, set, namespace, claim, trashed.superseded, req.Size)
 	if !set.ShallowCopies && claim.Limit > 0 && options.Mode == api.ModeRecursive && set.Pin.Mode.MaxDepth() > 0 {
 		// Another claim on the CID is depth-limited and has no size limit, so the quota could not stop a
 		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
-	cmd := set.Change(withAdopters(set, claim), nil, by.members, now)
+	cmd := trashed.command(set, withAdopters(set, claim, &req), by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
-	if supersedes {
-		leaveTrash(&cmd, entry)
-	}
 	if req.Annotate && req.Revision != 0 {
 		cmd.Action = ""
 	}

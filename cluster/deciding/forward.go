@@ -66,7 +66,7 @@ func (c *Pins) Pin(ctx context.Context, req api.PinRequest) (api.PinResult, erro
 	result, err := agreement.Ask(ctx, c.agreement, req, c.decider.decidePin, c.remote.Pin)
 	if err == nil {
 		c.agreement.SawWrite(result.Index)
-		result.Warning = strings.TrimSpace(result.Warning + " " + pinWarning(&req.Options, &result))
+		result.Warning = strings.TrimSpace(result.Warning + " " + c.decider.resultWarning(&req, &result))
 	}
 	return result, err
 }

@@ -55,11 +55,11 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 	if err := c.applyDefaults(&options, current, now); err != nil {
 		return api.Pin{}, err
 	}
-	if err := checkModeCovers(current, options.Mode); err != nil {
+	open := unionInherited(inherited(&line.Options, &line.Options, api.Inherited{}), current.Inherited.Still(current.PinOptions, options))
+	if err := admitOverwrite(api.Caller{}, false, current, &options, &open); err != nil { // only administrators import
 		return api.Pin{}, err
 	}
 	options.MaxSize = inheritMaxSize(&options, &current)
-	open := unionInherited(inherited(&line.Options, &line.Options, api.Inherited{}), current.Inherited.Still(current.PinOptions, options))
 	pin := api.Pin{PinOptions: options, Cid: line.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
 		Timestamp: truncateForVersion(c.deps.State.Version(), line.Import.Timestamp),
 		Inherited: storedInherited(c.deps.State.Version(), open, &options)}
@@ -125,8 +125,10 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 	if saved == nil {
 		claims.CapReplication(&claim.Options, namespace.Quota)
 	}
-	entry, set, supersedes := set.Superseded(claim)
-	switch {
+	trashed, set, err := c.planOverwrite(ctx, removal{set: set, by: caller, now: now, holders: by.holders}, claim)
+	switch entry := trashed.superseded; {
+	case err != nil:
+		return state.ClaimCommand{}, err
 	case saved == nil, hasSize(entry):
 		claim = chargeNew(ctx, by, set, namespace, claim, entry, 0)
 	case namespace.Name == api.DefaultNamespace:
@@ -134,11 +136,8 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 	case exists && !old.Pending && old.Options.Mode == pin.Mode:
 		claim = claims.Completed(claim, old.Bytes)
 	}
-	cmd := set.Change([]api.Claim{claim}, nil, by.members, now)
-	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, saved != nil
-	if supersedes {
-		leaveTrash(&cmd, entry)
-	}
+	cmd := trashed.command(set, []api.Claim{claim}, by.members, now)
+	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, cmd.NoQuota || saved != nil
 	return c.placeImported(ctx, cmd, line, set, by)
 }
 

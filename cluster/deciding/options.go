@@ -230,15 +230,6 @@ func (c *Decider) defaultFactors(options api.PinOptions) (lo, hi int) {
 	return lo, hi
 }
 
-// checkModeCovers rejects a mode that keeps fewer blocks than the current pin.
-func checkModeCovers(current api.Pin, mode api.PinMode) error {
-	if current.Revision == 0 || mode.Covers(current.Mode) {
-		return nil
-	}
-	return api.Errorf(api.CodeInvalid, "%s is pinned in mode %s, and %s keeps fewer blocks; "+
-		"unpin it first, or use 'cluster-ctl pin add --force', or force=true in the REST API", current.Cid, current.Mode, mode)
-}
-
 // checkMaxSize rejects a max-size below the size of an existing copy. No other peer could ever
 // fetch that pin.
 func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.PinOptions) error {
@@ -259,16 +250,6 @@ func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.
 // because the limit would prevent its repair.
 func pinnedLargerThan(holder copies.Holder, size api.Bytes) bool {
 	return holder.Finished() && holder.Bytes > uint64(size)
-}
-
-// earlierExpiryError rejects an earlier expiry for a protected pin, which would amount to an unpin.
-func earlierExpiryError(current api.Pin) error {
-	stays := "indefinitely"
-	if !current.ExpireAt.IsZero() {
-		stays = "until " + current.ExpireAt.Format(time.RFC3339)
-	}
-	return api.Errorf(api.CodeProtected, "%s is protected and pinned %s; "+
-		"to set an earlier expiry anyway use 'cluster-ctl pin add --force', or force=true in the REST API", current.Cid, stays)
 }
 
 // checkDepthSupport rejects a depth-limited pin on all peers if some peer does not support such pins.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -74,8 +75,9 @@ func (c *Decider) noteReceiver(id api.Cid, by api.Caller) {
 func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time,
 	by placer) (_ agreement.Command, isNew bool, err error) {
 	if isPlain(req.By, req.Claim, current) {
-		cmd, err := c.planPlain(ctx, req, current, now, by)
-		return cmd, current.Revision == 0, err
+		if cmd, err := c.planPlain(ctx, req, current, now, by); err != nil || !c.needsClaims(current, cmd) {
+			return cmd, current.Revision == 0, err
+		}
 	}
 	set, err := claims.Load(c.deps.State, req.Cid, current)
 	if err != nil {
@@ -179,7 +181,7 @@ func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api
 // holders to start from. current is the caller's own pin or claim.
 func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.Time) (options api.PinOptions, open api.Inherited,
 	have []peer.ID, err error) {
-	if req.Force {
+	if req.Force && reduction.Permitted(req.By, req.Force, current.Protect) {
 		current.Protect = false
 	}
 	req.Options = withCodedFactors(req.Options)
@@ -207,12 +209,8 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	case err != nil:
 	case req.Revision != 0:
 		open = current.Inherited.Still(current.PinOptions, options)
-	case current.Protect && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
-		err = earlierExpiryError(current)
-	case current.Revision != 0 && !req.By.May(api.ScopeUnpin) && !options.ExpireAt.Equal(laterExpiry(options.ExpireAt, current.ExpireAt)):
-		err = api.Errorf(api.CodeForbidden, "%s is already pinned for longer; setting an earlier expiry needs the 'unpin' scope", req.Cid)
-	case !req.Force:
-		err = checkModeCovers(current, options.Mode)
+	default:
+		err = admitOverwrite(req.By, req.Force, current, &options, &open)
 	}
 	options.Shard, options.Erasure = false, ""
 	return options, open, have, err

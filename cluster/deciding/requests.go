@@ -10,19 +10,21 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 )
 
 // withAdopters returns the Pinning Service API requests that take options from a primary claim of their
 // namespace, followed by that claim. A request takes only the replication and priority that it left to the
-// cluster, and only from a claim that keeps all of the content indefinitely, as the request does.
-func withAdopters(set claims.Set, primary api.Claim) (put []api.Claim) {
+// cluster, and only from a claim that keeps all of the content indefinitely, as the request does. The
+// caller of req must have the right to lower its replication.
+func withAdopters(set claims.Set, primary api.Claim, req *api.PinRequest) (put []api.Claim) {
 	from := primary.Options
 	if primary.ID.Key != "" || !from.ExpireAt.IsZero() || from.Mode != api.ModeRecursive {
 		return []api.Claim{primary}
 	}
 	for _, old := range set.Of(primary.Namespace) {
 		request := old
-		if request.Inherited.Replication && !primary.Inherited.Replication {
+		if request.Inherited.Replication && !primary.Inherited.Replication && reduction.Permitted(req.By, req.Force, isProtected(old)) {
 			lo, hi := &request.Options.ReplicationFactorMin, &request.Options.ReplicationFactorMax
 			*lo, *hi = fewer(*lo, from.ReplicationFactorMin), fewer(*hi, from.ReplicationFactorMax)
 		}
@@ -42,6 +44,47 @@ func fewer(a, b int) int {
 		return max(a, b)
 	}
 	return min(a, b)
+}
+
+// resultWarning returns the warning for a pin request that has succeeded, or "".
+func (c *Decider) resultWarning(req *api.PinRequest, result *api.PinResult) string {
+	kept := c.keptCopiesWarning(req, result)
+	if kept == "" {
+		return pinWarning(&req.Options, result)
+	}
+	rest := req.Options
+	rest.ReplicationFactorMin, rest.ReplicationFactorMax = 0, 0
+	return strings.TrimSpace(kept + " " + pinWarning(&rest, result))
+}
+
+// keptCopiesWarning says why a claim has higher replication factors than req would have given it, if admitOverwrite
+// has kept them.
+func (c *Decider) keptCopiesWarning(req *api.PinRequest, result *api.PinResult) string {
+	own := &result.Pin.PinOptions
+	if req.Revision != 0 || reduction.Permitted(req.By, req.Force, own.Protect) {
+		return ""
+	}
+	wanted := withCodedFactors(req.Options)
+	switch update := wanted.PinUpdate; {
+	case update.Defined() && req.Keep: // whose factors apply depends on whether the pin existed
+		return ""
+	case update.Defined():
+		base, _, _ := c.updateBase(req.By.In(), update) // without it, there is no warning
+		wanted = base.PinOptions
+	case !req.Keep:
+		wanted.ReplicationFactorMin, wanted.ReplicationFactorMax = c.defaultFactors(wanted)
+	}
+	if result.Claim != nil {
+		own = &result.Claim.Options
+	} else if result.Pin.Claimed && reduction.FewerCopies(&wanted, own) { // the result of a bulk line has no claim
+		all, _ := c.deps.State.ClaimsOf(req.By.In(), req.Cid.Cid)
+		claim, _ := claims.Set{Claims: all}.Find(req.By.In(), req.Claim)
+		own = &claim.Options
+	}
+	if !reduction.FewerCopies(&wanted, own) {
+		return ""
+	}
+	return reduction.Warning(req.By, api.ClaimID{Cid: req.Cid, Key: req.Claim}, own)
 }
 
 // pinWarning names the requested options that the resulting pin of the caller's namespace does not have,

@@ -34,7 +34,7 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 		}
 	}
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:    !byDefault && sharding.Owns(req.By, set.Claims) && next.ReplicationFactorMin != api.Everywhere,
+		Owner:    !byDefault && sharding.Owns(req.By, set.Claims) && mayRecode(req, set) && next.ReplicationFactorMin != api.Everywhere,
 		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
 		Replaces: func() bool { return c.replacesLayout(ctx, req, current) }}
 	var change *state.ShardingChange

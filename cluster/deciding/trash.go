@@ -50,7 +50,7 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 	}
 	reports := sync.OnceValue(func() copies.Summary { return copies.Of(r.set.Pin, r.holders(ctx, r.set.Pin)) })
 	for _, claim := range r.claims {
-		if !claims.Restorable(claim, r.replaced) {
+		if !claims.Restorable(claim, r.replaced) || r.replaced && r.set.KeptBySuccessor(claim, r.now.Add(retention)) {
 			continue
 		}
 		claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)
@@ -97,11 +97,6 @@ func mayHaveCompleted(h copies.Holder, claim api.Claim) bool {
 		return false
 	}
 	return true
-}
-
-// leaveTrash adds to cmd, which stores a claim, the removal of the entry that the claim supersedes.
-func leaveTrash(cmd *state.ClaimCommand, entry api.Claim) {
-	cmd.Delete = append(cmd.Delete, state.ClaimRef{Namespace: entry.Namespace, Key: entry.ID.Key})
 }
 
 // chargeAs gives a tenant's claim the size of the entry that it supersedes, so that the charge stays the same.

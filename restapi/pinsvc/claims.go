@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 
 	"github.com/gorilla/mux"
 )
@@ -131,6 +132,11 @@ func (s *server) replaceClaim(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	inheritOptions(&options, old.Options)
+	if asked := options; !reduction.Permitted(api.CallerOf(ctx), false, old.Options.Protect) {
+		if reduction.KeepCopies(&options, &old.Options); reduction.FewerCopies(&asked, &options) {
+			route.Warn(w.Header(), reduction.Warning(api.CallerOf(ctx), nextID, &options))
+		}
+	}
 	if caller := api.CallerOf(ctx); caller.May(api.ScopeAdmin) { // only administrators may name peers
 		if view, err := s.service.Allocation(ctx, old.ID.Cid); err == nil {
 			options.UserAllocations = s.holders(ctx, view)

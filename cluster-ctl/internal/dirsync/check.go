@@ -79,7 +79,8 @@ func (r *run) predict(ctx context.Context) error {
 	err := r.refusal
 	if err == nil {
 		err = r.retry(ctx, func(ctx context.Context) error {
-			_, err := r.cluster.SyncCheck(ctx, r.pin(), r.result.Cid, r.tree.bytes)
+			check, err := r.cluster.SyncCheck(ctx, r.pin(), r.result.Cid, r.tree.bytes)
+			r.warn(check.Warning)
 			return err
 		})
 	}

@@ -164,6 +164,8 @@ func (r *run) store(ctx context.Context) error {
 		r.noteRetired(r.surplus(pins, r.result.Cid))
 		return nil
 	case base == r.result.Cid && listed(base, false) && !r.distrusted[base]:
+		check, _ := r.cluster.SyncCheck(ctx, r.pin(), base, r.tree.bytes) // only for its warning
+		r.warn(check.Warning)
 		return r.cluster.SyncPromote(ctx, r.pin(), base)
 	}
 	if err = r.upload(ctx, base, listed(base, true)); errors.Is(err, api.ErrConflict) {

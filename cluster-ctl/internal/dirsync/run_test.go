@@ -25,6 +25,7 @@ func TestSync(t *testing.T) {
 		"concurrent": testConcurrent, "quota": testQuota, "lost-blocks": testLostBlocks, "emptied": testEmptied,
 		"scopes": testScopes, "prediction": testPrediction, "changed-options": testChangedOptions, "reserved": testReservedMetadata,
 		"trash-in-quota": testTrashInQuota, "just-stored": testJustStored, "weaker-options": testWeakerOptions, "cancelled": testCancelled,
+		"shared-content": testSharedContent, "shared-version": testSharedVersion, "kept-copies": testKeptCopies,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -2,6 +2,7 @@ package claims
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
@@ -16,17 +17,33 @@ func Restorable(claim api.Claim, replaced bool) bool {
 	switch pin := (api.Pin{Cid: claim.ID.Cid, PinOptions: claim.Options}); {
 	case claim.ID.Key != "" && !claim.ID.IsRequest(), pin.IsFiles():
 		return false
-	case replaced: // a later index of a database has all its entries, and a later request for the same CID all its blocks
-		return pin.Metadata[orbitDBMetadataKey] == "" && claim.ReplacedBy.Cid != claim.ID.Cid
+	case replaced: // a later index of a database has all its entries
+		return pin.Metadata[orbitDBMetadataKey] == ""
 	}
 	return true
+}
+
+// Covers reports whether claim keeps all that an entry of a trash does, for at least as long, and would go to the
+// trash itself wherever the entry's claim would.
+func Covers(claim, entry api.Claim) bool {
+	return trash.Keeps(claim, entry) && Restorable(claim, false) && (Restorable(claim, true) || !Restorable(entry, true))
+}
+
+// KeptBySuccessor reports whether claim was replaced by one on the same CID that covers it until a time. That one
+// may be in the trash by now.
+func (s Set) KeptBySuccessor(claim api.Claim, until time.Time) bool {
+	next, exists := s.Find(claim.Namespace, claim.ReplacedBy.Key)
+	if !exists {
+		next, exists = s.Find(trash.Of(claim.Namespace), claim.ReplacedBy.Key)
+	}
+	return exists && next.ID == claim.ReplacedBy && Covers(trash.Original(next), trash.Hide(claim, until, until, ""))
 }
 
 // Superseded returns the entry of the trash that claim makes needless, and the set without it. ok is false if
 // there is none.
 func (s Set) Superseded(claim api.Claim) (entry api.Claim, rest Set, ok bool) {
 	entry, ok = s.Find(trash.Of(claim.Namespace), claim.ID.Key)
-	if !ok || entry.Options.Mode != claim.Options.Mode || !trash.Keeps(claim, entry) {
+	if !ok || entry.Options.Mode != claim.Options.Mode || !Covers(claim, entry) {
 		return api.Claim{}, s, false
 	}
 	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(other api.Claim) bool { return refOf(other) == refOf(entry) })

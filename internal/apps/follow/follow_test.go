@@ -322,6 +322,18 @@ func TestAddingAgainDropsKeptVersionsOnlyWithTheScopeUnpin(t *testing.T) {
 	})
 }
 
+func TestAddingAgainLowersReplicationOnlyWithTheScopeUnpin(t *testing.T) {
+	following(t, 1, func(t *testing.T, w *world) {
+		spec := api.FollowSpec{Name: w.name, Keep: 1, Options: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1}}
+		for lowered, scope := range []api.Scope{api.ScopeRead, api.ScopeUnpin} {
+			ctx := api.WithCaller(t.Context(), api.Caller{Token: "id", Scopes: api.NewScopes(api.ScopePin, scope)})
+			if got, err := w.service.Add(ctx, spec); err != nil || got.Options.ReplicationFactorMax != 2-lowered {
+				t.Errorf("with the scope %s: %+v, %v", scope, got, err)
+			}
+		}
+	})
+}
+
 // The namespace may have been removed during the lookup, and created again for another tenant.
 func TestPinsNothingIfTheRecordIsRemovedDuringALookup(t *testing.T) {
 	following(t, 1, func(t *testing.T, w *world) {

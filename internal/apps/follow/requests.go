@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -85,6 +86,9 @@ func (l *Leader) change(ctx context.Context, req api.FollowRequest) (pending boo
 // add creates a follow, or replaces the settings of an existing one.
 func (l *Leader) add(ctx context.Context, key followKey, spec api.FollowSpec) error {
 	r, err := l.admitAdd(ctx, key, spec)
+	if err == nil && !spec.Pinset {
+		err = l.keepCopies(ctx, r, &spec.Options)
+	}
 	if err != nil {
 		return err
 	}
@@ -135,6 +139,20 @@ func (l *Leader) admitAdd(ctx context.Context, key followKey, spec api.FollowSpe
 		return nil, api.Errorf(api.CodeForbidden, "%s is already followed, and these settings could unpin content, which needs the scope unpin", key.name)
 	}
 	return r, nil
+}
+
+// keepCopies raises the replication factors of options to those of the pinned versions, unless the caller may lower them.
+func (l *Leader) keepCopies(ctx context.Context, r *record, options *api.PinOptions) error {
+	if reduction.Permitted(caller.Of(ctx), false, false) {
+		return nil
+	}
+	kept, err := l.deps.versions(ctx, r)
+	for _, v := range kept {
+		if options.ReplicationFactorMin != 0 || options.ReplicationFactorMax != 0 || !v.claim.Inherited.Replication {
+			reduction.KeepCopies(options, &v.claim.Options)
+		}
+	}
+	return err
 }
 
 func (l *Leader) newRecord(ctx context.Context, key followKey, keep int) (*record, error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -34,6 +35,7 @@ func (s Service) check(ctx context.Context, req ops.SyncRequest) (out api.SyncCh
 	}
 	// An existing version is already charged, and its holders need not be able to take new content.
 	have, want := versions[at].Options, s.optionsAfter(versions[at], req.SyncPin)
+	out.Warning = copiesWarning(caller.Of(ctx), versions[at], &want)
 	sameHolders := want.ReplicationFactorMin <= have.ReplicationFactorMin && slices.Equal(want.Require, have.Require) && slices.Equal(want.Avoid, have.Avoid)
 	if code := api.CodeOf(err); (sameHolders || have.ReplicationFactorMin == api.Everywhere) && (code == api.CodeNotEnoughPeers || code == api.CodeNoSpace) {
 		return out, nil
@@ -48,20 +50,26 @@ func (s Service) checkChange(ctx context.Context, versions []api.Claim, c api.Ci
 		return nil
 	}
 	have, want := versions[at].Options, s.optionsAfter(versions[at], pin)
-	earlier := !want.ExpireAt.IsZero() && (have.ExpireAt.IsZero() || want.ExpireAt.Before(have.ExpireAt))
-	fewer := lowers(want.ReplicationFactorMin, have.ReplicationFactorMin) || lowers(want.ReplicationFactorMax, have.ReplicationFactorMax)
+	earlier, fewer := reduction.EarlierExpiry(&want, &have), reduction.FewerCopies(&want, &have)
 	switch {
 	case earlier && have.Protect:
 		return api.Errorf(api.CodeProtected, "the version %s is protected, so it cannot get an earlier expiry; omit the expiry", c)
-	case (earlier || fewer) && !caller.Of(ctx).May(api.ScopeUnpin):
+	case (earlier || fewer) && !reduction.Permitted(caller.Of(ctx), false, false):
 		return api.Errorf(api.CodeForbidden, "%s is already a version of %q, and fewer copies or an earlier expiry need the scope unpin; "+
 			"repeat its options, or use another name", c, have.Name)
 	}
 	return nil
 }
 
-// lowers reports whether a replication factor is set, and less than another.
-func lowers(want, have int) bool { return want > 0 && (want < have || have == api.Everywhere) }
+// copiesWarning says why a version keeps its replication factors although want has lower ones, or leaves chosen
+// ones to the cluster.
+func copiesWarning(by api.Caller, version api.Claim, want *api.PinOptions) string {
+	lower := reduction.FewerCopies(want, &version.Options) || want.ReplicationFactorMin == 0
+	if !lower || reduction.Permitted(by, false, version.Options.Protect) {
+		return ""
+	}
+	return reduction.Warning(by, version.ID, &version.Options)
+}
 
 // optionsAfter returns the options that a version gets if it is pinned again. It assumes that the cluster's defaults have not changed.
 func (s Service) optionsAfter(version api.Claim, pin api.SyncPin) api.PinOptions {

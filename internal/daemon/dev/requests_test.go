@@ -113,6 +113,13 @@ func testReplace(t *testing.T, peers []Peer) {
 	if c.hasPin(from) || c.hasPin(missing) || !c.hasPin(to) {
 		t.Errorf("pinned: %+v", must(collect(c.Allocations(t.Context(), api.PinFilter{})))(t))
 	}
+	// Replacing a protected pin with its own CID takes no copies from it.
+	must(c.PinPath(t.Context(), from.String(), api.PinOptions{Protect: true, ReplicationFactorMin: 2, ReplicationFactorMax: 2}, false))(t)
+	c.pinning(202, "POST", "/"+from.String(), fmt.Sprintf(`{"cid": %q, "meta": {"holdfast-replication": "1"}}`, from))
+	eventually(t, "the pin is replaced", func() bool { return must(c.Namespace(t.Context(), "replace"))(t).Usage.Pins == 2 })
+	if pin := must(c.Allocation(t.Context(), from))(t); pin.ReplicationFactorMin != 2 || !pin.Protect {
+		t.Errorf("the replacement is %+v", pin)
+	}
 }
 
 // Paging by created returns each request once, with the exact count.

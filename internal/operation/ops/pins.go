@@ -15,6 +15,10 @@ var UnpinOverrides = param.List[api.UnpinRequest]{
 		"the token from a 428 response of the unpin guard, to confirm this unpin"),
 }
 
+// UnpinName restricts an unpin to one of the names of a CID.
+var UnpinName = param.List[string]{param.Query("name", param.Text, param.Whole,
+	"remove only the pins, requests and sync versions of the CID that have this name")}
+
 // DryRun turns unpins into previews.
 var DryRun = param.List[bool]{param.Query("dry-run", param.Bool, param.Whole,
 	"change nothing; report whether the pin is protected and whether another pin covers its content")}

@@ -14,7 +14,7 @@ type layer struct {
 
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation", "internal/shard/defaultcode", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
-	"api", "internal/pinset/cidform", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
+	"api", "internal/pinset/cidform", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
 }
 
@@ -167,6 +167,7 @@ var layers = []layer{
 	{pkg: "internal/content/kuborpc", why: whySupport},
 	{pkg: "internal/p2p", may: []string{"internal/storage/datadir"}, why: whySupport},
 	{pkg: "internal/pinset/cidform", why: whySupport},
+	{pkg: "internal/pinset/reduction", why: whySupport},
 	{pkg: "internal/pinset/trash", why: whySupport},
 	{pkg: "internal/parse", why: whySupport},
 	{pkg: "internal/apps/pinindex", why: whySupport},

@@ -135,7 +135,7 @@ func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(ap
 	if s.claims != nil {
 		views = func(fn func(api.Pin) (bool, error)) error {
 			return s.eachView(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
-				view, err := layout.View(r.cid, pin, own, s.Peers)
+				view, err := s.viewOf(r, pin, own)
 				if err != nil {
 					return false, err
 				}
@@ -149,15 +149,42 @@ func (s *Selection) views(read order, compare func(a, b api.Pin) int, fn func(ap
 // placedFunc receives a claim, its pin and all claims of its namespace on that pin.
 type placedFunc func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error)
 
-// eachView calls fn once for each CID whose layout.ShownClaim in the namespace matches. A namespace sees
+// viewOf returns the view of a pin with the name, metadata and time of the claim in r.
+func (s *Selection) viewOf(r row, pin *statepb.Pin, own []*statepb.Claim) (api.Pin, error) {
+	view, err := layout.View(r.cid, pin, own, s.Peers)
+	if err != nil || s.filter.Name == "" {
+		return view, err
+	}
+	claim, err := claimOf(r)
+	view.Name, view.Metadata, view.Timestamp = claim.Options.Name, claim.Options.Metadata, claim.Created
+	return view, err
+}
+
+// eachView calls fn once for each CID whose shown claim in the namespace matches. A namespace sees
 // a pin with the name, metadata and time of that claim.
 func (s *Selection) eachView(read order, fn placedFunc) error {
 	return s.eachPlaced(read, func(r row, pin *statepb.Pin, own []*statepb.Claim) (bool, error) {
-		if layout.CompareClaims(layout.ShownClaim(own), r.claim) != 0 {
+		if layout.CompareClaims(s.shown(own), r.claim) != 0 {
 			return true, nil
 		}
 		return fn(r, pin, own)
 	})
+}
+
+// shown is layout.ShownClaim, except that a filter with an exact name also finds a CID under its earlier names.
+// Replaced claims and those of IPNS names stay hidden.
+func (s *Selection) shown(own []*statepb.Claim) *statepb.Claim {
+	newest := layout.ShownClaim(own)
+	if s.filter.Name == "" || string(newest.Options.Name) == s.filter.Name {
+		return newest
+	}
+	named := slices.DeleteFunc(slices.Clone(own), func(claim *statepb.Claim) bool {
+		return string(claim.Options.Name) != s.filter.Name || len(claim.ReplacedBy) > 0 || layout.IsNameKey(claim.Key)
+	})
+	if len(named) == 0 {
+		return newest
+	}
+	return layout.ShownClaim(named)
 }
 
 // placement returns a query for the filter's Peer and Types conditions, which apply to a claim's

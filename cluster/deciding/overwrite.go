@@ -1,0 +1,88 @@
+package deciding
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// Every planner that replaces the options of a pin or claim calls admitOverwrite, and then planOverwrite or, for a
+// plain pin, needsClaims.
+
+// admitOverwrite applies reduction.Admit to options. Factors that it keeps are not the cluster's defaults,
+// unless they were before.
+func admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.PinOptions, open *api.Inherited) error {
+	asked := *options
+	err := reduction.Admit(by, force, current, options)
+	if reduction.FewerCopies(&asked, options) {
+		open.Replication = current.Inherited.Still(current.PinOptions, *options).Replication
+	}
+	return err
+}
+
+// mayRecode reports whether the erasure code of a request, if any, has as many copies as the pin in set, or the
+// caller may make the pin keep less.
+func mayRecode(req *api.PinRequest, set *claims.Set) bool {
+	has := set.Pin.ReplicationFactorMax
+	if set.Pin.Sharding != nil && set.Pin.Sharding.Target().Erasure != "" {
+		has = set.Pin.Sharding.Target().Erasure.Copies()
+	}
+	return req.Options.Erasure == "" || has != api.Everywhere && req.Options.Erasure.Copies() >= has ||
+		reduction.Permitted(req.By, req.Force, set.Pin.Protect || slices.ContainsFunc(set.Of(req.By.In()), isProtected))
+}
+
+// overwrite is what storing a claim changes in the trash of its namespace.
+type overwrite struct {
+	superseded  api.Claim // the entry that the claim makes needless; zero if there is none
+	put, remove []api.Claim
+	noQuota     bool // the claim only keeps less, which no quota refuses
+}
+
+// planOverwrite sends the claim that next replaces to the trash, unless next keeps all that its entry would
+// (INV-TRASH). It returns r.set without the entry that next supersedes.
+func (c *Decider) planOverwrite(ctx context.Context, r removal, next api.Claim) (overwrite, claims.Set, error) {
+	if old, exists := r.set.Find(next.Namespace, next.ID.Key); exists && c.leavesEntry(old, next, r.now) {
+		r.claims = []api.Claim{old}
+		if entries, err := c.trashEntries(ctx, r); err != nil || len(entries) > 0 {
+			return overwrite{put: entries, remove: r.set.Crowded(entries), noQuota: old.Options.Mode.Covers(next.Options.Mode)}, r.set, err
+		}
+	}
+	if entry, rest, ok := r.set.Superseded(next); ok {
+		return overwrite{superseded: entry, remove: []api.Claim{entry}}, rest, nil
+	}
+	return overwrite{}, r.set, nil
+}
+
+// command returns the command that stores put together with the changes to the trash. The entries come first,
+// because the last Put is the subject of a command.
+func (o overwrite) command(set claims.Set, put []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
+	cmd := set.Change(slices.Concat(o.put, put), o.remove, members, now)
+	cmd.NoQuota = o.noQuota
+	return cmd
+}
+
+// leavesEntry reports whether next keeps less than the trash would after an unpin of old.
+func (c *Decider) leavesEntry(old, next api.Claim, now time.Time) bool {
+	retention := c.retention(old.Namespace)
+	return retention > 0 && claims.Restorable(old, false) &&
+		!claims.Covers(next, trash.Hide(old, now, now.Add(retention).Truncate(time.Second), ""))
+}
+
+// needsClaims reports whether cmd, which was planned for the plain pin current, must be planned on claims instead,
+// because it leaves an entry in the trash.
+func (c *Decider) needsClaims(current api.Pin, cmd agreement.Command) bool {
+	if current.Revision == 0 || current.IsShard() {
+		return false
+	}
+	next, ok := cmd.(state.PinCommand)
+	return ok && c.leavesEntry(state.PlainClaim(current), state.PlainClaim(next.Pin), next.At)
+}
