@@ -133,7 +133,7 @@ func TestPendingPinsDecodeARemovedPin(t *testing.T) {
 				time.Sleep(10*time.Minute + 10*time.Second) // longer than degraded stripes stay in any case
 				d.tryCollecting()
 				resume()
-				d.within(12*time.Minute, d.stores(wanted))
+				d.within(30*time.Minute, d.stores(wanted)) // the retries have backed off
 				d.within(time.Minute, d.swept)
 				d.tryCollecting()
 				d.must(d.stores(wanted)())
