@@ -284,7 +284,7 @@ func (g *generation) loadNamespaces() error {
 	g.namespaces = map[string]*statepb.Namespace{}
 	return layout.Scan(g.db, []byte{layout.PrefixNamespace}, func(key, value []byte) error {
 		stored := &statepb.Namespace{}
-		if err := stored.UnmarshalVTUnsafe(value); err != nil { // it has no field that could alias value
+		if err := proto.Unmarshal(value, stored); err != nil { // a copy, because it outlives the iterator
 			return fmt.Errorf("decode namespace %q: %w", key[1:], err)
 		}
 		g.namespaces[string(key[1:])] = stored

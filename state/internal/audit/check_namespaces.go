@@ -22,7 +22,7 @@ func (k *checker) checkNamespaces() error {
 	err := k.scan(layout.PrefixNamespace, func(key, value []byte) error {
 		k.counted.RecordSum += layout.RecordHash(key, value)
 		name, stored := string(key[1:]), &statepb.Namespace{}
-		if err := stored.UnmarshalVTUnsafe(value); err != nil {
+		if err := stored.UnmarshalVTUnsafe(bytes.Clone(value)); err != nil { // it outlives the iterator
 			k.report("namespace %s cannot be decoded: %v", name, err)
 		}
 		k.namespaces[name] = stored
