@@ -30,8 +30,8 @@ import (
 var corruptPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
-	// maxCorruptBlocks limits how many corrupt blocks are recorded. A disk with more is beyond
-	// block-by-block repair; further corrupt blocks only fail to read.
+	// maxCorruptBlocks limits how many corrupt blocks are recorded. After more, the store reads
+	// a block before it reports it as present.
 	maxCorruptBlocks = 10_000
 	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
 	maxBlockAlerts = 20
@@ -57,6 +57,8 @@ type CorruptBlocks struct {
 	absentDisks func() []string
 
 	count atomic.Int64 // len(reasons), so that reads can skip the lock
+	// incomplete is set from the first corrupt block that did not fit in the set until the node closes.
+	incomplete atomic.Bool
 
 	verified atomic.Uint64 // blocks read and verified
 	found    atomic.Uint64 // blocks found corrupt
@@ -247,6 +249,7 @@ func (d *CorruptBlocks) insert(block ds.Key, why string) (isNew bool) {
 	}
 	if len(d.reasons) >= d.limit {
 		d.overflowed = true
+		d.incomplete.Store(true)
 		return false
 	}
 	d.reasons[block], d.listed = why, nil
