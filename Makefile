@@ -16,7 +16,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 VERSION   ?=
 CGO       ?= 0
 
-.PHONY: build dist packages image install compose test slow race e2e deployment torture busy compat bacalhau release-check sim fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e deployment torture busy compat bacalhau release-check sim combined combined-processes fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -87,6 +87,12 @@ busy: ## three real peers and all cores at full load for D; reports how often th
 
 sim: ## N simulated clusters, beginning with seed SEED
 	SLOW=1 SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 60m ./internal/testing/sim
+
+combined: ## the combined test on N simulated clusters, beginning with seed SEED
+	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 0 -v -run '^TestCombined$$' ./internal/testing/sim
+
+combined-processes: ## the same on real processes behind nginx, for D; needs root
+	SIM_SEED=$(SEED) COMBINED=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestCombined$$' ./test/e2e
 
 fuzz: ## each fuzzer for T
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -n 1 dirname | sort -u | while read -r dir; do \

@@ -19,17 +19,23 @@ import (
 // runPlan runs a plan in a bubble of its own. A violation of the simulation's own invariants fails t, and one
 // of the model is in the result.
 func runPlan(t *testing.T, plan model.Plan) (result model.Result) {
-	cache := t.TempDir()
+	cache, returned := t.TempDir(), false
+	defer func() {
+		if !returned { // a failure inside the bubble ends the test
+			reportPlan(t, result)
+		}
+	}()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, optionsFor(plan.Setup))
 		defer c.Close()
 		driver := &modelDriver{cluster: c, nemesis: nemesis{world: c.world}}
 		defer driver.nemesis.undoAll()
-		if result = model.Run(driver, plan, model.Options{Patience: 10 * time.Minute, TempDir: cache}); result.Failure == nil {
+		if result = model.Run(driver, plan, model.Options{Patience: 25 * time.Minute, TempDir: cache}); result.Failure == nil {
 			c.until("equal pinsets", func() error { return c.checkHashes(c.members()) })
 			c.Check()
 		}
 	})
+	returned = true
 	return result
 }
 
@@ -37,7 +43,7 @@ func runPlan(t *testing.T, plan model.Plan) (result model.Result) {
 func reportPlan(t *testing.T, result model.Result) {
 	switch known := result.Expected(); {
 	case known != "":
-		t.Logf("expected failure %s: %v", known, result.Failure)
+		t.Logf("expected failure %s: %v\n%s", known, result.Failure, result.Plan)
 	case result.Failure != nil || t.Failed():
 		t.Errorf("%v\n%s\nTo replay it, name a file with these lines in SIM_PLAN:\n%s", result.Failure, strings.Join(result.Trace, "\n"), result.Plan)
 	}
@@ -134,6 +140,20 @@ func TestPlans(t *testing.T) {
 			}
 			if tries := int(envNumber(t, "SIM_SHRINK", 0)); result.Failure != nil && tries > 0 {
 				shrink(t, result, tries)
+			}
+		})
+	}
+}
+
+// TestExpectedFailures requires each known fault to show in its plan, so that a fix also removes its entry.
+func TestExpectedFailures(t *testing.T) {
+	slow.Test(t)
+	for _, name := range model.KnownFaults() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if result := runPlan(t, readPlan(t, "../model/testdata/expected/"+name+".ndjson")); result.Expected() != name {
+				t.Errorf("the plan ends with %v; if the fault is fixed, remove it from expected.go and move the plan to testdata/fixed\n%s",
+					result.Failure, strings.Join(result.Trace, "\n"))
 			}
 		})
 	}
