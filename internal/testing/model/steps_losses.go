@@ -58,7 +58,7 @@ func (r *run) keepsQuorum(victims []Peer) bool {
 			if voters++; !slices.ContainsFunc(r.live, isMember) {
 				return false // the leader may be replacing it
 			}
-			if !slices.ContainsFunc(victims, isMember) {
+			if !slices.ContainsFunc(slices.Concat(victims, r.draining), isMember) { // a draining peer gives up its vote
 				left++
 			}
 		}
