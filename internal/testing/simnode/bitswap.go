@@ -87,7 +87,7 @@ func (b bitswap) deliver(ctx context.Context, r *request, c cid.Cid, out chan<- 
 		if block != nil {
 			break
 		}
-		if sent, err := other.remote.node.Serve(ctx, b.h.id, c); err == nil {
+		if sent, err := other.remote.node.Serve(ctx, b.h.id, c); err == nil && matches(c, sent) {
 			block = traceability.Block{Block: sent, From: other.remote.id}
 		}
 	}
@@ -96,6 +96,12 @@ func (b bitswap) deliver(ctx context.Context, r *request, c cid.Cid, out chan<- 
 		out <- block
 	}
 	return block != nil
+}
+
+// matches hashes a received block, as bitswap does. A relay passes blocks on without verifying them.
+func matches(c cid.Cid, block blocks.Block) bool {
+	sum, err := c.Prefix().Sum(block.RawData())
+	return err == nil && sum == c
 }
 
 func (b bitswap) NotifyNewBlocks(_ context.Context, stored ...blocks.Block) error {
