@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -196,13 +197,30 @@ func (w *Tenants) checkQuotas() {
 	for _, p := range w.cluster.Peers() {
 		_ = w.cluster.use(p, requestTimeout, func(_ context.Context, proc *process) error { // fails if p is down
 			for _, n := range proc.daemon.Pinset().Namespaces() {
-				if q := n.Quota; q.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins > q.MaxPins || q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
+				if q := n.Quota; q.MaxPins > 0 && n.Usage.Pins+n.Trash.Pins > q.MaxPins && w.exceedsPins(proc.daemon.Pinset(), n.Name) ||
+					q.MaxPending > 0 && n.Usage.Pending > q.MaxPending {
 					w.cluster.fail("INV-USAGE", "on %s, namespace %s uses %+v with the quota %+v", p.Name, n.Name, n.Usage, q)
 				}
 			}
 			return nil
 		})
 	}
+}
+
+// exceedsPins reports whether a namespace has more claims than its quota allows. A claim and the entry that its
+// shorter expiry has left in the trash are one.
+func (w *Tenants) exceedsPins(pinset *state.Pinset, namespace string) bool {
+	applied, ids := pinset.Applied(), map[api.ClaimID]bool{}
+	for content := -sharedContent; content < 0; content++ {
+		for _, name := range []string{namespace, trash.Of(namespace)} {
+			claims, _ := pinset.ClaimsOf(name, Cid(content).Cid) // fails if the peer has crashed
+			for _, claim := range claims {
+				ids[claim.ID] = true
+			}
+		}
+	}
+	n, _ := pinset.Namespace(namespace)
+	return uint64(len(ids)) > n.Quota.MaxPins && pinset.Applied() == applied
 }
 
 // End stops the clients, lets the cluster settle and checks the claims and the usage. It then removes
