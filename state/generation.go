@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -284,7 +285,7 @@ func (g *generation) loadNamespaces() error {
 	g.namespaces = map[string]*statepb.Namespace{}
 	return layout.Scan(g.db, []byte{layout.PrefixNamespace}, func(key, value []byte) error {
 		stored := &statepb.Namespace{}
-		if err := proto.Unmarshal(value, stored); err != nil { // a copy, because it outlives the iterator
+		if err := stored.UnmarshalVTUnsafe(bytes.Clone(value)); err != nil { // a copy, because it outlives the iterator
 			return fmt.Errorf("decode namespace %q: %w", key[1:], err)
 		}
 		g.namespaces[string(key[1:])] = stored
