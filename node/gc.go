@@ -137,6 +137,25 @@ func (s partialStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error)
 		"if no peer has it, restore or add the content again, or remove the pin ('cluster-ctl status --filter pin_error') or the MFS entry")
 }
 
+// fetchingStore is a partialStore that asks connected nodes for a corrupt or lost block. No tracker replaces
+// a block of MFS on a peer that does not hold the tree's pin. It is not used under the GC lock, because it waits.
+type fetchingStore struct {
+	partialStore
+	blocks blockReader
+}
+
+func (s fetchingStore) Read(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	block, err := s.partialStore.Read(ctx, c)
+	if api.CodeOf(err) != api.CodeUnavailable || len(s.core.PeerHost.Network().Peers()) == 0 {
+		return block, err
+	}
+	data, failed := s.blocks.Block(ctx, c)
+	if failed != nil {
+		return nil, err
+	}
+	return blocks.NewBlockWithCid(data, c)
+}
+
 func errDisksAbsent(paths []string) error {
 	return api.Errorf(api.CodeUnavailable, "MFS or an unfinished pin lacks blocks that may be on a disk that is out of use (%s); "+
 		"mount it or, if it is gone, give it up with 'cluster-ctl disks retire --force'", strings.Join(paths, ", "))
@@ -167,7 +186,7 @@ func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 	for range 2 {
 		g.pins = g.open.store.ListPins()
 		f.pinned = mark.New(markStore{g.open}, nil)
-		f.partial = mark.New(partialStore{markStore{g.open}}, f.pinned)
+		f.partial = mark.New(fetchingStore{partialStore{markStore{g.open}}, g.node.blockReader}, f.pinned)
 		var missing *mark.MissingBlockError
 		if err = g.mark(ctx, f.pinned, g.pinnedSources()); err == nil {
 			return f, g.markError(ctx, g.mark(ctx, f.partial, g.partialSources()))

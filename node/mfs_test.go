@@ -75,3 +75,42 @@ func TestFiles(t *testing.T) {
 		t.Errorf("files are left: %s", root)
 	}
 }
+
+// No tracker repairs MFS on a peer that does not hold its pin, so GC fetches the blocks whose links it needs.
+func TestGCFetchesDamagedFiles(t *testing.T) {
+	for _, damage := range []string{"lost", "corrupt"} {
+		t.Run(damage, func(t *testing.T) {
+			ctx, c := testContext(t), testConfig(t)
+			if damage == "lost" {
+				c.Disks = []string{t.TempDir(), t.TempDir()}
+			}
+			disks := c.Disks
+			c.Disks = disks[:len(disks)/2]
+			n, stop := startStoppable(t, c)
+			other, data := start(t, testConfig(t)), random(t, 100<<10)
+			file := add(t, n, data, "pin=false&raw-leaves=false") // one dag-pb block in a pack
+			add(t, other, data, "pin=false&raw-leaves=false")
+			if code, body := rpc(t, n, "files/cp?arg=/ipfs/"+file.String()+"&arg=/copy"); code != http.StatusOK {
+				t.Fatalf("files cp: %d %s", code, body)
+			}
+			stop()
+			if c.Disks = disks; damage == "lost" {
+				takeAway(t, disks[0])
+			} else {
+				flip(t, c.Dir, "car", data[:64])
+			}
+			n = start(t, c)
+			if _, err := n.LocalBlock(ctx, file); err == nil || n.GC(ctx, nil) == nil {
+				t.Fatalf("GC must fail while no node has the block; reading it gives %v", err)
+			}
+			joinCluster(n, other)
+			n.peers.connectHolder(ctx, n.ops.open, info(other))
+			if err := n.GC(ctx, nil); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := n.LocalBlock(ctx, file); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
