@@ -42,7 +42,34 @@ func kindOf(name string) (kind, bool) {
 // generator draws one step.
 type generator struct {
 	*run
+	habits
 	rng *rand.Rand
+}
+
+// habits are the preferences of one seed.
+type habits struct {
+	weighted  []kind // each enabled kind, repeated by its weight
+	sequels   int    // percentage of steps that test the result of the last one
+	pins      int    // above this number the oldest pins are soon removed, because spare copies hide a loss
+	usualForm string // "" for none
+}
+
+func (r *run) drawHabits(rng *rand.Rand) habits {
+	h := habits{sequels: oneOf(rng, 0, 50, 75, 75), pins: oneOf(rng, 1, 1, 2, r.Length, r.Length)}
+	favoured := someOf(rng, r.Features, 2)
+	for _, k := range kinds() {
+		scale := oneOf(rng, 1, 1, 2, 3)
+		if slices.Contains(favoured, k.feature) || k.feature == losses && slices.Contains(favoured, disasters) {
+			scale *= 4
+		}
+		if r.has(k.feature) {
+			h.weighted = append(h.weighted, slices.Repeat([]kind{k}, k.weight*scale)...)
+		}
+	}
+	if g := (generator{run: r, rng: rng}); g.chance(50) {
+		h.usualForm = g.form()
+	}
+	return h
 }
 
 // steps yields the steps of a plan, or generates them from the state that the earlier ones have left.
@@ -52,24 +79,13 @@ func (r *run) steps(plan Plan) iter.Seq[Step] {
 	}
 	return func(yield func(Step) bool) {
 		rng := rand.New(rand.NewPCG(r.Seed, 2))
-		var weighted []kind
-		favoured := someOf(rng, r.Features, 2)
-		for _, k := range kinds() {
-			scale := oneOf(rng, 1, 1, 2, 3)
-			if slices.Contains(favoured, k.feature) || k.feature == losses && slices.Contains(favoured, disasters) {
-				scale *= 4
-			}
-			if r.has(k.feature) {
-				weighted = append(weighted, slices.Repeat([]kind{k}, k.weight*scale)...)
-			}
-		}
-		enabled := r.driver.Faults()
+		habits, enabled := r.drawHabits(rng), r.driver.Faults()
 		enabled = someOf(rng, enabled, 1+rng.IntN(len(enabled)))
 		last := Step{Namespace: r.Namespaces[0], Item: "site1"}
 		for n := range r.Length {
 			// Each step has a source of its own, so that one different answer does not change all later steps.
-			g := generator{r, rand.New(rand.NewPCG(r.Seed, uint64(100+n)))}
-			s := g.step(weighted, &last)
+			g := generator{r, habits, rand.New(rand.NewPCG(r.Seed, uint64(100+n)))}
+			s := g.step(&last)
 			if r.has(faults) && g.chance(15) {
 				s.Fault = oneOf(g.rng, enabled...)
 			}
@@ -80,33 +96,56 @@ func (r *run) steps(plan Plan) iter.Seq[Step] {
 	}
 }
 
-// step returns a possible step. It prefers the subject of the last one, because faults hide in sequences.
-func (g generator) step(weighted []kind, last *Step) Step {
-	for {
-		k := oneOf(g.rng, weighted...)
-		for range 4 {
-			s := Step{Kind: k.name, Namespace: last.Namespace, Item: last.Item, Peer: oneOf(g.rng, g.live...).Number, Seed: uint64(g.rng.Uint32())}
-			if g.chance(25) {
-				s.Namespace = oneOf(g.rng, g.Namespaces...)
-			}
-			if g.chance(40) {
-				s.Item = oneOf(g.rng, g.Items...)
-			}
-			if s.Namespace != api.DefaultNamespace {
-				s.By = oneOf(g.rng, operator, owner, program)
-			}
-			subject := s
-			if k.draw != nil {
-				k.draw(g, &s)
-			}
-			if g.expire(time.Now()); k.possible == nil || k.possible(g.run, s) {
-				if s.Item != "" {
-					*last = subject
+// step returns a possible step. Faults hide in sequences, so it prefers one that tests the result of the last.
+func (g generator) step(last *Step) Step {
+	if pins := g.removablePins(); len(pins) > g.pins && g.chance(70) {
+		s := Step{Kind: "unpin", Namespace: pins[0].namespace, Item: pins[0].item, Seed: uint64(g.rng.Uint32())}
+		last.Kind = s.Kind
+		return s
+	}
+	if next := sequelsOf(last.Kind); g.chance(g.sequels) {
+		for _, e := range someOf(g.rng, next, len(next)) {
+			for _, k := range someOf(g.rng, withEffect(g.weighted, e), 3) {
+				if s, possible := g.stepOf(k, last); possible {
+					return s
 				}
-				return s
 			}
 		}
 	}
+	for {
+		if s, possible := g.stepOf(oneOf(g.rng, g.weighted...), last); possible {
+			return s
+		}
+	}
+}
+
+// stepOf tries to draw a possible step of a kind. It prefers the subject of the last step, which it updates.
+func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
+	for range 4 {
+		s := Step{Kind: k.name, Namespace: last.Namespace, Item: last.Item, Peer: oneOf(g.rng, g.live...).Number, Seed: uint64(g.rng.Uint32())}
+		if g.chance(25) {
+			s.Namespace = oneOf(g.rng, g.Namespaces...)
+		}
+		if borrowed := g.borrowedItems(); len(borrowed) > 0 && k.name == "pin" && g.chance(60) {
+			s.Item = oneOf(g.rng, borrowed...)
+		} else if g.chance(35) {
+			s.Item = oneOf(g.rng, g.Items...)
+		}
+		if s.Namespace != api.DefaultNamespace {
+			s.By = oneOf(g.rng, operator, owner, program)
+		}
+		subject := s
+		if k.draw != nil {
+			k.draw(g, &s)
+		}
+		if g.expire(time.Now()); k.possible == nil || k.possible(g.run, s) {
+			if last.Kind = s.Kind; s.Item != "" {
+				*last = subject
+			}
+			return s, true
+		}
+	}
+	return Step{}, false
 }
 
 func (g generator) chance(percent int) bool { return g.rng.IntN(100) < percent }
@@ -125,9 +164,13 @@ func (g generator) replication(s *Step) {
 // options draws the options of a pin or an add.
 func (g generator) options(s *Step) {
 	if g.replication(s); g.has(forms) && g.chance(60) {
-		if s.Form = g.form(); s.Form == "whole" {
-			s.Form = ""
-		}
+		s.Form = g.form()
+	}
+	if g.has(forms) && g.usualForm != "" && api.Erasure(g.usualForm).Width() <= len(g.live) && g.chance(70) {
+		s.Form = g.usualForm
+	}
+	if s.Form == "whole" {
+		s.Form = ""
 	}
 	if s.code() != "" {
 		s.Min, s.Max = 0, 0

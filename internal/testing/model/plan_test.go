@@ -35,3 +35,13 @@ func TestShrinkKeepsOnlyWhatFails(t *testing.T) {
 		t.Errorf("got %v", short.Steps)
 	}
 }
+
+func TestEffectsNameKinds(t *testing.T) {
+	for _, names := range effects {
+		for _, name := range names {
+			if _, known := kindOf(name); !known {
+				t.Errorf("no kind of step is called %q", name)
+			}
+		}
+	}
+}

@@ -15,7 +15,11 @@ func lossKinds() []kind {
 			s.Peer = oneOf(g.rng, holders...).Number
 		}
 		clusterWide(g, s)
-		s.Force = g.has(disasters)
+		s.Force = g.has(disasters) && g.chance(50)
+	}
+	onItem := func(_ generator, s *Step) { s.Namespace, s.By = "", operator }
+	isHeld := func(r *run, s Step) bool {
+		return r.exists(func(id claimID, c claim) bool { return id.item == s.Item && c.stored() })
 	}
 	bearable := func(r *run, s Step) bool {
 		_, live := r.peer(s.Peer)
@@ -31,6 +35,9 @@ func lossKinds() []kind {
 		{name: "lose disk", feature: losses, weight: 2, draw: draw, perform: (*run).loseDisk,
 			possible: func(r *run, s Step) bool { return bearable(r, s) && r.lostDisks[s.Peer] < r.Disks-1 }},
 		{name: "rot", feature: losses, weight: 3, draw: draw, possible: bearable, perform: (*run).rot},
+		{name: "destroy holders", feature: disasters, weight: 5, draw: onItem, perform: (*run).destroyHolders,
+			possible: func(r *run, s Step) bool { return isHeld(r, s) && len(r.live)-len(r.holders(s.Item)) >= minPeers }},
+		{name: "rot holders", feature: disasters, weight: 3, draw: onItem, possible: isHeld, perform: (*run).rotHolders},
 		{name: "replace peer", feature: losses, weight: 4, draw: clusterWide, perform: (*run).replacePeer,
 			possible: func(r *run, _ Step) bool { return len(r.dead) > 0 }},
 	}
@@ -101,6 +108,13 @@ func (r *run) destroyZone(s Step) {
 	}
 }
 
+// destroyHolders takes all the peers to which an item is allocated.
+func (r *run) destroyHolders(s Step) {
+	if victims := r.holders(s.Item); len(victims) > 0 && len(r.live)-len(victims) >= minPeers {
+		r.destroy(victims, false)
+	}
+}
+
 func (r *run) loseDisk(s Step) {
 	p, _ := r.peer(s.Peer)
 	r.machines().LoseDisk(p, r.lostDisks[s.Peer])
@@ -117,6 +131,14 @@ func (r *run) rot(s Step) {
 		r.rotten[p], r.unnoticed = append(r.rotten[p], rotten...), true
 		r.lose(1, false)
 		r.result.Reached[stepPrefix+s.Kind]++
+	}
+}
+
+// rotHolders is rot on all the peers to which an item is allocated.
+func (r *run) rotHolders(s Step) {
+	for _, p := range r.holders(s.Item) {
+		s.Peer = p.Number
+		r.rot(s)
 	}
 }
 
