@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 
+	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
@@ -57,3 +58,15 @@ func (p *Pinset) EmptyCache() { p.cache.Reserve(int(p.cache.MaxSize())) }
 
 // TableBytes returns the size of the database's live tables.
 func (p *Pinset) TableBytes() int64 { return p.current().db.Metrics().Total().TablesSize }
+
+// InvertBuffers inverts every stored value in Pebble's own memory, as if Pebble had reused that memory. A second call
+// restores them. It returns the sum of the bytes that it found.
+func (p *Pinset) InvertBuffers() (sum int, err error) {
+	err = layout.ScanRange(p.current().db, []byte{0}, []byte{255}, func(_, value []byte) error {
+		for i, b := range value {
+			sum, value[i] = sum+int(b), ^b
+		}
+		return nil
+	})
+	return sum, err
+}
