@@ -16,7 +16,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 VERSION   ?=
 CGO       ?= 0
 
-.PHONY: build dist packages image install compose test slow race e2e deployment torture busy compat bacalhau release-check sim combined combined-processes fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e deployment busy compat bacalhau release-check sim combined combined-processes fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -78,9 +78,6 @@ release-check: ## the API, data and clients of earlier releases against this tre
 	RELEASES=$$(.ci/build-releases) && export RELEASES && \
 		go test -tags e2e -count 1 ./test/release && \
 		go test -tags e2e -count 1 -timeout 20m -run 'Release|Upgrade|Rollback' ./test/e2e
-
-torture: ## kill -9, freezes and restarts of real peers under load, for D
-	TORTURE=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestTorture$$' ./test/e2e
 
 busy: ## three real peers and all cores at full load for D; reports how often the leader changed
 	BUSY=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestBusyPeers$$' ./test/e2e

@@ -61,6 +61,36 @@ func TestIdleConnections(t *testing.T) {
 	}
 }
 
+// A peer accepts writes after more idle connections than its open file limit have come and gone.
+func TestFlood(t *testing.T) {
+	t.Parallel()
+	p := newPeer(t, workDir(t), "peer0", nil)
+	p.files = 1024
+	p.mustService("init", "--private")
+	p.startReady()
+	var conns []net.Conn
+	for _, port := range []int{p.ports.rest, p.ports.proxy, p.ports.pinsvc, p.ports.gateway, p.ports.swarm, p.ports.cluster} {
+		for range 200 {
+			c, err := net.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", port), 200*time.Millisecond)
+			if err != nil {
+				break // a refusal is fine
+			}
+			conns = append(conns, c)
+		}
+	}
+	pause(t.Context(), 2*time.Second)
+	for _, c := range conns {
+		_ = c.Close()
+	}
+	if !p.running() {
+		t.Fatalf("it ended after %d connections: %v\n%s", len(conns), p.exit, tail(p.logAt, 10))
+	}
+	eventually(t, 30*time.Second, "a write", func(ctx context.Context) error {
+		_, err := p.rest.Pin(ctx, rawCid(t, 1, 1), api.PinOptions{})
+		return err
+	})
+}
+
 // SIGHUP reloads the users without stopping the peer.
 func TestSIGHUP(t *testing.T) {
 	t.Parallel()

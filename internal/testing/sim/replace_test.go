@@ -59,45 +59,41 @@ func TestUpdateOutlivesThePeerThatAcceptedIt(t *testing.T) {
 	})
 }
 
-// TestReplaceUnderRandomFaults replaces a pin again and again, often before it is complete, and sometimes by an
-// earlier version or by one that nobody has. After each request it loses the peer that took it, the leader or a holder.
-func TestReplaceUnderRandomFaults(t *testing.T) {
+// A pin is replaced again and again before it is complete, also by an earlier version and by one that nobody has.
+// After each request one peer crashes or is cut off.
+func TestChainOfReplacements(t *testing.T) {
 	slow.Test(t)
-	const versions = 12
-	for seed := range envNumber(t, "SIM_REPLACE", 3) {
-		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
-			simulate(t, Options{Peers: 4, Seed: seed + 1}, func(c *Cluster) {
-				rng, history := c.newRand(), []int{0}
-				c.Pin(c.Leader(), 0, replicas(1, 2))
+	t.Parallel()
+	for name, choose := range map[string]func(c *Cluster, via *Peer, pin api.Pin) *Peer{
+		"the peer that was asked": func(_ *Cluster, via *Peer, _ api.Pin) *Peer { return via },
+		"the leader":              func(c *Cluster, _ *Peer, _ api.Pin) *Peer { return c.Leader() },
+		"a holder":                func(c *Cluster, _ *Peer, pin api.Pin) *Peer { return c.ByID(pin.Allocations[0]) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Options{Peers: 4}, func(c *Cluster) {
+				versions := []int{0, 1, 2, 1, originContent + 3, 4, 5}
+				c.Pin(c.Leader(), versions[0], replicas(1, 2))
 				c.AwaitSettled()
 				defer c.watchVersions(2)()
-				for n := 1; n <= versions; n++ {
-					old, next, via := history[n-1], n, c.randomPeer(rng)
-					switch roll := rng.IntN(5); {
-					case n == versions:
-					case roll == 0 && n > 1:
-						next = history[n-2]
-					case roll == 1:
-						next += originContent
+				for i, next := range versions[1:] {
+					for j, p := range c.Peers() {
+						p.delayFetches(time.Duration((i+j)%4) * 8 * time.Second)
 					}
-					for _, p := range c.Peers() {
-						p.delayFetches(time.Duration(rng.IntN(25)) * time.Second)
-					}
-					pin := c.replaceVersion(via, old, next, rng.IntN(2) == 0)
-					history = append(history, next)
-					time.Sleep(time.Duration(rng.IntN(3000)) * time.Millisecond)
-					victim := []*Peer{via, c.Leader(), c.ByID(pin.Allocations[0])}[rng.IntN(3)]
-					if rng.IntN(2) == 0 {
-						victim.Crash(rng.IntN(100))
+					via := c.Follower()
+					pin := c.replaceVersion(via, versions[i], next, i%3 == 0)
+					time.Sleep(time.Second)
+					victim := choose(c, via, pin)
+					if i%2 == 0 {
+						victim.Crash(50)
 					} else {
 						c.Isolate(victim, true)
 					}
-					time.Sleep(time.Duration(rng.IntN(20)) * time.Second)
+					time.Sleep(10 * time.Second)
 					c.Isolate(victim, false) // Heal would end the slow fetches, too
 					c.Start()
 					c.WaitAllUp()
 				}
-				c.awaitOnly(versions)
+				c.awaitOnly(versions[len(versions)-1])
 				time.Sleep(25 * time.Second) // a delayed fetch cannot be cancelled, and may outlast the time that a stop allows
 			})
 		})

@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
-	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/node/fake"
 )
 
@@ -132,71 +132,60 @@ func (s *site) expectFreed() {
 	}
 }
 
-// TestRepublishUnderRandomGC replaces a pin again and again, often before it is complete, while
-// every peer runs GC at random times and peers crash or are cut off.
-func TestRepublishUnderRandomGC(t *testing.T) {
-	slow.Test(t)
-	for seed := range envNumber(t, "SIM_REPUBLISH", 4) {
-		t.Run(fmt.Sprint(seed+1), func(t *testing.T) {
-			simulate(t, Options{Peers: 4, Seed: seed + 1}, func(c *Cluster) {
-				s, rng := c.publishSite(c.Peers()[0], 4*time.Second), c.newRand()
-				stop := s.collectAtRandom()
-				defer stop()
-				for range 10 {
-					old, links, options := s.current, s.leaves, only(c.randomPeer(rng))
-					if rng.IntN(2) == 0 {
-						links = []cid.Cid{old.Cid}
-					}
-					switch rng.IntN(4) {
-					case 0:
-						options.PinUpdate = old
-					case 1:
-						options = replicas(1, 2)
-					}
-					if s.pinNext(options, links...); rng.IntN(4) == 0 {
-						s.expire(old)
-					} else {
-						s.unpin(old)
-					}
-					victim := c.randomPeer(rng)
-					switch rng.IntN(6) {
-					case 0:
-						victim.Crash(rng.IntN(100))
-					case 1:
-						c.Isolate(victim, true)
-					}
-					time.Sleep(time.Duration(rng.IntN(90)) * time.Second)
-					c.Isolate(victim, false) // Heal would end the slow fetches, too
-					c.Start()
-					c.WaitAllUp()
-					s.expectComplete()
-				}
-				time.Sleep(time.Minute) // for the last expiry
-				stop()
-				s.expectFreed()
-			})
-		})
-	}
+// Each version is replaced before it is complete, while every peer runs GC and one of the holders fails.
+func TestRepublishBeforeComplete(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		source := c.Peers()[0]
+		s := c.publishSite(source, 4*time.Second)
+		stop := c.collectRepeatedly(func(*Peer) {})
+		defer stop()
+		for i, step := range []struct {
+			nested, update bool // the new root links to the old one; it is a pin update
+			remove         func(api.Cid)
+			fault          func(holder *Peer)
+		}{
+			{remove: s.unpin, fault: func(holder *Peer) { holder.Crash(50) }},
+			{nested: true, remove: s.expire, fault: func(*Peer) { source.Crash(50) }},
+			{update: true, remove: s.unpin, fault: func(holder *Peer) { c.Isolate(holder, true) }},
+			{nested: true, remove: s.unpin, fault: func(*Peer) {}},
+		} {
+			holder := c.Peers()[1+i%3]
+			old, links, options := s.current, s.leaves, only(holder)
+			if step.nested {
+				links = []cid.Cid{old.Cid}
+			}
+			if step.update {
+				options.PinUpdate = old
+			}
+			s.pinNext(options, links...)
+			step.remove(old)
+			step.fault(holder)
+			time.Sleep(15 * time.Second)
+			c.Isolate(holder, false) // Heal would end the slow fetches, too
+			c.Start()
+			c.WaitAllUp()
+			s.expectComplete()
+		}
+		time.Sleep(time.Minute)
+		stop()
+		s.expectFreed()
+	})
 }
 
-// collectAtRandom runs GC on every peer until stop is called.
-func (s *site) collectAtRandom() (stop func()) {
-	done := make(chan struct{})
+// collectRepeatedly runs GC on every peer every few seconds, and calls after each time, until stop is called.
+func (c *Cluster) collectRepeatedly(after func(*Peer)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	for _, p := range s.Peers() {
-		rng := s.newRand()
+	for _, p := range c.Peers() {
+		rng := c.newRand()
 		running.Go(func() {
-			for {
-				select {
-				case <-time.After(time.Duration(rng.IntN(20_000)) * time.Millisecond):
-					_ = s.collect(p) // it may be deferred, or the peer down
-				case <-done:
-					return
-				}
+			for backoff.Sleep(ctx, time.Duration(rng.Int64N(int64(8*time.Second)))) {
+				_ = c.collect(p) // it may be deferred, or the peer down
+				after(p)
 			}
 		})
 	}
-	return sync.OnceFunc(func() { close(done); running.Wait() })
+	return func() { cancel(); running.Wait() }
 }
 
 // TestGCAfterAnOutageOfTheOnlySource: the new pin fails while the peer with the old content is

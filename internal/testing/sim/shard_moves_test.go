@@ -32,7 +32,7 @@ type movedDAG struct {
 	blocks []blocks.Block // the root is last
 }
 
-func (c *Cluster) newMovedDAG() movedDAG {
+func (c *Cluster) awaitSharding() {
 	c.until("sharding to be enabled", func() error {
 		for _, version := range c.enabledVersions() {
 			if version < api.ShardingSince {
@@ -41,6 +41,10 @@ func (c *Cluster) newMovedDAG() movedDAG {
 		}
 		return nil
 	})
+}
+
+func (c *Cluster) newMovedDAG() movedDAG {
+	c.awaitSharding()
 	d, root := movedDAG{Cluster: c}, merkledag.NodeWithData(nil)
 	for i := range movedLeaves {
 		leaf := merkledag.NewRawNode(bytes.Repeat([]byte{byte(i)}, movedLeafBytes))
