@@ -176,7 +176,7 @@ func (m *promises) write(r request, now time.Time) {
 	if r.stores == 0 && c.source != complete && m.isLost(r.item) { // only an upload or a restore replaces lost shards
 		c.source, c.lost = nowhere, true
 	}
-	c.zoned = r.calm && !r.warned && !m.exists(func(id claimID, _ claim) bool { return id.item == r.item })
+	c.zoned = r.calm && !r.warned && c.survives > 0 && !m.exists(func(id claimID, _ claim) bool { return id.item == r.item })
 	if m.coded[r.namespace] {
 		c.width = max(c.width, defaultCode.Width())
 	}

@@ -235,7 +235,10 @@ func (r *run) restore(s Step) {
 	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
 		c := r.claims[id]
 		if !state.complete[id.item] || r.denied[id.item] {
-			c.doubt = c.doubt || r.denied[id.item] && c.source != complete
+			lacksPeers := len(r.dead) > 0 && slices.ContainsFunc(failures, func(f api.RestoreFailure) bool {
+				return f.Cid == r.pool[id.item].cid() && f.Reason == api.CodeNotEnoughPeers
+			})
+			c.doubt = c.doubt || (r.denied[id.item] || lacksPeers) && c.source != complete
 			r.claims[id] = c
 			continue
 		}
