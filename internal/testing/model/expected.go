@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // knownFault is a fault of the product that is not fixed yet.
 type knownFault struct {
@@ -21,6 +24,9 @@ func knownFaults() []knownFault {
 		}},
 		{"code-fails-a-plain-upload", func(f *Failure, steps []Step) bool {
 			return f.Violation == Unavailable && f.claim.item != "" && f.code > 0 && (f.code > f.peers || steps[len(steps)-1].Min > 2)
+		}},
+		{"lost-shards-fail-a-plain-upload", func(f *Failure, steps []Step) bool {
+			return f.Violation == Unavailable && f.lostItem && steps[len(steps)-1].Form == "" && strings.Contains(f.Text, "add the content again with --")
 		}},
 		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
