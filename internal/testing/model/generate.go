@@ -55,7 +55,7 @@ type habits struct {
 }
 
 func (r *run) drawHabits(rng *rand.Rand) habits {
-	h := habits{sequels: oneOf(rng, 0, 50, 75, 75), pins: oneOf(rng, 1, 1, 2, r.Length, r.Length)}
+	h := habits{sequels: oneOf(rng, 0, 60, 85, 85), pins: oneOf(rng, 1, 1, 2, r.Length, r.Length)}
 	favoured := someOf(rng, r.Features, 2)
 	for _, k := range kinds() {
 		scale := oneOf(rng, 1, 1, 2, 3)
@@ -66,7 +66,7 @@ func (r *run) drawHabits(rng *rand.Rand) habits {
 			h.weighted = append(h.weighted, slices.Repeat([]kind{k}, k.weight*scale)...)
 		}
 	}
-	if g := (generator{run: r, rng: rng}); g.chance(50) {
+	if g := (generator{run: r, rng: rng}); g.chance(75) {
 		h.usualForm = g.form()
 	}
 	return h
@@ -98,12 +98,12 @@ func (r *run) steps(plan Plan) iter.Seq[Step] {
 
 // step returns a possible step. Faults hide in sequences, so it prefers one that tests the result of the last.
 func (g generator) step(last *Step) Step {
-	if pins := g.removablePins(); len(pins) > g.pins && g.chance(70) {
+	if pins := g.removablePins(); len(pins) > g.pins && g.chance(80) {
 		s := Step{Kind: "unpin", Namespace: pins[0].namespace, Item: pins[0].item, Seed: uint64(g.rng.Uint32())}
 		last.Kind = s.Kind
 		return s
 	}
-	if next := sequelsOf(last.Kind); g.chance(g.sequels) {
+	if next := g.sequelsOf(last.Kind); g.chance(g.sequels) {
 		for _, e := range someOf(g.rng, next, len(next)) {
 			for _, k := range someOf(g.rng, withEffect(g.weighted, e), 3) {
 				if s, possible := g.stepOf(k, last); possible {

@@ -25,6 +25,10 @@ func checkKinds() []kind {
 
 // audit checks every promise.
 func (r *run) audit(collect bool) {
+	if collect && r.unnoticed { // a scrub may be a month away, and cannot repair from what GC removes until then
+		time.Sleep(3 * time.Second)
+		r.gc(r.step)
+	}
 	r.settle()
 	if collect {
 		r.collectGarbage()

@@ -17,6 +17,7 @@ const (
 	mends
 	saves
 	revives
+	checks
 )
 
 // effects lists the kinds of steps that have each effect. The others are drawn only by their weights.
@@ -27,21 +28,31 @@ var effects = map[effect][]string{
 	converts: {"convert"},
 	collects: {"gc"},
 	damages:  {"destroy peer", "destroy zone", "destroy holders", "lose disk", "rot", "rot holders"},
-	mends:    {"replace peer", "leave", "audit"},
+	mends:    {"replace peer", "leave"},
 	saves:    {"export", "backup"},
 	revives:  {"import", "restore", "trash restore"},
+	checks:   {"audit"},
 }
 
 // sequels lists what tests the result of each effect. One that is listed twice is twice as likely.
 var sequels = map[effect][]effect{
-	keeps:    {damages, damages, collects, converts, saves, releases},
-	releases: {collects, collects, keeps, revives},
-	converts: {collects, damages, releases, keeps},
-	collects: {damages, releases, revives},
-	damages:  {keeps, keeps, keeps, mends, mends, revives},
+	keeps:    {damages, damages, damages, converts, saves, saves, collects, checks},
+	releases: {collects, keeps, revives, checks},
+	converts: {collects, damages, releases, keeps, checks},
+	collects: {damages, releases, revives, checks},
+	damages:  {keeps, keeps, keeps, mends, revives},
 	mends:    {revives, revives, damages},
 	saves:    {damages, damages, converts, releases},
-	revives:  {collects, damages, releases},
+	revives:  {collects, damages, checks},
+	checks:   {damages, damages, keeps, saves},
+}
+
+// sequelsAfterLoss takes precedence until the cluster is seen to be repaired. What was promised meanwhile is soon
+// checked, before another write hides its loss.
+var sequelsAfterLoss = map[effect][]effect{
+	keeps:    {checks, checks, checks, collects, damages},
+	releases: {checks},
+	collects: {checks, damages},
 }
 
 // withEffect returns the kinds that have an effect.
@@ -50,9 +61,13 @@ func withEffect(all []kind, e effect) []kind {
 }
 
 // sequelsOf returns the effects that test the result of a kind of step.
-func sequelsOf(name string) []effect {
+func (m *promises) sequelsOf(name string) []effect {
 	for e, names := range effects {
-		if slices.Contains(names, name) {
+		switch {
+		case !slices.Contains(names, name):
+		case m.losses > 0 && sequelsAfterLoss[e] != nil:
+			return sequelsAfterLoss[e]
+		default:
 			return sequels[e]
 		}
 	}

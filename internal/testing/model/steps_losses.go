@@ -145,8 +145,9 @@ func (r *run) rotHolders(s Step) {
 // replacePeer does what the manual says about peers that are gone for good.
 func (r *run) replacePeer(s Step) {
 	r.heal()
+	lost := len(r.dead)
 	r.dead = slices.DeleteFunc(r.dead, func(p Peer) bool { return r.remove(p, false) || r.remove(p, true) })
-	if len(r.live) < maxPeers {
+	for range min(lost, maxPeers-len(r.live)) {
 		r.join(s)
 	}
 }
