@@ -57,7 +57,9 @@ func shardWorks() []shardWork {
 		{"recode", 5, shardsRecoding, convert("2+1", "2+2")},
 		{"repair", 7, shardsRepairing, func(r *shardRun) {
 			r.store("2+2")
-			r.lose(r.ByID(r.user.stored().Allocations[0]))
+			_, shards := movedDAG{Cluster: r.Cluster, root: r.user.data.root}.stored()
+			first := slices.IndexFunc(shards, func(shard api.Pin) bool { return shard.Cid == shard.Stripe.Shards[0] })
+			r.lose(r.ByID(shards[first].Allocations[0]))
 		}},
 	}
 }
@@ -174,11 +176,13 @@ func (r *shardRun) interrupt(work shardWork, strike func(*shardRun, *Peer)) {
 
 // awaitWorker waits until a phase has lasted for half of a write, and returns a peer that does the work.
 func (r *shardRun) awaitWorker(want api.ShardingState) (worker *Peer) {
+	since := time.Now()
 	r.until("a peer that is "+string(want), func() error {
-		before, _ := r.user.work()
-		time.Sleep(r.options.WriteDelay / 2)
 		var now api.ShardingState
-		if now, worker = r.user.work(); before != want || now != want {
+		if now, worker = r.user.work(); now != want {
+			since = time.Now()
+		}
+		if time.Since(since) < r.options.WriteDelay/2 {
 			return fmt.Errorf("the work is %q", now)
 		}
 		return nil
