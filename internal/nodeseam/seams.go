@@ -30,7 +30,7 @@ type Limits struct {
 	PackBytes       int64 // size at which a pack is finished
 	LargeBlockBytes int   // size from which a block goes to a pack
 	GCBatch         int   // blocks that GC removes while it holds its lock
-	LostBlocks      int   // corrupt or lost blocks that are recorded one by one
+	LostBlocks      int   // corrupt blocks that are listed, and lost ones that are recorded at once
 }
 
 // Bitswap is what the node needs of bitswap.

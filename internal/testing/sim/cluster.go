@@ -45,7 +45,7 @@ type Limits struct {
 	LargeBlockBytes int   // size from which a block goes to a pack
 	GCBatch         int   // blocks that GC removes while it holds its lock
 	ChangeFeed      int   // CIDs in the pinset's change feed
-	LostBlocks      int   // corrupt or lost blocks that are recorded one by one
+	LostBlocks      int   // corrupt blocks that are listed, and lost ones that are recorded at once
 }
 
 // Cluster is a simulated cluster with its clients and invariant checker. It belongs to one synctest

@@ -17,7 +17,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/ipfs/go-cid"
 	ds "github.com/ipfs/go-datastore"
-	"github.com/ipfs/go-datastore/query"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -30,8 +29,8 @@ import (
 var corruptPrefix = ds.NewKey("/holdfast/damaged")
 
 const (
-	// maxCorruptBlocks limits how many corrupt blocks are recorded. After more, the store reads
-	// a block before it reports it as present.
+	// maxCorruptBlocks limits how many corrupt blocks are held in memory and listed, and how many lost
+	// ones are recorded at once. The records on disk have no limit.
 	maxCorruptBlocks = 10_000
 	// maxBlockAlerts is how many corrupt blocks get an alert of their own.
 	maxBlockAlerts = 20
@@ -45,6 +44,9 @@ const (
 // CorruptBlocks is the persistent set of blocks that are lost, unreadable or do not match their
 // CIDs. Such a block counts as missing until it is overwritten or removed, so it is fetched again
 // and never served (INV-BYTES). Its bytes stay on disk until then, for manual recovery.
+//
+// Every block has a record on disk. Up to limit of them are also in memory; the others are unlisted,
+// and lookups read the disk only while there are any.
 type CorruptBlocks struct {
 	store   ds.Datastore  // holds the records
 	changed chan struct{} // capacity 1
@@ -56,9 +58,7 @@ type CorruptBlocks struct {
 	// the repository's; lost blocks then share one alert and are not reported as corrupt.
 	absentDisks func() []string
 
-	count atomic.Int64 // len(reasons), so that reads can skip the lock
-	// incomplete is set from the first corrupt block that did not fit in the set until the node closes.
-	incomplete atomic.Bool
+	count atomic.Int64 // all blocks, including the unlisted ones; changed under mu
 
 	verified atomic.Uint64 // blocks read and verified
 	found    atomic.Uint64 // blocks found corrupt
@@ -67,13 +67,13 @@ type CorruptBlocks struct {
 	// Readers take only mu, which is held briefly and is locked after recordsMu.
 	recordsMu sync.Mutex
 
-	mu         sync.Mutex
-	reasons    map[ds.Key]string // why each block is corrupt or lost, by datastore key
-	listed     []cid.Cid         // cached result of List; nil if stale
-	overflowed bool              // maxCorruptBlocks was exceeded
-	readErr    error             // last read error that was not corruption
-	readErrAt  time.Time
-	repairs    recentRepairs
+	mu        sync.Mutex
+	reasons   map[ds.Key]string // why each listed block is corrupt or lost, by datastore key
+	listed    []cid.Cid         // cached result of List; nil if stale
+	lost      int               // how many of count are lost rather than corrupt
+	readErr   error             // last read error that was not corruption
+	readErrAt time.Time
+	repairs   recentRepairs
 }
 
 // recentRepairs counts the corrupt blocks that were recently replaced or removed.
@@ -119,40 +119,42 @@ func OpenCorruptBlocks(ctx context.Context, store ds.Datastore, changed chan str
 	d := &CorruptBlocks{store: store, changed: changed, logger: logger, limit: maxCorruptBlocks, reasons: map[ds.Key]string{}}
 	offline := func() bool { return false }
 	d.online.Store(&offline)
-	for r, err := range Scan(ctx, store, query.Query{Prefix: corruptPrefix.String()}) {
+	for r, err := range d.stored(ctx) {
 		if err != nil {
-			return nil, fmt.Errorf("list corrupt blocks: %w", err)
+			return nil, err
 		}
-		d.reasons[ds.NewKey("/blocks/"+ds.RawKey(r.Key).BaseNamespace())] = string(r.Value)
+		if d.hasReturned(ctx, r) {
+			if err := store.Delete(ctx, recordKey(r.block)); err != nil {
+				return nil, fmt.Errorf("delete corrupt block record: %w", err)
+			}
+			continue
+		}
+		if d.tally(r.why, 1); len(d.reasons) < d.limit {
+			d.reasons[r.block] = r.why
+		}
 	}
-	if err := d.dropReappeared(ctx); err != nil {
-		return nil, err
-	}
-	d.count.Store(int64(len(d.reasons)))
-	if len(d.reasons) > 0 {
-		logger.Warn("blocks on this peer's disk are corrupt or lost; those that pins need will be fetched again", "blocks", len(d.reasons))
+	if count := d.count.Load(); count > 0 {
+		logger.Warn("blocks on this peer's disk are corrupt or lost; those that pins need will be fetched again", "blocks", count)
 		signal(changed)
 	}
 	return d, nil
 }
 
-// dropReappeared deletes the records of lost blocks that exist again. Part of the repository may
-// have been unavailable for a while, or was invisible to an older release that ran in between.
-func (d *CorruptBlocks) dropReappeared(ctx context.Context) error {
-	for block, why := range d.reasons {
-		if !meansLost(why) {
-			continue
-		}
-		has, err := d.store.Has(ctx, block)
-		if err != nil || !has {
-			continue // still lost, as far as is known
-		}
-		if err := d.store.Delete(ctx, recordKey(block)); err != nil {
-			return fmt.Errorf("delete corrupt block record: %w", err)
-		}
-		delete(d.reasons, block)
+// hasReturned reports whether a lost block certainly exists again. Part of the repository may have
+// been unavailable for a while, or was invisible to an older release that ran in between.
+func (d *CorruptBlocks) hasReturned(ctx context.Context, r corruptRecord) bool {
+	if !meansLost(r.why) {
+		return false
 	}
-	return nil
+	has, err := d.store.Has(ctx, r.block)
+	return has && err == nil
+}
+
+// tally adds n blocks with the reason why to the counts. The caller holds mu.
+func (d *CorruptBlocks) tally(why string, n int) {
+	if d.count.Add(int64(n)); meansLost(why) {
+		d.lost += n
+	}
 }
 
 // Reasons for lost blocks. They are the stored values of the records, so they must not
@@ -173,17 +175,12 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// Check returns a CorruptError if block is recorded as corrupt or lost, and nil otherwise. It reads no
-// data.
+// Check returns a CorruptError if block is recorded as corrupt or lost, another error if its record
+// cannot be read, and nil otherwise. It does not read the block.
 func (d *CorruptBlocks) Check(block ds.Key) error {
-	if d.count.Load() == 0 {
-		return nil
-	}
-	d.mu.Lock()
-	why, ok := d.reasons[block]
-	d.mu.Unlock()
-	if !ok {
-		return nil
+	why, recorded, err := d.lookup(block)
+	if !recorded {
+		return err
 	}
 	return d.errorOf(block, why)
 }
@@ -227,8 +224,14 @@ func (d *CorruptBlocks) Add(ctx context.Context, block ds.Key, why string) error
 func (d *CorruptBlocks) record(ctx context.Context, block ds.Key, why string) (isNew bool, err error) {
 	ctx = context.WithoutCancel(ctx) // write the record even if the reader gives up
 	d.recordsMu.Lock()
-	if isNew = d.insert(block, why); isNew {
-		err = d.store.Put(ctx, recordKey(block), []byte(why))
+	_, known, _ := d.lookup(block) // if this fails, the block may be counted twice until refill corrects it
+	if isNew = !known; isNew {
+		d.insert(block, why)
+		// A block whose record could not be written stays in memory, even beyond the limit.
+		if err = d.store.Put(ctx, recordKey(block), []byte(why)); err != nil || !d.unlistIfFull(block) {
+			d.logger.Error("corrupt block on disk; treating it as missing until it is fetched again", "key", block, "why", why)
+		}
+		signal(d.changed)
 	}
 	d.recordsMu.Unlock()
 	if isNew && err == nil {
@@ -240,24 +243,13 @@ func (d *CorruptBlocks) record(ctx context.Context, block ds.Key, why string) (i
 	return isNew, nil
 }
 
-// insert adds a block in memory, unless it is present or the set is full.
-func (d *CorruptBlocks) insert(block ds.Key, why string) (isNew bool) {
+// insert adds a new block in memory. The caller holds recordsMu.
+func (d *CorruptBlocks) insert(block ds.Key, why string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if _, known := d.reasons[block]; known {
-		return false
-	}
-	if len(d.reasons) >= d.limit {
-		d.overflowed = true
-		d.incomplete.Store(true)
-		return false
-	}
 	d.reasons[block], d.listed = why, nil
+	d.tally(why, 1)
 	d.found.Add(1)
-	d.count.Store(int64(len(d.reasons)))
-	signal(d.changed)
-	d.logger.Error("corrupt block on disk; treating it as missing until it is fetched again", "key", block, "why", why)
-	return true
 }
 
 // RecordUnreadable records the block named by a pack.UnreadableError, so that it is fetched again
@@ -286,9 +278,8 @@ func (d *CorruptBlocks) RecordMissing(ctx context.Context, block ds.Key) error {
 }
 
 func (d *CorruptBlocks) isLost(block ds.Key) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return meansLost(d.reasons[block])
+	why, _, _ := d.lookup(block)
+	return meansLost(why)
 }
 
 // SetOnline sets the function that reports whether other nodes can be reached. Until then the
@@ -314,7 +305,10 @@ func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.K
 	}
 	d.recordsMu.Lock()
 	defer d.recordsMu.Unlock()
-	blocks = slices.DeleteFunc(slices.Clone(blocks), func(block ds.Key) bool { return d.Check(block) == nil })
+	blocks, err := d.load(blocks) // so that they count as missing until the sync
+	if err != nil {
+		return err
+	}
 	for _, block := range blocks {
 		if err := d.store.Delete(ctx, recordKey(block)); err != nil {
 			return fmt.Errorf("delete corrupt block record: %w", err)
@@ -324,9 +318,7 @@ func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.K
 		return fmt.Errorf("sync repaired blocks: %w", WrapDiskFull(err))
 	}
 	for _, block := range blocks {
-		if d.Check(block) != nil { // a batch may have it twice
-			d.remove(block, repaired)
-		}
+		d.remove(block, repaired)
 	}
 	return nil
 }
@@ -334,19 +326,27 @@ func (d *CorruptBlocks) clear(ctx context.Context, repaired bool, blocks ...ds.K
 func (d *CorruptBlocks) remove(block ds.Key, repaired bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	why, ok := d.reasons[block]
+	if !ok { // a batch may have it twice
+		return
+	}
 	if repaired && !d.lostWithDisk(block) {
 		if time.Since(d.repairs.at) >= repairAlertTTL {
 			d.repairs.count = 0
 		}
-		d.repairs = recentRepairs{count: d.repairs.count + 1, block: block, why: d.reasons[block], at: time.Now()}
+		d.repairs = recentRepairs{count: d.repairs.count + 1, block: block, why: why, at: time.Now()}
 	}
 	delete(d.reasons, block)
-	d.listed, d.overflowed = nil, false
-	d.count.Store(int64(len(d.reasons)))
+	d.listed = nil
+	d.tally(why, -1)
 }
 
-// List returns the corrupt and lost blocks, sorted. The slice is cached and must not be modified.
+// List returns the corrupt and lost blocks, sorted. Of more than maxCorruptBlocks it returns only
+// some, and the others as those are repaired. The slice is cached and must not be modified.
 func (d *CorruptBlocks) List() []cid.Cid {
+	if err := d.refill(); err != nil {
+		d.logger.Warn("the list of corrupt blocks is incomplete", "err", err)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.listed != nil {
@@ -365,19 +365,17 @@ func (d *CorruptBlocks) List() []cid.Cid {
 
 // Conditions returns the alerts for lost and corrupt blocks, recent repairs and recent read errors.
 func (d *CorruptBlocks) Conditions(now time.Time) []api.Condition {
-	all, out := d.summarizeLost(d.List())
+	all, total, out := d.summarizeLost(d.List())
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, c := range all[:min(len(all), maxBlockAlerts)] {
+	all = all[:min(len(all), maxBlockAlerts)]
+	for _, c := range all {
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Subject: c.String(), Count: 1, Cids: api.NewCidList(api.NewCid(c)),
 			Detail: fmt.Sprintf("block %s is corrupt on this peer's disk (%s); it counts as missing until it is fetched from another peer or, "+
 				"if nothing needs it, garbage collected ('cluster-ctl ipfs gc')", c, d.reasons[Key(c)])})...)
 	}
-	if more := len(all) - maxBlockAlerts; more > 0 {
+	if more := total - len(all); more > 0 {
 		text := fmt.Sprintf("%d more blocks are corrupt on this peer's disk", more)
-		if d.overflowed {
-			text = fmt.Sprintf("more than %d blocks are corrupt on this peer's disk", d.limit)
-		}
 		out = append(out, alerts.Raise(api.Condition{Name: api.AlertDamage, Count: uint64(more), Detail: text})...)
 	}
 	if r := d.repairs; r.count > 0 && now.Sub(r.at) < repairAlertTTL {

@@ -159,11 +159,10 @@ func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (fit bo
 	}
 	defer signal(d.changed)
 	for _, block := range blocks {
-		d.mu.Lock()
-		d.reasons[block], d.listed = reasonLost, nil
-		d.count.Store(int64(len(d.reasons)))
-		d.mu.Unlock()
-		d.found.Add(1)
+		if d.Check(block) != nil { // the packs may have it twice
+			continue
+		}
+		d.insert(block, reasonLost)
 		if err := d.store.Put(ctx, recordKey(block), []byte(reasonLost)); err != nil {
 			return true, fmt.Errorf("record the blocks of a lost disk: %w", err)
 		}
@@ -179,9 +178,18 @@ func (d *CorruptBlocks) recordLost(ctx context.Context, blocks []ds.Key) (fit bo
 // clearReturned drops the records of lost blocks that are present again.
 func (d *CorruptBlocks) clearReturned(ctx context.Context) error {
 	var back []ds.Key
-	for _, c := range d.List() {
-		if has, _ := d.store.Has(ctx, Key(c)); has && d.isLost(Key(c)) {
-			back = append(back, Key(c))
+	for r, err := range d.all(ctx) {
+		if err != nil {
+			return err
+		}
+		if d.hasReturned(ctx, r) && d.isLost(r.block) {
+			back = append(back, r.block)
+		}
+		if len(back) == d.limit {
+			if err := d.clear(ctx, false, back...); err != nil {
+				return err
+			}
+			back = nil
 		}
 	}
 	return d.clear(ctx, false, back...)
@@ -193,28 +201,27 @@ func (d *CorruptBlocks) lostWithDisk(block ds.Key) bool {
 	return d.absentDisks != nil && meansLost(d.reasons[block])
 }
 
-// summarizeLost returns one alert for the blocks that were lost with a disk, and the other blocks.
-func (d *CorruptBlocks) summarizeLost(all []cid.Cid) (corrupt []cid.Cid, _ []api.Condition) {
+// summarizeLost returns the listed blocks that were not lost with a disk, how many such blocks there
+// are including the unlisted ones, and one alert for the others.
+func (d *CorruptBlocks) summarizeLost(listed []cid.Cid) (corrupt []cid.Cid, total int, _ []api.Condition) {
 	if d.absentDisks == nil {
-		return all, nil
+		return listed, int(d.count.Load()), nil
 	}
-	lost := 0
 	d.mu.Lock()
-	for _, c := range all {
-		if block := Key(c); d.lostWithDisk(block) {
-			lost++
-		} else if _, recorded := d.reasons[block]; recorded {
+	for _, c := range listed {
+		if why, recorded := d.reasons[Key(c)]; recorded && !meansLost(why) {
 			corrupt = append(corrupt, c)
 		}
 	}
+	lost, total := d.lost, int(d.count.Load())-d.lost
 	d.mu.Unlock()
 	if lost == 0 {
-		return corrupt, nil
+		return corrupt, total, nil
 	}
 	where, remedy := "lost with a disk or a pack file", "Once the pins are repaired, run 'cluster-ctl ipfs gc' to clear the rest."
 	if absent := d.absentDisks(); len(absent) > 0 {
 		where, remedy = "on a disk that is out of use ("+strings.Join(absent, ", ")+")", "See the alert disk, and 'cluster-ctl disks ls'."
 	}
-	return corrupt, alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "disk", Count: uint64(lost), Remedy: remedy,
+	return corrupt, total, alerts.Raise(api.Condition{Name: api.AlertPinsLost, Subject: "disk", Count: uint64(lost), Remedy: remedy,
 		Detail: fmt.Sprintf("%s %s; those that pins need are fetched if another peer has them", english.Plural(lost, "block was", "blocks were"), where)})
 }

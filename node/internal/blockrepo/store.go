@@ -158,16 +158,14 @@ func (s *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
 	return err == nil && dag.IsDataOnly(head, size) && s.corrupt.Check(block) == nil
 }
 
-// GetSize implements ds.Datastore. It verifies a block only as verifyUnrecorded does.
+// GetSize implements ds.Datastore. It does not verify blocks.
 func (s *Store) GetSize(ctx context.Context, key ds.Key) (int, error) {
 	if !isBlock(key) {
 		return s.Datastore.GetSize(ctx, key)
 	}
 	size := -1
 	err := s.readBlock(ctx, key, func() (err error) {
-		if size, err = s.Datastore.GetSize(ctx, key); err == nil {
-			err = s.verifyUnrecorded(ctx, key)
-		}
+		size, err = s.Datastore.GetSize(ctx, key)
 		return err
 	})
 	if err != nil {
@@ -183,9 +181,7 @@ func (s *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 	}
 	has := false
 	err := s.readBlock(ctx, key, func() (err error) {
-		if has, err = s.Datastore.Has(ctx, key); has && err == nil {
-			err = s.verifyUnrecorded(ctx, key)
-		}
+		has, err = s.Datastore.Has(ctx, key)
 		return err
 	})
 	if err == nil && !has {
@@ -195,19 +191,6 @@ func (s *Store) Has(ctx context.Context, key ds.Key) (bool, error) {
 		return false, nil
 	}
 	return has, err
-}
-
-// verifyUnrecorded reads a block if the records lack some corrupt ones. Otherwise a fetch would take such a
-// block for stored, and its pin would count as complete without being repaired (INV-PINNED).
-func (s *Store) verifyUnrecorded(ctx context.Context, block ds.Key) error {
-	if !s.corrupt.incomplete.Load() {
-		return nil
-	}
-	value, err := s.Datastore.Get(ctx, block)
-	if err != nil {
-		return err
-	}
-	return pack.Verify(block, value)
 }
 
 // emptySHA256Key is the key of the empty block under SHA-256, which nearly all CIDs use, and

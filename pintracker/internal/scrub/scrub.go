@@ -55,10 +55,16 @@ type Node interface {
 	DamageFound() <-chan struct{}
 }
 
-// Config sets the speed of the full scrub.
+// DamageIndex knows all corrupt blocks; see pintracker.DamageIndex.
+type DamageIndex interface {
+	IsDamaged(cid.Cid) (bool, error)
+}
+
+// Config sets the speed of the full scrub, and where corrupt blocks are looked up.
 type Config struct {
-	Every time.Duration // period in which every pin is read once; 0 or less for manual only
-	Bytes int           // maximum bytes per second, even when behind schedule
+	Every  time.Duration // period in which every pin is read once; 0 or less for manual only
+	Bytes  int           // maximum bytes per second, even when behind schedule
+	Damage DamageIndex   // if nil, Node.Damaged returns all corrupt blocks
 }
 
 // Fixed tuning parameters.
