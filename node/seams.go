@@ -122,7 +122,7 @@ func (n *Node) attachSeams(o *openNode) {
 	kubo.Peering, kubo.Reporter = peering.NewPeeringService(s.Host), metrics.NewBandwidthCounter()
 	kubo.Bootstrapper = closeFunc(republisher.NewRepublisher(kubo.Namesys, o.store, s.Key, s.Keys).Run())
 	o.bitswap, o.bitswapPeers = s.Bitswap, newBitswapPeers(s.Host.Network(), keepsPeers{})
-	o.remind = s.Bitswap.NotifyNewBlocks
+	o.remind = s.Remind
 	s.Opened(seamView{node: n, served: kubo.Blockstore})
 }
 

@@ -20,7 +20,10 @@ type Seams struct {
 	Keys    keystore.Keystore
 	Host    host.Host
 	Bitswap Bitswap
-	Limits  Limits
+	// Remind makes bitswap's server look again for blocks that other nodes want. Only their CIDs and sizes
+	// are real, so the node's own requests must not get them.
+	Remind func(context.Context, ...blocks.Block) error
+	Limits Limits
 	// Opened is called while the node opens. The methods of Node fail until it is ready.
 	Opened func(Node)
 }

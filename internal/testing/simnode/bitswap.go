@@ -104,13 +104,18 @@ func matches(c cid.Cid, block blocks.Block) bool {
 	return err == nil && sum == c
 }
 
-func (b bitswap) NotifyNewBlocks(_ context.Context, stored ...blocks.Block) error {
-	b.locked(func() {
-		b.h.offer(stored, true)
-		for _, c := range b.h.conns {
-			c.remote.offer(stored, false)
-		}
-	})
+func (b bitswap) NotifyNewBlocks(ctx context.Context, stored ...blocks.Block) error {
+	b.locked(func() { b.h.offer(stored, true) })
+	return b.h.Remind(ctx, stored...)
+}
+
+// Remind wakes the requests of the connected nodes for blocks, without using their content.
+func (h *Host) Remind(_ context.Context, available ...blocks.Block) error {
+	h.swarm.mu.Lock()
+	defer h.swarm.mu.Unlock()
+	for _, c := range h.conns {
+		c.remote.offer(available, false)
+	}
 	return nil
 }
 
