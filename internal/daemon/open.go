@@ -148,6 +148,8 @@ func (d *Daemon) trackerConfig() pintracker.Config {
 	return c
 }
 
+var _ pintracker.DamageIndex = (*node.Node)(nil)
+
 func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	d.declines = capacity.New(capacity.Deps{
 		Self: d.ID(),
