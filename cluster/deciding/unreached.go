@@ -18,7 +18,7 @@ func reachesNoHolder(req *api.PinRequest) bool {
 
 // decideUnreached queries the holders in place of such a peer, and confirms their complete copies. It moves
 // the pin if all have searched without finding a block, since the content may be on that peer only. A
-// holder that does not answer the leader either is left to repair (INV-LAST).
+// holder that does not answer the leader either is left to repair (INV-LAST), unless shards have the content.
 func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (result api.PinResult, err error) {
 	if err := c.deps.Agreement.Leads(); err != nil {
 		return result, err
@@ -44,7 +44,7 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 	for _, id := range pin.Allocations {
 		movable = movable && foundNothing(copies.In(info).Holder(id).PinInfoShort)
 	}
-	if movable {
+	if movable || onlyShardsAnswer(info) {
 		pin.Shard = pin.RootOnly()
 		request := c.newRequest(req.Cid, pin.PinOptions, nil)
 		request.Siblings = siblings.Holders(c.deps.State, pin)
@@ -56,6 +56,13 @@ func (c *Decider) decideUnreached(ctx context.Context, req api.PinRequest) (resu
 	}
 	result.Confirmed, err = c.completeCopies(req.By.In(), pin, info)
 	return result, err
+}
+
+// onlyShardsAnswer reports whether a pin is readable from its shards, which include the root, while no holder of
+// the root answers.
+func onlyShardsAnswer(info api.GlobalPinInfo) bool {
+	shards, reports := info.Sharding, copies.In(info)
+	return shards != nil && shards.State == api.ShardsStored && shards.Survives >= 0 && reports.Unreachable == reports.Total()
 }
 
 // foundNothing reports whether a holder has searched for a pin without finding a block. One that has just

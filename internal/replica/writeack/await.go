@@ -141,15 +141,16 @@ func newWait(cluster Cluster, write Write) *wait {
 
 // poll queries the holders once and acts on their statuses.
 func (w *wait) poll(ctx context.Context) (done bool, err error) {
-	info, err := w.cluster.Status(watch.Batched(ctx), w.Pin.Cid, false)
+	info, roots, err := w.status(ctx)
 	if err != nil || ctx.Err() != nil { // an ended context makes every holder look unreachable
 		return false, err
 	}
 	reports := copies.In(info)
-	// Another holder of the root would not replace a copy of a shard, so both are left to repair.
-	inShards := info.Sharding != nil && info.Sharding.State == api.ShardsStored
 	before, now := w.holders, w.classify(reports)
+	now.roots = roots
 	w.holders = now
+	// Another holder of the root would not replace a copy of a shard, so that is left to repair.
+	shardsLack := now.roots > now.complete
 	w.result.Copies, w.result.Blocks, w.result.Bytes = now.complete, now.blocks, now.bytes
 	if len(info.Allocations) > 0 {
 		w.result.Allocations = info.Allocations
@@ -157,7 +158,8 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	switch {
 	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
 		return true, nil
-	case inShards && now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > info.Sharding.Survives):
+	case shardsLack && before.roots > now.complete && // a holder may have finished between the two queries of one poll
+		now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > info.Sharding.Survives):
 		return true, nil // no further copy is being made
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
@@ -170,7 +172,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 			"size limit allows. It stays listed and resumes if there is room; unpin it otherwise", w.Pin.Cid, api.Bytes(now.bytes), w.Pin.Namespace)
 	}
 	// While no reachable holder is complete, an unreachable one may have the last copy (INV-LAST).
-	if now.fetching > 0 || now.complete == 0 || inShards {
+	if now.fetching > 0 || now.complete == 0 || shardsLack {
 		w.stalledSince = time.Time{}
 	} else if more, err := w.expectsMore(ctx); err != nil {
 		return false, err
@@ -185,6 +187,25 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 		return false, w.Progress(now.blocks, now.bytes)
 	}
 	return false, nil
+}
+
+// status returns the reports to act on. If a pin in shards has some copies but too few, roots is the number of
+// holders that have its root. Unless that exceeds the copies, the reports are those holders' own: the status of such
+// a pin shows what its shards lack as a failure or a delay of a holder.
+func (w *wait) status(ctx context.Context) (_ api.GlobalPinInfo, roots int, _ error) {
+	info, err := w.cluster.Status(watch.Batched(ctx), w.Pin.Cid, false)
+	if err != nil || info.Sharding == nil || info.Sharding.State != api.ShardsStored {
+		return info, 0, err
+	}
+	complete := copies.In(info).Complete
+	if complete == 0 || complete >= Wanted(w.Pin.PinOptions) {
+		return info, 0, nil
+	}
+	own, err := w.cluster.Status(copies.HoldersOnly(ctx), w.Pin.Cid, false)
+	if roots = copies.In(own).Complete; roots <= complete {
+		info = own
+	}
+	return info, roots, err
 }
 
 // stoppedByQuota reports whether every holder of a namespace's pin has stopped at a size limit for

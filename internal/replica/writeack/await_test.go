@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 const a, b, c = peer.ID("a"), peer.ID("b"), peer.ID("c")
@@ -203,6 +204,60 @@ func TestAwait(t *testing.T) {
 				}
 				if took := time.Since(cluster.begun); took < test.takes || took > test.takes*5/4+2*2*time.Millisecond+test.slack {
 					t.Errorf("it took %s, want %s", took, test.takes)
+				}
+			})
+		})
+	}
+}
+
+// shardedCluster has a pin in shards. Until the time whole, those amount to one copy, and the status shows
+// lack for any further holder.
+type shardedCluster struct {
+	*fakeCluster
+	whole time.Duration
+	lack  api.TrackerStatus
+}
+
+func (s shardedCluster) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
+	info, err := s.fakeCluster.Status(ctx, id, local)
+	if copies.IsHoldersOnly(ctx) {
+		return info, err
+	}
+	info.Sharding = &api.ShardStatus{Sharding: api.Sharding{State: api.ShardsStored}, Survives: 1}
+	if time.Since(s.begun) < s.whole {
+		info.Sharding.Survives = 0
+		finished := slices.DeleteFunc(copies.In(info).Holders(), func(h copies.Holder) bool { return !h.Complete() })
+		for _, holder := range finished[1:] {
+			info.PeerMap[holder.Peer] = api.PinInfoShort{Status: s.lack}
+		}
+	}
+	return info, err
+}
+
+// INV-COPIES: a holder of the root is replaced for its own failure, and not for that of a shard.
+func TestAwaitInShards(t *testing.T) {
+	for name, test := range map[string]struct {
+		second member
+		whole  time.Duration
+		lack   api.TrackerStatus
+		copies int
+		after  peer.ID
+	}{
+		"a dead holder":                     {second: dead, copies: 2, after: c},
+		"a full holder":                     {second: full, copies: 2, after: c},
+		"a dead holder and a late shard":    {second: dead, whole: 5 * time.Second, lack: api.StatusPinning, copies: 2, after: c},
+		"a dead holder and a lost shard":    {second: dead, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: c},
+		"a shard with an unreachable peer":  {second: complete, whole: time.Hour, lack: api.StatusClusterError, copies: 1, after: b},
+		"a shard that is waiting for peers": {second: complete, whole: time.Hour, lack: api.StatusPinQueued, copies: 1, after: b},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				pin := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 2}, Allocations: []peer.ID{a, b}, Revision: 1}
+				members := map[peer.ID]member{a: complete, b: test.second, c: until(time.Second, always(api.StatusPinQueued), complete)}
+				cluster := shardedCluster{&fakeCluster{members: members, pin: pin, begun: time.Now()}, test.whole, test.lack}
+				result, err := Await(t.Context(), cluster, Write{Pin: pin})
+				if err != nil || result.Copies != test.copies || !slices.Equal(result.Allocations, []peer.ID{a, test.after}) {
+					t.Errorf("%+v, %v; want %d copies and the second holder %s", result, err, test.copies, test.after)
 				}
 			})
 		})

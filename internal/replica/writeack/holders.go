@@ -18,6 +18,7 @@ type holders struct {
 	failing  int       // report an error other than a refusal, and may try again
 	refusing int       // lack the space, or reject the pin
 	tooLarge int       // of the refusing, those that stopped at a size limit
+	roots    int       // see wait.status
 	failed   []peer.ID // are unreachable, failing or refusing
 
 	blocks, bytes uint64 // progress of the holder that is furthest

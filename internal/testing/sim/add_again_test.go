@@ -85,18 +85,38 @@ func TestCodedAddWithADeadHolder(t *testing.T) {
 				dead.Crash(0)
 				defer c.Start(dead)
 				time.Sleep(20 * time.Second)
-				added, want := d.add(namespace, api.PinOptions{Erasure: "2+1"}), 2
-				if slices.Contains(added.Allocations, dead.ID) {
-					want = 1 // the add does not replace a dead holder of the root; repair does
-				}
-				if added.Copies != want {
-					c.t.Errorf("the add reports %d copies, want %d", added.Copies, want)
+				if added := d.add(namespace, api.PinOptions{Erasure: "2+1"}); added.Copies != 2 {
+					c.t.Errorf("the add has made %d copies", added.Copies)
 				}
 				time.Sleep(30 * time.Second)
 				d.collectRunning()
 				d.wantCopies(2)
 			})
 		})
+	}
+}
+
+// INV-COPIES: the shards would be safe, but too few holders of the root are left.
+func TestShardedAddWithDeadHoldersOfTheRoot(t *testing.T) {
+	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
+		for name, count := range map[string]int{"one": 1, "both": 2} {
+			t.Run(form+"/"+name, func(t *testing.T) {
+				simulate(t, Options{Peers: 5, Configure: keepDegraded}, func(c *Cluster) {
+					d := c.newAddedDAG()
+					for _, id := range d.add(api.DefaultNamespace, options).Allocations[:count] {
+						c.ByID(id).Crash(0)
+						defer c.Start(c.ByID(id))
+					}
+					time.Sleep(20 * time.Second)
+					if added := d.add(api.DefaultNamespace, options); added.Copies != 2 {
+						c.t.Errorf("the add has made %d copies", added.Copies)
+					}
+					time.Sleep(30 * time.Second)
+					d.collectRunning()
+					d.wantCopies(2)
+				})
+			})
+		}
 	}
 }
 
