@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -55,25 +56,76 @@ func storeCoded(t *testing.T, limit, size uint64, maxRatio float64, restart bool
 
 	d.Admin.Shell(`cluster-ctl ipfs gc >/dev/null`)
 	holder := firstHolder(t, d.Alice, root, peers)
-	stored, reader := holder.Shell(localIPFS+" refs local | wc -l"), kuboBeside(d, holder)
-	// A bitswap session can stall on a busy machine; see pinOutside. The next attempt keeps the fetched blocks.
-	read := `for _ in $(seq ` + fmt.Sprint(5+size>>25) + `); do ipfs pin add --timeout 30s $root && break; done
-		ipfs pin ls --type recursive $root; ipfs get -o copy $root; diff -r copy content; rm -r copy
-		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`
-	longShell(t, reader.Machine, sh+`test $(ipfs add -r -Q --only-hash content) = $root; `+read+`; ipfs pin rm $root; ipfs repo gc --silent`)
+	stored := holder.Shell(localIPFS + " refs local | wc -l")
+	read := func(reader *fixture.Kubo) {
+		defer reader.Kill()
+		pinFromHolder(t, reader, holder, root)
+		longShell(t, reader.Machine, sh+`ipfs get -o copy $root; diff -r copy content; rm -r copy
+			test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`)
+	}
+	reader := kuboBeside(d, holder, "reader")
+	longShell(t, reader.Machine, sh+`test $(ipfs add -r -Q --only-hash content) = $root`)
+	read(reader)
 	holder.Shell("test $(" + localIPFS + " refs local | wc -l) = " + stored)
 
+	// Kubo 0.43 can keep a received block in its list of sent wants, and then does not ask for it after a GC.
+	reader = kuboBeside(d, holder, "second-reader")
 	// Five peers cannot hold all six shards of a stripe, so repair does not end the decoding.
 	lost := slices.DeleteFunc(slices.Clone(peers), func(p *fixture.Peer) bool { return p == holder })[:2]
 	for _, p := range lost {
 		p.Kill()
 	}
-	longShell(t, reader.Machine, sh+read)
+	read(reader)
 	for _, p := range lost {
 		p.Start()
 	}
 	d.Alice.Shell(sh + `soon shards '.survives == 2'; soon cluster-ctl pin rm --no-status $root`)
 	checkEmptied(d, peers)
+}
+
+// droppedLastPeer matches what Kubo logs when a bitswap session loses its only peer.
+var droppedLastPeer = regexp.MustCompile(`newly available: \[\], newlyUnavailable: \[\w+\]`)
+
+// pinFromHolder makes a Kubo pin root. Kubo 0.43 drops a peer from its session after 17 late replies, and asks for
+// nothing more if all of them have arrived by then. Only that is a reason to repeat the command: any other pause fails.
+func pinFromHolder(t *testing.T, reader *fixture.Kubo, holder *fixture.Peer, root string) {
+	t.Helper()
+	const interval, longestPause = 3 * time.Second, 30 * time.Second
+	reader.Run("ipfs", "log", "level", "bitswap/session", "info")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	logged, done := len(reader.Log()), make(chan error, 1)
+	go func() {
+		out, err := reader.Command(ctx, "ipfs", "pin", "add", root).CombinedOutput()
+		if err != nil {
+			err = fmt.Errorf("ipfs pin add: %w\n%s", err, out)
+		}
+		done <- err
+	}()
+	for received, pause := "", time.Duration(0); ; pause += interval {
+		select {
+		case err := <-done:
+			if err != nil {
+				t.Fatal(err)
+			}
+			return
+		case <-time.After(interval):
+		}
+		unanswered, log := holder.Shell(localIPFS+" bitswap wantlist --peer "+reader.ID), reader.Log()[logged:]
+		lastChange := log[max(0, strings.LastIndex(log, "newly available")):]
+		switch now := reader.Shell(`ipfs bitswap stat | grep 'blocks received'`); {
+		case now != received:
+			received, pause = now, 0
+		case unanswered == "" && droppedLastPeer.MatchString(lastChange):
+			t.Log("Kubo has stopped asking;", now)
+			cancel()
+			<-done
+			pinFromHolder(t, reader, holder, root)
+			return
+		case pause >= longestPause:
+			t.Fatalf("Kubo has received no block for %s, and the holder has not sent %q", pause, strings.Fields(unanswered))
+		}
+	}
 }
 
 // longShell is Shell with enough time for the full sizes.

@@ -54,7 +54,7 @@ func TestContentLargerThanAPeer(t *testing.T) {
 
 	holder := firstHolder(t, d.Alice, root, peers)
 	stored := holder.Shell(localIPFS + " refs local | wc -l")
-	reader := kuboBeside(d, holder)
+	reader := kuboBeside(d, holder, "reader")
 	reader.Shell(sh + `test $(content | ipfs add -Q --only-hash) = $root
 		ipfs cat $root | cmp - <(content)
 		test $(ipfs swarm peers | sed 's|.*/||' | sort -u | wc -l) = 1`)
@@ -89,9 +89,9 @@ func checkEmptied(d *fixture.Deployment, peers []*fixture.Peer) {
 }
 
 // kuboBeside starts a Kubo that is connected only to holder.
-func kuboBeside(d *fixture.Deployment, holder *fixture.Peer) *fixture.Kubo {
+func kuboBeside(d *fixture.Deployment, holder *fixture.Peer, name string) *fixture.Kubo {
 	// Without routing, Kubo asks a node outside its LAN only if that is in its peering list.
-	return d.StartKubo("reader", fmt.Sprintf(`{"Bootstrap": [], "Routing": {"Type": "none"}, "Provide": {"Enabled": false},
+	return d.StartKubo(name, fmt.Sprintf(`{"Bootstrap": [], "Routing": {"Type": "none"}, "Provide": {"Enabled": false},
 		"Peering": {"Peers": [{"ID": %q, "Addrs": ["/ip4/%s/tcp/4001"]}]}}`, holder.Shell(localIPFS+" id -f '<id>'"), holder.IP))
 }
 
