@@ -304,11 +304,6 @@ func TestCheckFindsSeveralCorruptBlocks(t *testing.T) {
 	if complete, _, err := n.Complete(ctx, pin); err != nil || complete || len(n.Damaged()) != 3 {
 		t.Errorf("complete is %v, %v, with %d damaged blocks of 3", complete, err, len(n.Damaged()))
 	}
-	for _, c := range append([]cid.Cid{pin.Cid.Cid}, n.Damaged()...) {
-		if damaged, err := n.IsDamaged(c); err != nil || damaged == (c == pin.Cid.Cid) {
-			t.Errorf("%s is damaged: %v, %v", c, damaged, err)
-		}
-	}
 }
 
 // An unreadable table blocks GC even after its blocks are repaired. An alert names the fix until a

@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
-	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
 type counters struct {
@@ -85,27 +84,13 @@ func (n *Node) Conditions() []api.Condition {
 // been replaced or collected yet. The CIDs have the raw codec, because the store keeps only hashes.
 // These blocks count as missing: Complete is false for a pin that needs one, and Fetch downloads it
 // again. The list is empty while the node is not open. It has at most 10,000 blocks; further ones
-// appear as those are repaired, and IsDamaged knows them all.
+// appear as those are repaired.
 func (n *Node) Damaged() []cid.Cid {
 	o := n.ops.current()
 	if o == nil {
 		return nil
 	}
 	return o.corrupt.List()
-}
-
-// IsDamaged reports whether a block is corrupt or lost, even if Damaged has no room for it. It does
-// not read the block.
-func (n *Node) IsDamaged(c cid.Cid) (bool, error) {
-	o := n.ops.current()
-	if o == nil {
-		return false, nil
-	}
-	err := o.corrupt.Check(blockrepo.Key(c))
-	if blockrepo.IsMissing(err) {
-		return true, nil
-	}
-	return false, err
 }
 
 // DamageFound returns a channel that receives when a block is found damaged or Damaged grows, and once at

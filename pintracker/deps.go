@@ -70,12 +70,6 @@ type Repository interface {
 	DamageFound() <-chan struct{}
 }
 
-// DamageIndex knows all corrupt blocks of a node whose Damaged returns only some of them.
-type DamageIndex interface {
-	// IsDamaged reports whether a block is known to be corrupt, without reading it.
-	IsDamaged(cid.Cid) (bool, error)
-}
-
 // Strays gives access to orphan pins: pins that the node holds for the cluster but that the tracker
 // may have no record of.
 type Strays interface {
@@ -110,9 +104,8 @@ type Deps struct {
 
 	Source  Source
 	Node    Node
-	Updater Updater     // if nil, an updated pin is fetched like any other
-	Damage  DamageIndex // if nil, Node.Damaged returns all corrupt blocks
-	Holders Holders     // if nil, no holders are known
+	Updater Updater // if nil, an updated pin is fetched like any other
+	Holders Holders // if nil, no holders are known
 	// Released is called before a pin that moved to other peers is unpinned. If nil, the pin is
 	// unpinned at once.
 	Released Released

@@ -104,7 +104,7 @@ func New(cfg Config, deps Deps) (*Tracker, error) {
 		r.policy.ClaimsOn = source.ClaimsOn
 	}
 	pinned := pinnedRecords{reconciler: r, logger: deps.Logger}
-	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes, Damage: deps.Damage}, pinned, deps.Node, deps.Logger)
+	scrubber := scrub.New(scrub.Config{Every: cfg.ScrubEvery, Bytes: cfg.ScrubBytes}, pinned, deps.Node, deps.Logger)
 	r.onRepeated, r.onRepaired, r.onPinned = scrubber.Repeated, scrubber.Repaired, scrubber.Fetched
 	workers := workersFor(cfg, deps.Held)
 	outage := &nodeOutage{node: deps.Node}

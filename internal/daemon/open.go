@@ -148,8 +148,6 @@ func (d *Daemon) trackerConfig() pintracker.Config {
 	return c
 }
 
-var _ pintracker.DamageIndex = (*node.Node)(nil)
-
 func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	d.declines = capacity.New(capacity.Deps{
 		Self: d.ID(),
@@ -169,13 +167,11 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	dir := filepath.Join(d.opts.Dir, "tracker")
 	orphans, _ := d.node.(pintracker.Strays)  // nil for an external node, whose pins may belong to others
 	updater, _ := d.node.(pintracker.Updater) // nil for an external node, which walks the complete DAG
-	damage, _ := d.node.(pintracker.DamageIndex)
 	roots := d.rootHolder()
 	d.tracker, err = pintracker.New(d.trackerConfig(), d.tracedFetches(pintracker.Deps{
 		Source:  d.state,
 		Node:    roots,
 		Updater: updater,
-		Damage:  damage,
 		Holders: func(pin api.Pin) []peer.AddrInfo {
 			others := d.monitor.ViewOf(func(id peer.ID) bool { return id != d.ID() && pin.AllocatedTo(id) })
 			return peering.Holders(others, d.ID(), pin)

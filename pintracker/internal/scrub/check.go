@@ -70,12 +70,7 @@ func (s *Scrubber) markLostDurably(key string, since int64, why error) (bool, er
 	return true, s.records.Sync()
 }
 
-// isCorrupt reports whether a block is certainly corrupt.
 func (s *Scrubber) isCorrupt(block cid.Cid) bool {
-	if s.cfg.Damage != nil {
-		corrupt, _ := s.cfg.Damage.IsDamaged(block)
-		return corrupt
-	}
 	hash := block.Hash()
 	return slices.ContainsFunc(s.node.Damaged(), func(c cid.Cid) bool { return bytes.Equal(c.Hash(), hash) })
 }

@@ -55,16 +55,10 @@ type Node interface {
 	DamageFound() <-chan struct{}
 }
 
-// DamageIndex knows all corrupt blocks; see pintracker.DamageIndex.
-type DamageIndex interface {
-	IsDamaged(cid.Cid) (bool, error)
-}
-
-// Config sets the speed of the full scrub, and where corrupt blocks are looked up.
+// Config sets the speed of the full scrub.
 type Config struct {
-	Every  time.Duration // period in which every pin is read once; 0 or less for manual only
-	Bytes  int           // maximum bytes per second, even when behind schedule
-	Damage DamageIndex   // if nil, Node.Damaged returns all corrupt blocks
+	Every time.Duration // period in which every pin is read once; 0 or less for manual only
+	Bytes int           // maximum bytes per second, even when behind schedule
 }
 
 // Fixed tuning parameters.

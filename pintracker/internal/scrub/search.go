@@ -1,7 +1,6 @@
 package scrub
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -111,7 +110,7 @@ func (s *Scrubber) searchSince(ctx context.Context, since int64) error {
 // search is the state of one search for the pins of corrupt blocks.
 type search struct {
 	*Scrubber
-	corrupt map[string]bool // multihashes to find, if there is no DamageIndex
+	corrupt map[string]bool // multihashes to find
 	speed   *throttle
 }
 
@@ -142,28 +141,17 @@ func (s search) searchPin(ctx context.Context, key string) error {
 	return err
 }
 
-// matches reports whether a block is corrupt. It removes repaired blocks from s.corrupt.
-func (s search) matches(c cid.Cid) (bool, error) {
-	if s.cfg.Damage != nil {
-		return s.cfg.Damage.IsDamaged(c)
-	}
-	if s.corrupt[string(c.Hash())] && s.isCorrupt(c) {
-		return true, nil
-	}
-	delete(s.corrupt, string(c.Hash()))
-	return false, nil
-}
-
-// findCorrupt returns the first corrupt block of pin, or cid.Undef.
+// findCorrupt returns the first corrupt block of pin, or cid.Undef. It removes repaired blocks from
+// s.corrupt.
 func (s search) findCorrupt(ctx context.Context, pin api.Pin) (hit cid.Cid, err error) {
-	links, failed := 0, error(nil)
+	links := 0
 	visit := func(_, c cid.Cid) bool {
-		var corrupt bool
-		if corrupt, failed = s.matches(c); corrupt {
-			hit = c
-		}
-		if corrupt || failed != nil {
-			return false
+		if s.corrupt[string(c.Hash())] {
+			if s.isCorrupt(c) {
+				hit = c
+				return false
+			}
+			delete(s.corrupt, string(c.Hash()))
 		}
 		links++
 		return links%linksPerBlock != 0 || s.speed.wait(ctx, 1, 0) == nil
@@ -171,5 +159,5 @@ func (s search) findCorrupt(ctx context.Context, pin api.Pin) (hit cid.Cid, err 
 	if visit(pin.Cid.Cid, pin.Cid.Cid) {
 		err = s.node.Below(ctx, func(yield func(api.Pin, error) bool) { yield(pin, nil) }, visit)
 	}
-	return hit, cmp.Or(err, failed)
+	return hit, err
 }

@@ -62,37 +62,6 @@ func TestSearchReadsNoLeaves(t *testing.T) {
 	})
 }
 
-// damageFunc is a DamageIndex.
-type damageFunc func(cid.Cid) (bool, error)
-
-func (f damageFunc) IsDamaged(c cid.Cid) (bool, error) { return f(c) }
-
-// The node's list may be full of blocks that are never repaired. (INV-PINNED)
-func TestSearchFindsUnlistedBlocks(t *testing.T) {
-	for _, lookupErr := range []error{nil, errGone} {
-		p := newPeer(100)
-		p.needs = map[string]cid.Cid{}
-		listed, unlisted := nthCid(9000), nthCid(9001)
-		index := damageFunc(func(c cid.Cid) (bool, error) {
-			if c == unlisted {
-				return lookupErr == nil, lookupErr
-			}
-			return c == listed, nil
-		})
-		running(t, Config{Bytes: backgroundByteRate, Damage: index}, p, func(t *testing.T, _ *Scrubber) {
-			p.spoil(listed)
-			time.Sleep(time.Minute) // the quick scrub has finished
-			p.mu.Lock()
-			p.needs[p.pins[99]], p.missing[p.pins[99]] = unlisted, true
-			p.mu.Unlock()
-			wake(p.damage)
-			if p.lostAfter(5*time.Second, p.pins[99]) == "" || len(p.lost) != 1 {
-				t.Errorf("with the lookup error %v, these pins are lost: %v", lookupErr, p.lost)
-			}
-		})
-	}
-}
-
 // Unrepaired corruption causes no search of pins whose fetch began after it was known.
 func TestOnlyStragglersAreSearched(t *testing.T) {
 	p := newPeer(100)
