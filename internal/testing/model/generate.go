@@ -98,12 +98,12 @@ func (r *run) steps(plan Plan) iter.Seq[Step] {
 
 // step returns a possible step. Faults hide in sequences, so it prefers one that tests the result of the last.
 func (g generator) step(last *Step) Step {
-	if pins := g.removablePins(); len(pins) > g.pins && g.chance(80) {
-		s := Step{Kind: "unpin", Namespace: pins[0].namespace, Item: pins[0].item, Seed: uint64(g.rng.Uint32())}
+	if id, drawn := g.pinToRemove(*last); drawn {
+		s := Step{Kind: "unpin", Namespace: id.namespace, Item: id.item, Force: true, Seed: uint64(g.rng.Uint32())}
 		last.Kind = s.Kind
 		return s
 	}
-	if next := g.sequelsOf(last.Kind); g.chance(g.sequels) {
+	if next := g.sequelsOf(*last); g.chance(g.sequels) {
 		for _, e := range someOf(g.rng, next, len(next)) {
 			for _, k := range someOf(g.rng, withEffect(g.weighted, e), 3) {
 				if s, possible := g.stepOf(k, last); possible {
@@ -119,6 +119,22 @@ func (g generator) step(last *Step) Step {
 	}
 }
 
+// pinToRemove may draw a pin from which the last subject has yet to fetch blocks, or else the oldest of too many.
+func (g generator) pinToRemove(last Step) (_ claimID, drawn bool) {
+	pins := g.removablePins()
+	if g.isFetching(last.Item) && g.chance(g.sequels) {
+		for _, id := range pins {
+			if id.item != last.Item && hasBlock(g.pool[id.item].blocks, g.pool[last.Item].root.Cid()) {
+				return id, true
+			}
+		}
+	}
+	if len(pins) > g.pins && g.chance(80) {
+		return pins[0], true
+	}
+	return claimID{}, false
+}
+
 // stepOf tries to draw a possible step of a kind. It prefers the subject of the last step, which it updates.
 func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
 	for range 4 {
@@ -126,11 +142,7 @@ func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
 		if g.chance(25) {
 			s.Namespace = oneOf(g.rng, g.Namespaces...)
 		}
-		if borrowed := g.borrowedItems(); len(borrowed) > 0 && k.name == "pin" && g.chance(60) {
-			s.Item = oneOf(g.rng, borrowed...)
-		} else if g.chance(35) {
-			s.Item = oneOf(g.rng, g.Items...)
-		}
+		s.Item = g.item(k, last.Item)
 		if s.Namespace != api.DefaultNamespace {
 			s.By = oneOf(g.rng, operator, owner, program)
 		}
@@ -146,6 +158,23 @@ func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
 		}
 	}
 	return Step{}, false
+}
+
+// item draws the item of a step. After a loss, it is mostly the one that was struck or a part of it.
+func (g generator) item(k kind, last string) string {
+	borrows, changes := 60, 40
+	if g.losses > 0 {
+		borrows, changes = 90, 15
+	}
+	switch borrowed := g.borrowedItems(); {
+	case k.name == "pin" && len(borrowed) > 0 && g.chance(borrows):
+		return oneOf(g.rng, borrowed...)
+	case k.name == "add" && g.losses == 0 && g.chance(40):
+		return "site1" // it shares blocks with most items
+	case g.chance(changes):
+		return oneOf(g.rng, g.Items...)
+	}
+	return last
 }
 
 func (g generator) chance(percent int) bool { return g.rng.IntN(100) < percent }

@@ -25,7 +25,7 @@ func checkKinds() []kind {
 
 // audit checks every promise.
 func (r *run) audit(collect bool) {
-	if collect && r.unnoticed { // a scrub may be a month away, and cannot repair from what GC removes until then
+	if r.unnoticed && (collect || r.rng.IntN(2) == 0) { // a scrub may be a month away, and cannot repair from what GC removes until then
 		time.Sleep(3 * time.Second)
 		r.gc(r.step)
 	}

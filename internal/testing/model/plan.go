@@ -82,6 +82,9 @@ func NewPlan(seed uint64) Plan {
 	if !slices.Contains(s.Items, "site1") { // the others are in it, or share blocks with it
 		s.Items = append(s.Items, "site1")
 	}
+	if !slices.Contains(s.Items, "a") && !slices.Contains(s.Items, "b") { // a part of it that spans several shards
+		s.Items = append(s.Items, oneOf(rand.New(rand.NewPCG(seed, 3)), "a", "b"))
+	}
 	s.Namespaces = someOf(rng, []string{api.DefaultNamespace, "alice", "bob"}, oneOf(rng, 1, 1, 2, 2, 3))
 	return Plan{Setup: s}
 }

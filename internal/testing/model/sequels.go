@@ -9,7 +9,8 @@ import (
 type effect int
 
 const (
-	keeps effect = iota
+	uploads effect = iota
+	links
 	releases
 	converts
 	collects
@@ -22,8 +23,8 @@ const (
 
 // effects lists the kinds of steps that have each effect. The others are drawn only by their weights.
 var effects = map[effect][]string{
-	keeps: {"add", "pin", "bulk", "request", "replace request", "sync", "publish", "files cp", "upload by URL", "resumable upload",
-		"ipfs add", "ipfs dag import", "ipfs pin add", "ipfs pin update"},
+	uploads:  {"add", "sync", "upload by URL", "resumable upload", "ipfs add", "ipfs dag import"},
+	links:    {"pin", "bulk", "request", "replace request", "publish", "files cp", "ipfs pin add", "ipfs pin update"},
 	releases: {"unpin", "ipfs pin rm", "remove request", "files rm", "trash purge"},
 	converts: {"convert"},
 	collects: {"gc"},
@@ -36,23 +37,26 @@ var effects = map[effect][]string{
 
 // sequels lists what tests the result of each effect. One that is listed twice is twice as likely.
 var sequels = map[effect][]effect{
-	keeps:    {damages, damages, damages, converts, saves, saves, collects, checks},
-	releases: {collects, keeps, revives, checks},
-	converts: {collects, damages, releases, keeps, checks},
+	uploads:  {damages, damages, damages, converts, saves, saves, links, collects, checks},
+	links:    {damages, converts, saves, collects, checks},
+	releases: {collects, uploads, revives, checks},
+	converts: {collects, damages, releases, uploads, checks},
 	collects: {damages, releases, revives, checks},
-	damages:  {keeps, keeps, keeps, mends, revives},
+	damages:  {links, links, links, uploads, mends},
 	mends:    {revives, revives, damages},
 	saves:    {damages, damages, converts, releases},
 	revives:  {collects, damages, checks},
-	checks:   {damages, damages, keeps, saves},
+	checks:   {damages, damages, uploads, saves},
 }
 
 // sequelsAfterLoss takes precedence until the cluster is seen to be repaired. What was promised meanwhile is soon
 // checked, before another write hides its loss.
 var sequelsAfterLoss = map[effect][]effect{
-	keeps:    {checks, checks, checks, collects, damages},
+	uploads:  {checks, checks, checks, checks, damages},
+	links:    {checks, checks, collects},
 	releases: {checks},
 	collects: {checks, damages},
+	mends:    {revives, revives, revives, uploads},
 }
 
 // withEffect returns the kinds that have an effect.
@@ -60,11 +64,15 @@ func withEffect(all []kind, e effect) []kind {
 	return slices.DeleteFunc(slices.Clone(all), func(k kind) bool { return !slices.Contains(effects[e], k.name) })
 }
 
-// sequelsOf returns the effects that test the result of a kind of step.
-func (m *promises) sequelsOf(name string) []effect {
+// sequelsOf returns the effects that test the result of a step.
+func (m *promises) sequelsOf(last Step) []effect {
 	for e, names := range effects {
 		switch {
-		case !slices.Contains(names, name):
+		case !slices.Contains(names, last.Kind):
+		case e == damages && m.isLost(last.Item):
+			return []effect{mends, mends, uploads}
+		case e == releases && m.isFetching(last.Item):
+			return []effect{collects}
 		case m.losses > 0 && sequelsAfterLoss[e] != nil:
 			return sequelsAfterLoss[e]
 		default:
@@ -74,7 +82,12 @@ func (m *promises) sequelsOf(name string) []effect {
 	return nil
 }
 
-// removablePins returns the ordinary pins that any unpin removes, the oldest first.
+// isFetching reports whether a claim on the item may still need the blocks that the cluster has for others.
+func (m *promises) isFetching(item string) bool {
+	return m.exists(func(id claimID, c claim) bool { return id.item == item && !c.doubt && c.source == linked })
+}
+
+// removablePins returns the ordinary pins that are certain and unprotected, the oldest first.
 func (m *promises) removablePins() []claimID {
 	ids := m.ids(func(id claimID, c claim) bool { return id.key == "" && !id.trashed && !c.protected && !c.doubt })
 	slices.SortStableFunc(ids, func(a, b claimID) int { return cmp.Compare(m.claims[a].serial, m.claims[b].serial) })

@@ -37,7 +37,7 @@ func lossKinds() []kind {
 		{name: "rot", feature: losses, weight: 3, draw: draw, possible: bearable, perform: (*run).rot},
 		{name: "destroy holders", feature: disasters, weight: 5, draw: onItem, perform: (*run).destroyHolders,
 			possible: func(r *run, s Step) bool { return isHeld(r, s) && len(r.live)-len(r.holders(s.Item)) >= minPeers }},
-		{name: "rot holders", feature: disasters, weight: 3, draw: onItem, possible: isHeld, perform: (*run).rotHolders},
+		{name: "rot holders", feature: disasters, weight: 8, draw: onItem, possible: isHeld, perform: (*run).rotHolders},
 		{name: "replace peer", feature: losses, weight: 4, draw: clusterWide, perform: (*run).replacePeer,
 			possible: func(r *run, _ Step) bool { return len(r.dead) > 0 }},
 	}
