@@ -137,11 +137,17 @@ func (r *run) checkNamespace(namespace string) *Failure {
 }
 
 // staying narrows a match to the claims that need not be gone yet.
-func (m *promises) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
+func (r *run) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
 	return func(id claimID, c claim) bool {
 		expired := !c.goneAt.IsZero() && time.Now().After(c.goneAt)
-		return match(id, c) && !expired && !m.claims[c.successor].stored()
+		return match(id, c) && !expired && (!r.claims[c.successor].stored() || r.lacksPeers(c.successor.item))
 	}
+}
+
+// lacksPeers reports whether an item may have a code that is wider than the cluster. It then cannot get as many
+// copies as a version that it replaces.
+func (r *run) lacksPeers(item string) bool {
+	return r.exists(func(id claimID, c claim) bool { return id.item == item && c.width > len(r.live) })
 }
 
 // resolveDoubts forgets the claims in doubt that the cluster does not have.
