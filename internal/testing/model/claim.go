@@ -78,6 +78,7 @@ type claim struct {
 
 	doubt    bool // it may or may not exist, so nothing is promised
 	loose    bool // it may be deeper than it says
+	deepened bool // an import may have made it deeper, with blocks that no node has
 	replaced bool // an entry of the trash that may not be listed while a pin keeps its content
 
 	source source
@@ -121,7 +122,8 @@ func either(a, b claim) claim {
 		width: max(a.width, b.width), inherits: a.inherits || b.inherits, serial: min(a.serial, b.serial),
 		until: earlier(a.until, b.until), goneAt: later(a.goneAt, b.goneAt), restored: earlier(a.restored, b.restored),
 		doubt: a.doubt || b.doubt, loose: a.loose || b.loose || a.direct != b.direct, replaced: a.replaced || b.replaced,
-		source: min(a.source, b.source), spare: min(a.spare, b.spare), lost: a.lost || b.lost, zoned: a.zoned && b.zoned}
+		deepened: a.deepened || b.deepened,
+		source:   min(a.source, b.source), spare: min(a.spare, b.spare), lost: a.lost || b.lost, zoned: a.zoned && b.zoned}
 	if a.successor == b.successor {
 		c.successor = a.successor
 	}

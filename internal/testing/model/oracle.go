@@ -237,7 +237,7 @@ func (r *run) report(id claimID) (rep report) {
 // hasStatus reports whether the cluster shows a status for the claim alone.
 func (m *promises) hasStatus(id claimID, c claim) bool {
 	return !c.doubt && !id.trashed && !id.is(byFiles) &&
-		!(c.direct && m.exists(func(other claimID, c claim) bool { return other.item == id.item && !c.stored() }))
+		!(c.direct && m.exists(func(other claimID, c claim) bool { return other.item == id.item && (!c.stored() || c.deepened) }))
 }
 
 // checkSafety checks that the stored claims survive what they ask for, as far as there are peers. It notes what the

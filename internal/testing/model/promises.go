@@ -202,7 +202,7 @@ func rewritten(old claim, r request, mayKeepLess bool) claim {
 		c.copies, c.survives, c.assured = max(c.copies, old.copies), max(c.survives, old.survives), max(c.assured, old.assured)
 	}
 	if r.merges || !mayKeepLess {
-		c.loose = c.direct
+		c.loose, c.deepened = c.direct, c.direct && old.deepened
 		c.goneAt = later(c.goneAt, old.goneAt)
 		if r.merges && r.want.until.IsZero() {
 			c.until = old.until
@@ -335,7 +335,9 @@ func (m *promises) survives(n int, zone bool) bool {
 
 // allStored reports whether the cluster can complete every pin that it may have.
 func (m *promises) allStored() bool {
-	return !m.exists(func(_ claimID, c claim) bool { return c.source == nowhere || c.doubt && c.source != complete })
+	return !m.exists(func(_ claimID, c claim) bool {
+		return c.source == nowhere || c.deepened || c.doubt && c.source != complete
+	})
 }
 
 // isDenied reports whether any of the blocks is denied.

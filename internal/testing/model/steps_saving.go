@@ -104,6 +104,7 @@ func (r *run) revive(state savedState, overwrite bool) {
 			c = either(c, live)
 		case overwrite:
 			stays := c.successor == claimID{} && !managed
+			c.deepened = live.direct && !c.direct && c.source == nowhere
 			if c = either(c, live); stays || managed {
 				c.doubt, c.source, c.spare = false, live.source, min(live.spare, c.survives)
 			}
