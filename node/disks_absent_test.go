@@ -116,3 +116,35 @@ func TestGCFindsOlderCopy(t *testing.T) {
 		t.Errorf("the pin is complete: %t, %v", complete, err)
 	}
 }
+
+// A block that never arrived stops GC only while an absent disk may have blocks that the index lacks.
+func TestGCWithAbsentDiskAndPendingPin(t *testing.T) {
+	ctx, c := testContext(t), testConfig(t)
+	c.Disks = []string{t.TempDir()}
+	c.Wanted = func() contract.Wanted {
+		return func(_ context.Context, keep func(api.Pin) bool) error {
+			keep(dataPin(merkledag.NodeWithData([]byte("never stored")).Cid()))
+			return nil
+		}
+	}
+	collect := func(n *Node) error {
+		return errors.Join(n.PutBlocks(ctx, []blocks.Block{rawBlock(t, []byte("garbage"))}), n.GC(ctx, nil))
+	}
+	n, stop := startStoppable(t, c)
+	if err := errors.Join(n.PutBlocks(ctx, []blocks.Block{rawBlock(t, random(t, 100<<10))}), n.Sync(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	takeAway(t, c.Disks[0])
+	c.Disks = append(c.Disks, t.TempDir())
+	n, stop = startStoppable(t, c)
+	if err := collect(n); err != nil {
+		t.Errorf("with the disk's blocks in the index: %v", err)
+	}
+	stop()
+	corruptFooters(t, c.Dir)
+	n = start(t, c)
+	if err := errors.Join(os.RemoveAll(asideDir(t, c.Dir)), collect(n)); err == nil || !strings.Contains(err.Error(), "disks retire --force") {
+		t.Errorf("after a rebuild without the disk, GC ends with %v", err)
+	}
+}

@@ -198,10 +198,10 @@ func (g *gcRun) markAll(ctx context.Context) (f gcMarks, err error) {
 }
 
 // markPartialAgain extends the marks of the DAGs that may be incomplete. It fails if one lacks a block
-// while a disk is absent, because that block may link to blocks on the other disks.
+// while a disk is absent and not indexed, because that block may be there and link to blocks on the other disks.
 func (g *gcRun) markPartialAgain(ctx context.Context, partial *mark.Set) (*mark.Set, error) {
 	disks := g.open.store.Disks()
-	losses, absent := disks.Losses(), disks.Absent()
+	losses, absent := disks.Losses(), disks.Unindexed()
 	kept := mark.New(partialStore{markStore{g.open}}, partial)
 	switch err := g.mark(ctx, kept, append([]rootSource{{"list recent adds", g.addedRoots}}, g.partialSources()...)); {
 	case err != nil || !kept.Incomplete():

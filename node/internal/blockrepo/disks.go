@@ -79,6 +79,14 @@ func (d *Disks) Absent() []string {
 	return d.Set.Absent()
 }
 
+// Unindexed returns the absent disks that may have blocks which IsLost does not know. d may be nil.
+func (d *Disks) Unindexed() []string {
+	if d == nil || d.store.packs.Load() == nil {
+		return d.Absent()
+	}
+	return d.store.packs.Load().UnindexedDisks()
+}
+
 // IsLost reports whether a block was stored in a pack that is gone. Unlike the records of CorruptBlocks,
 // this has no limit on the number of blocks. d may be nil.
 func (d *Disks) IsLost(block ds.Key) (bool, error) {

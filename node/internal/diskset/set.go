@@ -96,11 +96,14 @@ func (s *Set) LostWithin(period time.Duration) bool {
 }
 
 // Absent returns the paths of the disks that may hold blocks but are not in use. Retired disks do not count.
-func (s *Set) Absent() (paths []string) {
+func (s *Set) Absent() []string { return s.AbsentIf(func(string) bool { return true }) }
+
+// AbsentIf is Absent for the disks whose IDs match.
+func (s *Set) AbsentIf(match func(id string) bool) (paths []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.disks {
-		if d.hasDisk() && !d.Retired && d.inUse() == nil {
+		if d.hasDisk() && !d.Retired && d.inUse() == nil && match(d.ID) {
 			paths = append(paths, d.Path)
 		}
 	}

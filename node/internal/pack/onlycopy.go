@@ -81,3 +81,14 @@ func (s *Store) IsLost(key ds.Key) (bool, error) {
 	}
 	return s.hasKey(indexKey(key))
 }
+
+// UnindexedDisks returns the paths of the absent disks that may have blocks which IsLost does not know.
+func (s *Store) UnindexedDisks() []string {
+	s.mu.RLock()
+	anyUnparsed := len(s.unparsed) > 0
+	s.mu.RUnlock()
+	return s.disks.AbsentIf(func(id string) bool {
+		indexed, _ := s.hasKey([]byte(diskPrefix + id)) // false after an error
+		return !indexed || anyUnparsed
+	})
+}
