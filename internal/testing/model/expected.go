@@ -30,7 +30,7 @@ func knownFaults() []knownFault {
 		}},
 		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
-			return f.Violation == Unrestored && f.During == "restore" && f.about.lost
+			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")
 		}},
 		{"revived-follow-unpins", func(f *Failure, steps []Step) bool {
 			return (f.Violation == Unpinned && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")

@@ -96,6 +96,9 @@ func (r *run) revive(state savedState, overwrite bool) {
 		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && time.Now().Add(expiryMargin).After(c.until)
 		managed := id.is(byName) || id.is(byFollow)
 		c.doubt = c.doubt || managed || c.replaced || r.denied[id.item]
+		if entry, trashed := r.claims[id.inTrash(true)]; trashed { // it keeps the code to which its owner has converted it
+			c.assured, c.width = min(c.assured, entry.assured), max(c.width, entry.width)
+		}
 		switch r.link(id, &c); {
 		case !exists && r.isLost(id.item):
 			c.source, c.lost = nowhere, true
@@ -236,9 +239,11 @@ func (r *run) restore(s Step) {
 	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
 		c := r.claims[id]
 		if !state.complete[id.item] || r.denied[id.item] {
-			lacksPeers := len(r.dead) > 0 && slices.ContainsFunc(failures, func(f api.RestoreFailure) bool {
-				return f.Cid == r.pool[id.item].cid() && f.Reason == api.CodeNotEnoughPeers
-			})
+			i := slices.IndexFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() })
+			if i >= 0 && failures[i].Reason == api.CodeInvalid && !c.doubt && !r.denied[id.item] {
+				r.fail(Unrestored, id, "%s is listed in the snapshot, and is refused: %s", id, failures[i].Message)
+			}
+			lacksPeers := i >= 0 && failures[i].Reason == api.CodeNotEnoughPeers && len(r.dead) > 0
 			c.doubt = c.doubt || (r.denied[id.item] || lacksPeers) && c.source != complete
 			r.claims[id] = c
 			continue
