@@ -55,7 +55,7 @@ const smallestShard = 64 << 10
 
 // prepare returns the options of a step, and its request for the model.
 func (r *run) prepare(s Step) (api.PinOptions, request) {
-	req := request{claimID: s.id(), want: claimOf(s, time.Now()), namesCopies: s.Max != 0 || s.Form != "",
+	req := request{claimID: s.id(), want: claimOf(s, time.Now()), namesCopies: s.Max != 0 || s.code() != "",
 		mayUnpin: s.By != uploader, force: s.Force, offered: s.Outside, calm: !r.shaken && len(r.dead)+len(r.draining)+r.losses == 0}
 	o := api.PinOptions{Mode: api.ModeRecursive, ReplicationFactorMin: s.Min, ReplicationFactorMax: s.Max, Protect: s.Protect,
 		ExpireAt: req.want.until, Shard: s.Form == "shards", Erasure: s.code()}
