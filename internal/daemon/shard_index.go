@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
+	"github.com/holdfast-ipfs/holdfast/node"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -21,6 +22,7 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		Pinset:     d.state,
 		Leased:     d.isLeased,
 		LocalBlock: func(ctx context.Context, c cid.Cid) ([]byte, error) { return d.node.LocalBlock(ctx, c) },
+		Serves:     d.servesBlock,
 		Peers:      func() index.Peers { return d.blockSources() },
 		Stripes:    d.decoder,
 		CodedOn: func(ctx context.Context, id peer.ID, wanted []api.Cid) ([]api.Cid, error) {
@@ -31,6 +33,16 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		Logger: d.loggerFor("shard-index"),
 	})
 	g.AtStop("shard index", d.shardIndex.Close)
+}
+
+// servesBlock reports whether the embedded node has a block. An external node relays nothing.
+func (d *Daemon) servesBlock(ctx context.Context, c cid.Cid) bool {
+	embedded, is := d.node.(*node.Node)
+	if !is {
+		return false
+	}
+	has, err := embedded.Has(ctx, []cid.Cid{c})
+	return err == nil && has[0]
 }
 
 func (d *Daemon) isLeased(layout string) (bool, error) {

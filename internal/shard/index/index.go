@@ -47,6 +47,7 @@ type Deps struct {
 	Pinset     Pinset
 	Leased     func(layout string) (bool, error) // whether an add is writing it
 	LocalBlock func(context.Context, cid.Cid) ([]byte, error)
+	Serves     func(context.Context, cid.Cid) bool // whether this peer sends a block to other nodes from its own disk
 	Peers      func() Peers
 	Stripes    Stripes
 	CodedOn    func(context.Context, peer.ID, []api.Cid) ([]api.Cid, error) // Coded of another peer

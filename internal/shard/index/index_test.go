@@ -110,6 +110,7 @@ func (w *world) shard(layout string, on peer.ID, contents ...string) cid.Cid {
 
 func (w *world) start() *Index {
 	x := New(Deps{Self: "self", Pinset: w, Peers: func() Peers { return w }, FS: w.fs, Dir: "index", Logger: slog.New(slog.DiscardHandler),
+		Serves:     func(context.Context, cid.Cid) bool { return false },
 		LocalBlock: func(context.Context, cid.Cid) ([]byte, error) { return nil, errors.New("missing") }})
 	w.Cleanup(func() { w.must(x.Close()) })
 	return x

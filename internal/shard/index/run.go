@@ -19,8 +19,8 @@ const (
 	maxRetry    = 30 * time.Second
 )
 
-// Run loads the complete layouts of the pins that are allocated to this peer, and drops the layouts of other
-// pins, until ctx ends. For layouts without a pin, see keepOrphans.
+// Run loads the complete layouts of the pins that are allocated to this peer or whose root it serves, and drops
+// the layouts of other pins, until ctx ends. For layouts without a pin, see keepOrphans.
 func (x *Index) Run(ctx context.Context) {
 	_, err := x.deps.FS.Stat(x.deps.Dir)
 	for stored, retry := err == nil, time.Duration(0); ; stored = false {
@@ -58,7 +58,8 @@ func (x *Index) round(ctx context.Context, stored bool) (pins int, err error) {
 			return pins, err
 		}
 		owned[pin.Sharding.Layout], owned[pin.Sharding.Target().Layout] = true, true
-		if pins++; !pin.AllocatedTo(x.deps.Self) {
+		// A node that gets the root from this peer does not look for the pin's holders.
+		if pins++; !pin.AllocatedTo(x.deps.Self) && !(pin.Sharding.State == api.ShardsStored && x.deps.Serves(ctx, pin.Cid.Cid)) {
 			continue
 		}
 		if (pin.Sharding.Complete() || pin.Sharding.Erasure != "" && pin.Sharding.Shards > 0) && !unwanted[pin.Sharding.Layout].complete {
