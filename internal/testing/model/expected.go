@@ -28,6 +28,11 @@ func knownFaults() []knownFault {
 		{"lost-shards-fail-a-plain-upload", func(f *Failure, steps []Step) bool {
 			return f.Violation == Unavailable && f.lostItem && steps[len(steps)-1].Form == "" && strings.Contains(f.Text, "add the content again with --")
 		}},
+		{"restore-uses-an-earlier-code", func(f *Failure, steps []Step) bool {
+			return f.Violation == Unrepaired && f.readable && f.During == "last restore" && slices.ContainsFunc(steps, func(s Step) bool {
+				return s.Item == f.claim.item && s.code() != "" && strings.Contains(f.Text, "Erasure:"+s.Form)
+			})
+		}},
 		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")

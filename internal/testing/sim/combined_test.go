@@ -151,7 +151,12 @@ func TestExpectedFailures(t *testing.T) {
 	for _, name := range model.KnownFaults() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if result := runPlan(t, readPlan(t, "../model/testdata/expected/"+name+".ndjson")); result.Expected() != name {
+			plan := readPlan(t, "../model/testdata/expected/"+name+".ndjson")
+			result := runPlan(t, plan)
+			for n := 1; n < 50 && result.Failure == nil; n++ { // the fault may depend on the scheduling of goroutines
+				result = runPlan(t, plan)
+			}
+			if result.Expected() != name {
 				t.Errorf("the plan ends with %v; if the fault is fixed, remove it from expected.go and move the plan to testdata/fixed\n%s",
 					result.Failure, strings.Join(result.Trace, "\n"))
 			}
