@@ -87,8 +87,8 @@ func (d *Disks) Unindexed() []string {
 	return d.store.packs.Load().UnindexedDisks()
 }
 
-// IsLost reports whether a block was stored in a pack that is gone. Unlike the records of CorruptBlocks,
-// this has no limit on the number of blocks. d may be nil.
+// IsLost reports whether a block was stored in a pack that is gone. Unlike CorruptBlocks, it also knows
+// the blocks of a loss that was too large to record. d may be nil.
 func (d *Disks) IsLost(block ds.Key) (bool, error) {
 	if d == nil || d.store.packs.Load() == nil {
 		return false, nil
