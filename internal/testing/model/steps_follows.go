@@ -88,7 +88,7 @@ func (r *run) awaitVersion(namespace string) {
 		}
 		var follow api.Follow
 		err := attempt(func(ctx context.Context) (err error) {
-			if follow, err = r.admin(namespace).Follow(ctx, r.sites.feed.name); err == nil && follow.Target != r.pool[id.item].cid() {
+			if follow, err = r.reader(namespace).Follow(ctx, r.sites.feed.name); err == nil && follow.Target != r.pool[id.item].cid() {
 				follow, err = r.admin(namespace).CheckFollow(ctx, r.sites.feed.name)
 			}
 			return err
@@ -110,7 +110,7 @@ func (r *run) unfollow(s Step) {
 		return nil
 	})
 	r.await(func() *Failure {
-		if err := attempt(func(ctx context.Context) error { return ignore(r.rest(s).Follow(ctx, r.sites.feed.name)) }); !errors.Is(err, api.ErrNotFound) {
+		if err := attempt(func(ctx context.Context) error { return ignore(r.reader(s.Namespace).Follow(ctx, r.sites.feed.name)) }); !errors.Is(err, api.ErrNotFound) {
 			r.heal()
 			return r.failure(Surplus, claimID{namespace: s.Namespace}, "a removed follow stays: %v", err)
 		}

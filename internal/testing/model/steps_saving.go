@@ -135,13 +135,13 @@ func (r *run) discardUnlessKept(id claimID, c claim) {
 
 // adoptSettings reads what an import or a restore may have brought back beside claims.
 func (r *run) adoptSettings() {
-	for _, rule := range ask(r, func(ctx context.Context) ([]api.DenyRule, error) { return collect(r.admin("").DenyRules(ctx)) }) {
+	for _, rule := range ask(r, func(ctx context.Context) ([]api.DenyRule, error) { return collect(r.reader("").DenyRules(ctx)) }) {
 		r.denied[r.pool.named(rule.Cid)] = true
 	}
 	for _, name := range r.Namespaces {
-		namespace := ask(r, func(ctx context.Context) (api.Namespace, error) { return r.admin("").Namespace(ctx, name) })
+		namespace := ask(r, func(ctx context.Context) (api.Namespace, error) { return r.reader("").Namespace(ctx, name) })
 		r.changeTrash(name, time.Duration(namespace.Trash.RetentionSeconds)*time.Second)
-		if len(ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.admin(name).Follows(ctx)) })) > 0 {
+		if len(ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.reader(name).Follows(ctx)) })) > 0 {
 			r.sites.followers[name] = true
 			r.mayFollow(name)
 		}

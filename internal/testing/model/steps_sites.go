@@ -114,7 +114,7 @@ func (r *run) createName(s Step) api.OwnedName {
 	return ask(r, func(ctx context.Context) (api.OwnedName, error) {
 		name, err := r.rest(s).CreateOwnedName(ctx, s.Name)
 		if api.CodeOf(err) == api.CodeConflict {
-			return r.rest(s).OwnedName(ctx, s.Name)
+			return r.reader(s.Namespace).OwnedName(ctx, s.Name)
 		}
 		return name, err
 	})
@@ -168,7 +168,7 @@ func (r *run) checkNames() *Failure {
 			continue
 		}
 		name := ask(r, func(ctx context.Context) (api.OwnedName, error) {
-			return r.admin(id.namespace).OwnedName(ctx, id.key[len(byName):])
+			return r.reader(id.namespace).OwnedName(ctx, id.key[len(byName):])
 		})
 		if name.Path != r.path(id.item) {
 			r.fail(WrongBytes, id, "the name of %s points to %s", id, name.Path)

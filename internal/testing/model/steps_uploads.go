@@ -53,8 +53,12 @@ func (r *run) accept(req *request, root api.AddedOutput, err error) error {
 	}
 	r.notef("  %d copies", root.Copies)
 	req.warned = r.warns(root.Warning)
-	if req.stores = max(root.Copies, 1); req.calm && root.Copies < min(r.step.Min, req.want.copies) {
-		r.fail(Unrepaired, req.claimID, "%s was acknowledged with %d copies, below its minimum", req.claimID, root.Copies)
+	needed := r.step.Min
+	if !r.exists(func(id claimID, _ claim) bool { return id.item == req.item }) { // INV-COPIES
+		needed = max(needed, 2)
+	}
+	if req.stores = max(root.Copies, 1); req.calm && root.Copies < min(needed, req.want.copies) {
+		r.fail(Unrepaired, req.claimID, "%s was acknowledged with only %d copies", req.claimID, root.Copies)
 	}
 	return nil
 }
