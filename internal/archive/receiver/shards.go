@@ -63,13 +63,17 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	if options.ReplicationFactorMax < 1 {
 		options.ReplicationFactorMax = copiesForEverywhere
 	}
-	options.ReplicationFactorMin, options.ShardSize = 1, like.Sharding.ShardSize // the cluster may be smaller than the original
 	members, err := r.Pinset.Members()
 	if err != nil {
 		return result, err
 	}
-	if len(members) >= like.Sharding.Erasure.Width() { // otherwise the importer has warned that the shards get replicas
-		options.Erasure = like.Sharding.Erasure
+	form := like.Sharding.Target() // the new layout also replaces that of an unfinished conversion
+	if len(members) < form.Erasure.Width() {
+		form = like.Sharding
+	}
+	options.ReplicationFactorMin, options.ShardSize = 1, form.ShardSize // the cluster may be smaller than the original
+	if len(members) >= form.Erasure.Width() {                           // otherwise the importer has warned that the shards get replicas
+		options.Erasure = form.Erasure
 	}
 	err = r.Adder.StoreLayout(ctx, options, request.Blocks(), func(layout string) (err error) {
 		sharding := &api.Sharding{State: api.ShardsBuilding, Layout: layout, ShardSize: options.ShardSize, Erasure: options.Erasure}

@@ -46,7 +46,7 @@ func (i *Importer) noteSharding(e backup.Entry) error {
 	saved := e.Pin.Sharding
 	if (saved != nil || e.Pin.InShards()) && i.scope.selects(namespaceOf(e)) {
 		i.hasSharding = true
-		if code := cmp.Or(saved, &api.Sharding{Erasure: e.Pin.Erasure}).Erasure; code.Width() > i.widest.Width() {
+		if code := cmp.Or(i.formToBuild(saved), &api.Sharding{Erasure: e.Pin.Erasure}).Erasure; code.Width() > i.widest.Width() {
 			i.widest = code
 		}
 	}
@@ -81,8 +81,18 @@ func (i *Importer) chooseForm(e *backup.Entry) {
 	case saved.State == api.ShardsSplitting: // its holders may have the only copies (INV-FORM)
 		e.Pin.Sharding = newLayout(api.ShardsSplitting, saved.ShardSize, saved.Erasure)
 	default:
-		e.Pin.Sharding = newLayout(api.ShardsBuilding, saved.ShardSize, saved.Erasure)
+		form := i.formToBuild(saved)
+		e.Pin.Sharding = newLayout(api.ShardsBuilding, form.ShardSize, form.Erasure)
 	}
+}
+
+// formToBuild returns the layout whose code and shard size a new one gets. A restore writes all shards again, so it
+// also completes a conversion. saved may be nil.
+func (i *Importer) formToBuild(saved *api.Sharding) *api.Sharding {
+	if i.Snapshot {
+		return saved.Target()
+	}
+	return saved
 }
 
 func newLayout(state api.ShardingState, shardSize uint64, code api.Erasure) *api.Sharding {
