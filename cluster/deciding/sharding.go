@@ -44,6 +44,9 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 			change.To.Base = cmp.Or(baseLayout, change.To.Base)
 			after.Sharding = change.To
 		}
+	} else if c.addsOnlyCompleteCopies(ctx, req, current) {
+		next.Shard = false
+		return &state.ShardingChange{To: sharding.FromWholeCopies(*current.Sharding)}, nil
 	}
 	if next.Shard = after.RootOnly(); next.ReplicationFactorMax > 0 {
 		next.ReplicationFactorMax = max(next.ReplicationFactorMax, after.Sharding.RootHolders())
@@ -53,6 +56,16 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 		return change, sharding.CheckStripe(target.Erasure, decision, err)
 	}
 	return change, nil
+}
+
+// addsOnlyCompleteCopies reports whether an add has written whole copies of a pin whose shards cannot supply every
+// block. A lost shard cannot be repaired from those copies, because its manifest is lost too.
+func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
+	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Options.Mode.MaxDepth() >= 0 {
+		return false
+	}
+	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
+	return err == nil && info.Sharding != nil && info.Sharding.Survives < 0
 }
 
 // withCodedFactors makes a request for an erasure code ask for the replicas that the code equals. Those apply if

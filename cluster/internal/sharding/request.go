@@ -118,6 +118,14 @@ func inState(s api.Sharding, state api.ShardingState) *api.Sharding {
 	return &s
 }
 
+// FromWholeCopies returns the form in which the holders keep whole copies until new shards are built from them. The
+// old shards may only be out of reach, so they stay until then.
+func FromWholeCopies(now api.Sharding) *api.Sharding {
+	to := inState(*newLayout(now.Target().ShardSize, now.Target().Erasure), api.ShardsSplitting)
+	to.Base = cmp.Or(now.Base, now.Layout)
+	return to
+}
+
 // restarted returns the form in which the Target of now is built again.
 func restarted(now api.Sharding) *api.Sharding {
 	old := now.Target()

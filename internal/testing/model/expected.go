@@ -25,15 +25,6 @@ func knownFaults() []knownFault {
 		{"code-fails-a-plain-upload", func(f *Failure, steps []Step) bool {
 			return f.Violation == Unavailable && f.claim.item != "" && f.code > 0 && (f.code > f.peers || steps[len(steps)-1].Min > 2)
 		}},
-		{"lost-shards-fail-a-plain-upload", func(f *Failure, steps []Step) bool {
-			return f.Violation == Unavailable && f.lostItem && steps[len(steps)-1].Form == "" && strings.Contains(f.Text, "add the content again with --")
-		}},
-		{"restore-uses-an-earlier-code", func(f *Failure, steps []Step) bool {
-			isCoded := func(s Step) bool { return s.Item == f.claim.item && s.code() != "" }
-			i := slices.IndexFunc(steps, func(s Step) bool { return isCoded(s) && strings.Contains(f.Text, "Erasure:"+s.Form) })
-			return f.Violation == Unrepaired && f.readable && f.During == "last restore" && i >= 0 &&
-				slices.ContainsFunc(steps[i:], func(s Step) bool { return isCoded(s) && s.code().Parity() > steps[i].code().Parity() })
-		}},
 		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")

@@ -31,7 +31,6 @@ type Failure struct {
 	code                 int  // the widest erasure code that the item may have, or 0
 	billedTwice, revived bool // the namespace has a target of a name in its trash; it follows a name beside versions that it has kept
 	readable             bool // the cluster says that it has the content
-	lostItem             bool // a claim on the item has had more losses than it had to survive
 	peers                int  // that are running
 }
 
@@ -40,8 +39,7 @@ func (f *Failure) Error() string {
 }
 
 func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
-	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, about: r.claims[id], peers: len(r.live),
-		lostItem: r.isLost(id.item)}
+	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, about: r.claims[id], peers: len(r.live)}
 	for other, c := range r.claims {
 		if other.namespace == id.namespace {
 			f.billedTwice = f.billedTwice || other.is(byName) && r.exists(entriesOf(other.namespace, other.item))
