@@ -33,8 +33,8 @@ func admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.Pin
 // caller may make the pin keep less.
 func mayRecode(req *api.PinRequest, set *claims.Set) bool {
 	has := set.Pin.ReplicationFactorMax
-	if set.Pin.Sharding != nil && set.Pin.Sharding.Target().Erasure != "" {
-		has = set.Pin.Sharding.Target().Erasure.Copies()
+	if target := set.Pin.Sharding.Target(); target != nil && target.Erasure != "" && target.State != api.ShardsJoining {
+		has = target.Erasure.Copies()
 	}
 	return req.Options.Erasure == "" || has != api.Everywhere && req.Options.Erasure.Copies() >= has ||
 		reduction.Permitted(req.By, req.Force, set.Pin.Protect || slices.ContainsFunc(set.Of(req.By.In()), isProtected))
