@@ -41,8 +41,9 @@ type run struct {
 	began    time.Time  // of the step
 	rng      *rand.Rand // of the step
 	striking sync.WaitGroup
-	faulty   bool // a temporary fault may be active
-	shaken   bool // the cluster may not have recovered from one
+	faulty   bool      // a temporary fault may be active
+	shaken   bool      // the cluster may not have recovered from one
+	healed   time.Time // when the last one ended
 
 	live, dead []Peer // members that are running, and those that are destroyed but not removed
 	draining   []Peer // at most one
@@ -129,7 +130,7 @@ func (r *run) heal() {
 		return
 	}
 	r.machines().Heal()
-	r.faulty = false
+	r.faulty, r.healed = false, time.Now()
 	r.catchUp()
 }
 

@@ -43,6 +43,10 @@ func (r *run) prepareAdd(s Step) (api.AddParams, *request) {
 	return params, &req
 }
 
+// skipTime is how long after a fault a peer may not be asked, so that its copy is not counted: a call times out,
+// and the peer is then skipped for 15 s.
+const skipTime = 30 * time.Second
+
 // accept checks the answer to an upload, and notes the copies that it reports.
 func (r *run) accept(req *request, root api.AddedOutput, err error) error {
 	if err != nil {
@@ -54,7 +58,7 @@ func (r *run) accept(req *request, root api.AddedOutput, err error) error {
 	r.notef("  %d copies", root.Copies)
 	req.warned = r.warns(root.Warning)
 	needed := r.step.Min
-	if !r.exists(func(id claimID, _ claim) bool { return id.item == req.item }) { // INV-COPIES
+	if r.began.Sub(r.healed) > skipTime && !r.exists(func(id claimID, _ claim) bool { return id.item == req.item }) { // INV-COPIES
 		needed = max(needed, 2)
 	}
 	if req.stores = max(root.Copies, 1); req.calm && root.Copies < min(needed, req.want.copies) {
