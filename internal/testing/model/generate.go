@@ -124,7 +124,8 @@ func (g generator) pinToRemove(last Step) (_ claimID, drawn bool) {
 	pins := g.removablePins()
 	if g.isFetching(last.Item) && g.chance(g.sequels) {
 		for _, id := range pins {
-			if id.item != last.Item && hasBlock(g.pool[id.item].blocks, g.pool[last.Item].root.Cid()) {
+			isOther := id.item != last.Item || last.Kind == "files cp" // a tree is pinned under a CID of its own
+			if isOther && hasBlock(g.pool[id.item].blocks, g.pool[last.Item].root.Cid()) {
 				return id, true
 			}
 		}

@@ -41,7 +41,7 @@ var sequels = map[effect][]effect{
 	links:    {damages, converts, saves, collects, checks},
 	releases: {collects, uploads, revives, checks},
 	converts: {collects, damages, releases, uploads, checks},
-	collects: {damages, releases, revives, checks},
+	collects: {damages, releases, revives, checks, links}, // the next GC then waits for no lease of an add
 	damages:  {links, links, links, uploads, mends},
 	mends:    {revives, revives, damages},
 	saves:    {damages, damages, converts, releases},
