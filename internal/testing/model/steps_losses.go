@@ -56,10 +56,24 @@ func (r *run) zone(number int) []Peer {
 	return slices.DeleteFunc(slices.Clone(r.live), func(p Peer) bool { return r.Zone(p.Number) != r.Zone(number) })
 }
 
+// promotionTime is how long the leader may take to give a vote to a peer that has joined or returned.
+const promotionTime = 15 * time.Second
+
+func (r *run) members() []api.ID {
+	return ask(r, func(ctx context.Context) ([]api.ID, error) { return collect(r.admin("").Peers(ctx)) })
+}
+
+// hasLearner reports whether one of the peers has no vote.
+func (r *run) hasLearner(peers []Peer) bool {
+	return slices.ContainsFunc(r.members(), func(member api.ID) bool {
+		return member.Role == string(api.RoleLearner) && slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == member.ID })
+	})
+}
+
 // keepsQuorum reports whether most voters are left without the victims.
 func (r *run) keepsQuorum(victims []Peer) bool {
 	voters, left := 0, 0
-	for _, member := range ask(r, func(ctx context.Context) ([]api.ID, error) { return collect(r.admin("").Peers(ctx)) }) {
+	for _, member := range r.members() {
 		isMember := func(p Peer) bool { return p.ID == member.ID }
 		if member.Role != string(api.RoleLearner) {
 			if voters++; !slices.ContainsFunc(r.live, isMember) {
@@ -78,6 +92,9 @@ func (r *run) destroy(victims []Peer, zone bool) {
 	// Roles change by themselves while peers are down, join or leave.
 	if r.shaken || len(r.dead) > 0 {
 		r.awaitLeader()
+	}
+	if len(victims) > 1 && r.hasLearner(victims) { // if it got a vote just now, two of four voters could be lost
+		time.Sleep(promotionTime)
 	}
 	if !r.keepsQuorum(victims) {
 		return
