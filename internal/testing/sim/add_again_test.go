@@ -120,6 +120,38 @@ func TestShardedAddWithDeadHoldersOfTheRoot(t *testing.T) {
 	}
 }
 
+// INV-FORM: the old shards stay until new ones are built, and the pin returns to its owner's form.
+func TestPlainAddOverUnreadableShards(t *testing.T) {
+	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
+		for _, namespace := range []string{api.DefaultNamespace, "other"} {
+			t.Run(form+"/"+namespace, func(t *testing.T) {
+				simulate(t, Options{Peers: 5, Configure: keepDegraded}, func(c *Cluster) {
+					d := c.newAddedDAG()
+					d.add(api.DefaultNamespace, options)
+					time.Sleep(20 * time.Second) // until all peers vote
+					before, shards := d.stored()
+					for _, id := range slices.Concat(shards[0].Allocations, shards[len(shards)-1].Allocations)[:2] {
+						c.ByID(id).Crash(0)
+						defer c.Start(c.ByID(id))
+					}
+					time.Sleep(20 * time.Second)
+					if added := d.add(namespace, api.PinOptions{}); added.Copies < 2 {
+						c.t.Errorf("the add has made %d copies", added.Copies)
+					}
+					if pin, _ := d.stored(); pin.Sharding.Shards == 0 && pin.Sharding.Base != before.Sharding.Layout {
+						c.t.Errorf("the old shards are given up: %+v", pin.Sharding)
+					}
+					d.awaitForm(true)
+					d.wantCopies(2)
+					if pin, _ := d.stored(); pin.Sharding.Erasure != options.Erasure {
+						c.t.Errorf("the pin has another code: %+v", pin.Sharding)
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestTakedownOfAShardNamesItsPin(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		d := c.newAddedDAG()

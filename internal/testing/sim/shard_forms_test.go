@@ -194,10 +194,8 @@ func TestAddsOfShardedContent(t *testing.T) {
 			defer c.Start(c.ByID(id))
 		}
 		time.Sleep(20 * time.Second)
-		for _, options := range []api.PinOptions{replicas(1, 2), inSmallShards(replicas(1, 1))} {
-			if layout, err := add("other", options); err == nil || layout != first {
-				c.t.Fatalf("shards that are out of reach were replaced by %q, or the add succeeded: %v", layout, err)
-			}
+		if layout, err := add("other", inSmallShards(replicas(1, 1))); err == nil || layout != first {
+			c.t.Fatalf("shards that are out of reach were replaced by %q, or the add succeeded: %v", layout, err)
 		}
 		if layout, err := add("other", inSmallShards(replicas(1, 2))); err != nil || layout == first {
 			c.t.Fatalf("the add did not repair the pin: %v", err)
