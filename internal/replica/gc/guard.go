@@ -370,7 +370,7 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 	return tooMany
 }
 
-// statuses queries other peers only for pins that are incomplete here. A single-block pin counts as
+// statuses queries other peers only for pins that are new or incomplete here. A single-block pin counts as
 // complete, because Roots keeps the root of every pin (INV-SOURCE); that does not hold for a node
 // that keeps only its own pins. A pin in the state sharded counts too, because each shard is tracked
 // itself, and so does one in another state whose shards are readable.
@@ -383,7 +383,9 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies
 		}
 	}
 	for _, query := range []api.StatusQuery{{Local: true}, {}} {
-		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return infos[pin.Cid.Cid].HasCopy() })
+		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool {
+			return infos[pin.Cid.Cid].HasCopy() && (query.Local || !isNew(pin))
+		})
 		for _, info := range g.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), pins, query) {
 			infos[info.Cid.Cid] = copies.In(info)
 		}

@@ -35,7 +35,7 @@ type incomplete struct {
 	unpinned map[cid.Cid]uint64 // roots unpinned after the horizon, with their log index
 }
 
-// entry is a pin of which no peer has a complete copy. It is pending, and so delays GC, unless its
+// entry is a pin without a complete copy, or one that awaits its second. It is pending, and so delays GC, unless its
 // fetch has stalled.
 type entry struct {
 	floors
@@ -140,7 +140,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 			continue
 		}
 		in.forget(c)
-		if infos[c].HasCopy() {
+		if infos[c].HasCopy() && !awaitsSecondCopy(pin, infos[c]) {
 			continue
 		}
 		if checker.update(e, pin, infos[c]); e.stalled {
@@ -155,6 +155,17 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 		return api.Errorf(api.CodeUnavailable, "more than %d pins are still being fetched and may need unpinned blocks; try again later", maxPending)
 	}
 	return nil
+}
+
+// newPinAge limits the wait for a second copy to new pins, so that a repair of many old ones does not defer GC.
+const newPinAge = 24 * time.Hour
+
+func isNew(pin api.Pin) bool { return time.Since(pin.Timestamp) < newPinAge }
+
+// awaitsSecondCopy reports whether a new pin has one copy and is getting another. A holder does not hash the blocks
+// that it already had, so the first copy may be corrupt, and the second then needs the unpinned content.
+func awaitsSecondCopy(pin api.Pin, reports copies.Reports) bool {
+	return reports.Complete == 1 && reports.Fetching+reports.Waiting > 0 && isNew(pin)
 }
 
 // advance raises the horizon, the log index up to which unpinned content may be deleted, as far as

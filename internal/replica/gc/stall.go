@@ -99,7 +99,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	searching, active, builder := false, false, builderOf(pin, reports)
 	for _, holder := range reports.Holders() {
 		status, view := holder.PinInfoShort, j.views[holder.Peer]
-		if holder.State() == copies.Releasing {
+		if holder.State() == copies.Releasing || holder.Complete() {
 			continue
 		}
 		holders, blocks = holders+1, max(blocks, status.Blocks)
