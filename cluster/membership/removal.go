@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -19,7 +20,7 @@ import (
 func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	c.removing.Lock()
 	defer c.removing.Unlock()
-	members, _, err := c.findMember(req.Peer)
+	members, member, err := c.findMember(req.Peer)
 	if err != nil {
 		return err
 	}
@@ -28,6 +29,9 @@ func (c *Seats) RemovePeer(ctx context.Context, req api.RemoveRequest) error {
 	}
 	if !req.Force {
 		if err := c.checkLastCopies(ctx, req.Peer); err != nil {
+			return err
+		}
+		if err := c.confirmQuorumWithout(ctx, members, member); err != nil {
 			return err
 		}
 	}
@@ -59,14 +63,43 @@ func (c *Seats) Spares(id peer.ID) error {
 
 // checkQuorumWithout fails if no majority of the remaining voters would be alive without id.
 func (c *Seats) checkQuorumWithout(members []api.RaftMember, id peer.ID) error {
+	return checkQuorum(members, id, c.mayBeAlive)
+}
+
+// mayBeAlive reports whether a member is not marked down. A new leader may have no view of it yet.
+func (c *Seats) mayBeAlive(id peer.ID) bool {
+	view, known := c.deps.Peers.View(id)
+	return id == c.cfg.Self || !known || view.State != api.PeerDown
+}
+
+// confirmQuorumWithout is checkQuorumWithout for the voters that answer now. A dead one is marked down only after
+// seconds, and a change that relies on it can be neither committed nor undone.
+func (c *Seats) confirmQuorumWithout(ctx context.Context, members []api.RaftMember, leaving api.RaftMember) error {
+	if !leaving.Voter || !c.mayBeAlive(leaving.ID) {
+		return nil
+	}
+	return checkQuorum(members, leaving.ID, func(id peer.ID) bool { return id == c.cfg.Self || c.answers(ctx, id) })
+}
+
+// answers asks a member for the status of a CID, which peers of every release can give.
+func (c *Seats) answers(ctx context.Context, id peer.ID) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
+	defer cancel()
+	empty := api.NewCid(cid.MustParse("bafkqaaa"))
+	for _, err := range c.deps.Statuses.StatusesAt(ctx, id, api.StatusQuery{Cids: []api.Cid{empty}}) {
+		return err == nil
+	}
+	return true
+}
+
+func checkQuorum(members []api.RaftMember, id peer.ID, alive func(peer.ID) bool) error {
 	voters, live := 0, 0
 	for _, m := range members {
 		if !m.Voter || m.ID == id {
 			continue
 		}
 		voters++
-		// A peer that a new leader has no view of yet counts as alive.
-		if view, known := c.deps.Peers.View(m.ID); m.ID == c.cfg.Self || !known || view.State != api.PeerDown {
+		if alive(m.ID) {
 			live++
 		}
 	}

@@ -88,6 +88,9 @@ func (c *Seats) SetRole(ctx context.Context, req api.RoleRequest) error {
 		if err := c.checkQuorumWithout(members, req.Peer); member.Voter && err != nil {
 			return err
 		}
+		if err := c.confirmQuorumWithout(ctx, members, member); err != nil {
+			return err
+		}
 		if member.Voter && req.Peer == c.cfg.Self {
 			return c.stepDown(ctx, members)
 		}

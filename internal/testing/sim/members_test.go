@@ -83,6 +83,31 @@ func TestRemovedPeer(t *testing.T) {
 	})
 }
 
+// INV-LEADER: the dead voter is not marked down yet, and the remaining two would need it for every commit.
+func TestNoVoterLeavesJustAfterAnotherDied(t *testing.T) {
+	for _, change := range []string{"remove", "demote"} {
+		t.Run(change, func(t *testing.T) {
+			simulate(t, three, func(c *Cluster) {
+				c.WaitAllUp()
+				leader := c.Leader()
+				dead, leaving := c.others(leader)[0], c.others(leader)[1]
+				dead.Crash(0)
+				defer c.Start(dead)
+				err := c.Use(leader, time.Minute, func(ctx context.Context, via *cluster.Cluster) error {
+					if change == "demote" {
+						return via.SetRole(ctx, api.RoleRequest{Peer: leaving.ID, Role: api.RoleLearner})
+					}
+					return via.RemovePeer(ctx, api.RemoveRequest{Peer: leaving.ID})
+				})
+				if api.CodeOf(err) != api.CodeInvalid {
+					c.t.Fatalf("want a refusal, got %v", err)
+				}
+				c.Pin(leader, 1, replicas(1, 2))
+			})
+		})
+	}
+}
+
 // While a peer is down, a new one joins and becomes the leader. The returning peer must accept this
 // unknown leader.
 func TestUnknownLeader(t *testing.T) {
