@@ -70,7 +70,7 @@ func (s *Shards) stripeLimit() (allowed int, lack api.PinInfoShort) {
 		lack.Error = fmt.Sprintf("%d of the %d shards of a stripe are complete so far", have, code.Width())
 	default:
 		lack.Error = fmt.Sprintf("a stripe has only %d of the %d shards that are needed to read it, and lacks %s; bring back the peers or disks "+
-			"of %d of those, or else unpin the content and add or restore it again", have, code.Data(), names, -stripe.Survives())
+			"of %d of those, or else add or restore the content again", have, code.Data(), names, -stripe.Survives())
 	}
 	return stripe.copies(), lack
 }
