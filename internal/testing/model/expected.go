@@ -30,7 +30,8 @@ func knownFaults() []knownFault {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")
 		}},
 		{"revived-follow-unpins", func(f *Failure, steps []Step) bool {
-			return (f.Violation == Unpinned && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")
+			isGone := f.Violation == Unpinned || f.Violation == Unrestored && f.During == "backup" && f.revived
+			return (isGone && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")
 		}},
 	}
 }

@@ -183,7 +183,12 @@ func (m *promises) write(r request, now time.Time) {
 	m.serial++
 	c.serial = m.serial
 	m.put(r.claimID, c)
-	if exists && (c.direct && !old.direct || !later(c.until, old.until).Equal(c.until)) {
+	switch {
+	case !exists:
+	case c.direct && !old.direct || !later(c.until, old.until).Equal(c.until):
+		m.discard(r.claimID, old, now, true)
+	case c.direct && old.loose || !later(c.goneAt, old.goneAt).Equal(c.goneAt): // it may have kept more than was promised
+		old.doubt = true
 		m.discard(r.claimID, old, now, true)
 	}
 }

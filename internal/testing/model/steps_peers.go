@@ -64,6 +64,7 @@ func (r *run) disturb() {
 func (r *run) join(Step) {
 	r.heal()
 	r.live = append(r.live, r.machines().Join())
+	r.catchUp() // until every peer knows the new one
 	r.disturb()
 	r.result.Reached[stepPrefix+r.step.Kind]++
 }

@@ -79,6 +79,7 @@ func (r *run) export(s Step) {
 }
 
 func (r *run) importExport(s Step) {
+	defer r.adoptRevived(maps.Clone(r.sites.followers))
 	state := r.saved.exports[s.Name]
 	r.write(func(ctx context.Context) error {
 		return r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
@@ -220,6 +221,7 @@ func (r *run) prune(s Step) {
 
 // restore puts a snapshot into the cluster as it is. It must bring back every complete claim, and remove nothing.
 func (r *run) restore(s Step) {
+	defer r.adoptRevived(maps.Clone(r.sites.followers))
 	state := r.saved.snapshots[s.Name]
 	var failures []api.RestoreFailure
 	for range 2 { // the manual advises a second run once peers or space are back
