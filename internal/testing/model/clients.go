@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -67,7 +68,8 @@ func (r *run) reader(namespace string) *client.Client {
 	return r.admin(namespace).Reading(api.ReadPoint{Consistent: true})
 }
 
-// recorder notes the writes that succeed, for the coverage.
+// recorder notes the writes that succeed, for the coverage. It has a request repeated that a peer without a leader
+// has answered with "not found" and a warning (INV-MINE).
 type recorder struct {
 	run       *run
 	next      http.RoundTripper
@@ -76,6 +78,9 @@ type recorder struct {
 
 func (t recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
+	if err == nil && response.StatusCode == http.StatusNotFound && strings.Contains(response.Header.Get("X-Cluster-Warning"), "may lack recent writes") {
+		return nil, errors.Join(errors.New("not found by a peer that warns of a stale pinset"), response.Body.Close())
+	}
 	if err == nil && request.Method != http.MethodGet && response.StatusCode < http.StatusMultipleChoices {
 		t.run.mu.Lock()
 		defer t.run.mu.Unlock()
