@@ -10,18 +10,20 @@ import (
 
 // Doubt records, on the leader, the replicas that failed its storage proofs (found) and all
 // replicas that it is rechecking (asked). No other replica of those pins is removed meanwhile. A
-// former leader keeps reporting found, for the next leader to verify.
+// former leader keeps reporting found, for the next leader to verify. asked is nil outside a term.
 func (c *Peers) Doubt(found, asked []api.Doubt) {
 	c.doubts.Store(&found)
 	c.suspects.Store(&asked)
 }
 
 // Suspected reports whether the leader is rechecking a failed storage proof of the pin on one of
-// the given holders.
+// the given holders. Until it has begun, the reports of former leaders count.
 func (c *Peers) Suspected(id api.Cid, holders []peer.ID) bool {
-	asked := c.suspects.Load()
-	return asked != nil && slices.ContainsFunc(*asked,
-		func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) })
+	matches := func(d api.Doubt) bool { return d.Cid.Equals(id.Cid) && slices.Contains(holders, d.Peer) }
+	if asked := c.suspects.Load(); asked != nil && *asked != nil {
+		return slices.ContainsFunc(*asked, matches)
+	}
+	return slices.ContainsFunc(c.deps.Monitor.View(), func(view api.PeerView) bool { return slices.ContainsFunc(view.Report.Doubts, matches) })
 }
 
 // Inherited returns the replicas that former leaders still report as failing storage proofs, at

@@ -57,6 +57,7 @@ func (p *Prover) Examine(ctx context.Context) {
 		e.suspects = append(e.suspects, &suspect{Doubt: doubt, clearAt: -doubtThreshold, concludedAt: time.Now()})
 	}
 	e.publish()
+	defer func() { p.deps.Peers.Doubt(p.deps.Peers.OwnDoubts(), nil) }()
 	for backoff.Sleep(ctx, examineInterval) {
 		e.err = nil
 		e.next(ctx)
@@ -170,7 +171,8 @@ func (e *examiner) isNew(d api.Doubt) bool {
 // publish shares the distrusted copies with all peers, and the full list of suspects with the
 // leader's other loops.
 func (e *examiner) publish() {
-	var doubts, all []api.Doubt
+	var doubts []api.Doubt
+	all := []api.Doubt{} // not nil during a term
 	for _, s := range e.suspects {
 		if all = append(all, s.Doubt); s.doubted {
 			doubts = append(doubts, s.Doubt)

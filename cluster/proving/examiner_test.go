@@ -110,6 +110,22 @@ func TestExamineInherited(t *testing.T) {
 	})
 }
 
+// The leader's other loops may run before its examiner has started, in any of its terms.
+func TestSuspectedBeforeTheExaminerStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		a, b, c := w.members[0], w.members[1], w.members[2]
+		for term := range 2 {
+			w.view = []api.PeerView{{State: api.PeerUp, Report: api.PeerReport{Peer: c.id, Doubts: []api.Doubt{{Peer: b.id, Cid: w.pin.Cid}}}}}
+			if !a.deps.Peers.Suspected(w.pin.Cid, []peer.ID{b.id}) {
+				t.Errorf("term %d: the former leader's report is ignored", term)
+			}
+			w.view = nil
+			a.examine(t)()
+		}
+	})
+}
+
 // A peer that lost everything is challenged for its other pins too, and the suspect list stays bounded.
 func TestExamineMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
