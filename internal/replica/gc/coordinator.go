@@ -1,7 +1,9 @@
 package gc
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
@@ -82,6 +85,9 @@ func (c *Coordinator) Conditions() []api.Condition { return c.guard.Conditions()
 // for queued unpins, so that the GC frees their space.
 func (c *Coordinator) Await(ctx context.Context) (proceed bool, err error) {
 	if proceed, err = c.guard.Await(ctx); !proceed {
+		if errors.As(err, new(alerts.Cause)) { // a pin also stays pending if its holders have another pinset
+			err = cmp.Or(c.deps.MayDelete(ctx), err)
+		}
 		return false, err
 	}
 	wait := unpinWait
