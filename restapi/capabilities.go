@@ -11,20 +11,24 @@ import (
 // capabilities serves GET /capabilities from the route table, so new routes and parameters are
 // advertised automatically.
 func (s *server) capabilities(w http.ResponseWriter, r *http.Request) {
-	var out api.Capabilities
+	out := api.Capabilities{Routes: s.advertised()}
 	if s.config.Wall != nil && (s.config.CheckClock == nil || s.config.CheckClock() == nil) {
 		out.Time = s.config.Wall().UTC()
 	}
+	s.respond(w, r, out, nil)
+}
+
+func (s *server) listRoutes() (routes []api.RouteCapability) {
 	for _, o := range s.operations() {
 		names := []string{}
 		for _, p := range o.All() {
 			names = append(names, p.Name)
 		}
 		for _, path := range advertisedPaths(o.Path) {
-			out.Routes = append(out.Routes, api.RouteCapability{Method: o.Method, Path: path, Parameters: names})
+			routes = append(routes, api.RouteCapability{Method: o.Method, Path: path, Parameters: names})
 		}
 	}
-	s.respond(w, r, out, nil)
+	return routes
 }
 
 // enumVariable matches a path variable with fixed values, such as {space:ipfs|ipns}.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gorilla/mux"
@@ -78,6 +79,7 @@ type server struct {
 	config     Config
 	router     *mux.Router
 	proofSlots *share.Pool // the storage proofs being built or sent
+	advertised func() []api.RouteCapability
 }
 
 // New returns the handler of the REST API. The caller is responsible for listening, TLS,
@@ -96,6 +98,7 @@ func New(service Service, adder Adder, config Config) http.Handler {
 		proofSlots: share.NewSlots("slots for storage proofs", maxConcurrentProofs),
 	}
 
+	s.advertised = sync.OnceValue(s.listRoutes)
 	s.register(s.operations())
 	return bodydrain.Handler(http.HandlerFunc(s.serve))
 }
