@@ -234,7 +234,7 @@ func (c *Statuses) sizesOf(ctx context.Context, pins []api.Pin) []api.Amount {
 			defer mu.Unlock()
 			for _, pin := range pins {
 				key := pin.Cid.KeyString()
-				if short := c.adjustForLag(member, pin, statuses[key]); short.Status == api.StatusPinned {
+				if short := c.adjustForLag(member, pin, statuses[key]); short.Status == api.StatusPinned && copies.HasSize(short, pin.Mode) {
 					reported[key] = larger(reported[key], api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes})
 				}
 			}

@@ -149,7 +149,12 @@ func testOwnLimits(t *testing.T, peers []Peer) {
 	}
 	rich.pinAndWait(id, api.PinOptions{ReplicationFactorMin: len(peers), ReplicationFactorMax: len(peers)})
 	shallow.pinAndWait(id, api.PinOptions{Mode: api.ModeDirect})
-	if sized := must(collect(shallow.Sizes(ctx, api.PinFilter{})))(t); len(sized) != 1 || sized[0].Blocks == nil || *sized[0].Blocks != 1 {
+	var sized []api.SizedPin
+	eventually(t, "a holder has measured the direct pin", func() bool {
+		sized = must(collect(shallow.Sizes(ctx, api.PinFilter{})))(t)
+		return len(sized) != 1 || sized[0].Blocks != nil
+	})
+	if len(sized) != 1 || *sized[0].Blocks != 1 {
 		t.Errorf("a direct pin has the sizes %+v", sized)
 	}
 	if pinned := must(collect(poor.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinned})))(t); len(pinned) > 0 {

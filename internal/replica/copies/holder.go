@@ -71,6 +71,13 @@ func (h Holder) Keeps(pin api.Pin) bool { return pin.KeptBy(h.PinInfoShort) }
 // Receiving reports whether the peer's attempt has found blocks and met no problem.
 func (h Holder) Receiving() bool { return h.State() == Fetching && h.Blocks > 0 && h.Reason == "" }
 
+// HasSize reports whether the size in a report at the depth of mode is known. A peer that already had a deeper copy
+// reports a shallow one as pinned before it has measured it.
+func HasSize(report api.PinInfoShort, mode api.PinMode) bool {
+	have, shallow := report.ShallowCopyOf(mode)
+	return !shallow || have.Measured && have.Mode == mode
+}
+
 // GaveUp reports whether the peer stopped fetching because of a size limit or a full disk. A once
 // complete copy that lost blocks does not count: it may be the only one.
 func GaveUp(report api.PinInfoShort) bool {

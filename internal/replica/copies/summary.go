@@ -58,7 +58,7 @@ func (s Summary) SizeAt(mode api.PinMode) (bytes uint64, known bool) {
 		if !mode.Covers(s.Pin.Mode) {
 			holder.PinInfoShort = holder.AtDepth(mode)
 		}
-		if have, shallow := holder.ShallowCopyOf(mode); holder.Complete() && (!shallow || have.Measured && have.Mode == mode) {
+		if holder.Complete() && HasSize(holder.PinInfoShort, mode) {
 			bytes, known = max(bytes, holder.Bytes), true
 		}
 	}

@@ -407,3 +407,28 @@ func TestDrainOfAPinThatFitsNowhere(t *testing.T) {
 		})
 	}
 }
+
+// The holders report such a claim as pinned at once, and measure it afterwards.
+func TestSizeOfShallowClaimOnStoredContent(t *testing.T) {
+	simulate(t, Options{Peers: 2}, func(c *Cluster) {
+		c.awaitSharding()
+		dag := c.publishTree(0, true)
+		c.hold(c.newHolding("deep", behaviour{}, dag))
+		c.AwaitSettled()
+		shallow := c.newHolding("shallow", behaviour{options: api.PinOptions{Mode: api.ModeDirect}}, dag)
+		c.hold(shallow)
+		c.until("the size of the direct pin", func() error {
+			return c.as(shallow, func(ctx context.Context, via *cluster.Cluster) error {
+				for pin, err := range via.Sizes(ctx, api.PinFilter{Namespace: shallow.namespace}) {
+					if err == nil && pin.Blocks != nil {
+						if *pin.Blocks != 1 {
+							t.Errorf("the direct pin is listed with %d blocks", *pin.Blocks)
+						}
+						return nil
+					}
+				}
+				return errors.New("it is unknown")
+			})
+		})
+	})
+}
