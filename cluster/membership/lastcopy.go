@@ -89,8 +89,10 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 			id, copyCheckTimeout, id)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	default:
+	case err != nil:
 		return err
+	default:
+		return c.checkUnbuiltStripes(id)
 	}
 	cids := strings.Join(atRisk[:min(len(atRisk), maxPinsInError)], ", ")
 	if len(atRisk) > maxPinsInError {
@@ -100,9 +102,8 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 		"Drain it first with 'cluster-ctl peers drain --wait %s', or lose them with 'cluster-ctl peers rm --force'", id, cids, id)
 }
 
-// checkSparePeer rejects the removal of a live peer if the stripe of one of its pins would stay degraded.
-func (c *Seats) checkSparePeer(id peer.ID, pins []api.Pin) error {
-	var usable, live []peer.ID
+// othersThan returns the other peers that can take a shard, and those that can keep the shards that they have.
+func (c *Seats) othersThan(id peer.ID) (usable, live []peer.ID) {
 	for _, other := range c.deps.Peers.Members() {
 		if view, _ := c.deps.Peers.View(other); other != id && !view.State.Lost() && !c.deps.Peers.Draining(other) {
 			if live = append(live, other); view.Report.FreeBytes > 0 {
@@ -110,6 +111,22 @@ func (c *Seats) checkSparePeer(id peer.ID, pins []api.Pin) error {
 			}
 		}
 	}
+	return usable, live
+}
+
+// checkUnbuiltStripes rejects the removal of a live peer if the stripes of a pin could then not be built.
+func (c *Seats) checkUnbuiltStripes(id peer.ID) error {
+	usable, _ := c.othersThan(id)
+	problem, err := siblings.NoSpareForUnbuilt(c.deps.State.ShardedPins(), len(usable))
+	if problem == "" {
+		return err
+	}
+	return api.Errorf(api.CodeConflict, "cannot remove %s: %s. 'cluster-ctl peers rm --force' leaves its stripes unfinished", c.deps.Peers.Called(id), problem)
+}
+
+// checkSparePeer rejects the removal of a live peer if the stripe of one of its pins would stay degraded.
+func (c *Seats) checkSparePeer(id peer.ID, pins []api.Pin) error {
+	usable, live := c.othersThan(id)
 	for _, pin := range pins {
 		if pin.Stripe != nil && pin.AllocatedTo(id) && !siblings.Fit(c.deps.State, pin, usable, live) {
 			return api.Errorf(api.CodeConflict, "cannot remove %s: %s. 'cluster-ctl peers rm --force' leaves the pin degraded",

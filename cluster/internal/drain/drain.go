@@ -139,6 +139,11 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		return api.Errorf(api.CodeConflict,
 			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
+	if problem, err := siblings.NoSpareForUnbuilt(d.State.ShardedPins(), len(usable)); err != nil {
+		return err
+	} else if problem != "" {
+		return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, problem)
+	}
 	var examples []string
 	unplaceable, counted := 0, owner.Set{}
 	for pin, err := range d.State.Select(ctx, api.PinFilter{Peer: id}) {

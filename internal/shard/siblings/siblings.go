@@ -3,6 +3,7 @@ package siblings
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/ipfs/go-cid"
@@ -65,10 +66,26 @@ func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
 }
 
 // NoSpare gives the cause and the remedy if the stripe of pin, a shard of root, does not Fit.
-func NoSpare(pin api.Pin, root api.Cid) string {
+func NoSpare(pin api.Pin, root api.Cid) string { return noSpare(pin.Stripe.Erasure, root) }
+
+func noSpare(code api.Erasure, root api.Cid) string {
 	return fmt.Sprintf("there is no spare peer for its shards of %s, whose erasure code %s needs %d peers. "+
 		"Add a peer, start those that are down, or give the pin a narrower code with 'cluster-ctl pin convert'",
-		root, pin.Stripe.Erasure, len(pin.Stripe.Shards))
+		root, code, code.Width())
+}
+
+// NoSpareForUnbuilt is NoSpare for the first of roots whose remaining stripes need more than the usable peers, or "".
+// Those stripes have no holders yet, so they depend on every peer.
+func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, error) {
+	for root, err := range roots {
+		if err != nil {
+			return "", err
+		}
+		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {
+			return noSpare(target.Erasure, root.Cid), nil
+		}
+	}
+	return "", nil
 }
 
 // Rebuildable returns those of pins that are coded shards with enough complete siblings to rebuild them. Copies

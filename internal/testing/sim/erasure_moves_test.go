@@ -190,6 +190,23 @@ func TestStripeMovesWhenAZoneIsLostAndReturns(t *testing.T) {
 	})
 }
 
+func TestUnbuiltStripesNeedASparePeer(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := stripedDAG{c.newMovedDAG()}
+		c.WaitAllUp()
+		d.pinAs(d.root, inSmallShards(api.PinOptions{Erasure: "3+1"}))
+		root, _ := d.stored()
+		for _, p := range c.others(c.Leader()) {
+			d.wantRefusal(c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil), "no spare peer")
+			if !root.AllocatedTo(p.ID) { // a holder is refused for the blocks that it may have
+				d.wantRefusal(d.tryRemove(p), "no spare peer")
+			}
+		}
+		c.must(d.Origin.PutBlocks(context.Background(), d.blocks))
+		c.AwaitSettled()
+	})
+}
+
 func TestStripeMovesNeedASparePeer(t *testing.T) {
 	simulate(t, Options{Peers: 3}, func(c *Cluster) {
 		d, p := c.storeStriped("2+1"), c.Follower()
