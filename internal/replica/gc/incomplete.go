@@ -17,6 +17,7 @@ import (
 // Limits on the pins and unpinned roots that a Guard tracks, at about 150 bytes per pin and 100 per root.
 const (
 	maxPending  = 250_000   // above this, GC is deferred
+	maxWithCopy = 50_000    // above this many pending pins, further ones do not wait for their second copy
 	maxStalled  = 65_536    // further stalled pins are forgotten until they change
 	maxUnpinned = 1_000_000 // above this, the tracked state is discarded and rebuilt by a scan
 )
@@ -140,7 +141,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 			continue
 		}
 		in.forget(c)
-		if infos[c].HasCopy() && !awaitsSecondCopy(pin, infos[c]) {
+		if infos[c].HasCopy() && (len(in.pins)-in.stalled >= maxWithCopy || !awaitsSecondCopy(pin, infos[c])) {
 			continue
 		}
 		if checker.update(e, pin, infos[c]); e.stalled {
