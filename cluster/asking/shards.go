@@ -27,11 +27,40 @@ const (
 type shardSurvey struct {
 	c      *Statuses
 	failed map[peer.ID]error
+	ahead  map[shardVersion]api.GlobalPinInfo // see readAhead
+}
+
+type shardVersion struct {
+	cid      api.Cid
+	revision uint64
+}
+
+func needsShards(ctx context.Context, pin api.Pin) bool {
+	return pin.Sharding != nil && pin.Mode != api.ModeDirect && !copies.IsHoldersOnly(ctx)
+}
+
+// readAhead asks in one round about the shards of as many of pins as fill a batch, so that small pins do not take a
+// round each. It returns the number of pins after which it should be called again.
+func (s *shardSurvey) readAhead(ctx context.Context, pins []api.Pin) (n int) {
+	var shards []api.Pin
+	for ; n < len(pins) && len(shards) < shardBatch; n++ {
+		if pin := pins[n]; len(pins) > 1 && needsShards(ctx, pin) && pin.Sharding.Shards > 0 && pin.Sharding.Shards < shardBatch {
+			// withShards reads them again, and reports an error.
+			_ = s.c.shardBatches(ctx, pin.Sharding.Layout, func(batch []api.Pin) { shards = append(shards, batch...) })
+		}
+	}
+	s.ahead = make(map[shardVersion]api.GlobalPinInfo, len(shards))
+	for batch := range slices.Chunk(shards, shardBatch) {
+		for i, info := range s.ask(ctx, batch) {
+			s.ahead[shardVersion{batch[i].Cid, batch[i].Revision}] = info
+		}
+	}
+	return n
 }
 
 // withShards adds the state of a pin's shards to info, which must have the report of every holder.
 func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
-	if pin.Sharding == nil || pin.Mode == api.ModeDirect || copies.IsHoldersOnly(ctx) {
+	if !needsShards(ctx, pin) {
 		return info
 	}
 	shards := copies.NewShards(*pin.Sharding, info)
@@ -93,6 +122,17 @@ func (s *shardSurvey) each(ctx context.Context, layout string, visit func(copies
 
 // statusOf returns the reports of the holders of each shard.
 func (s *shardSurvey) statusOf(ctx context.Context, shards []api.Pin) (infos []api.GlobalPinInfo) {
+	for _, shard := range shards {
+		info, known := s.ahead[shardVersion{shard.Cid, shard.Revision}]
+		if !known {
+			return s.ask(ctx, shards)
+		}
+		infos = append(infos, info)
+	}
+	return infos
+}
+
+func (s *shardSurvey) ask(ctx context.Context, shards []api.Pin) (infos []api.GlobalPinInfo) {
 	members, doubts := s.c.peers.Members(), s.c.peers.Doubts()
 	reported := make([]map[string]api.PinInfo, len(members))
 	s.callHolders(members, shards, func(i int, held []api.Pin) (err error) {

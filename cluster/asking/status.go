@@ -240,8 +240,8 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 		remote[i], keys[i] = c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
 	}
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
-	survey := shardSurvey{c: c}
-	for _, pin := range pins {
+	survey, surveyed := shardSurvey{c: c}, 0
+	for n, pin := range pins {
 		global, sharded := pin.GlobalInfo(), pin.Sharding != nil && !q.Local
 		for i, member := range members {
 			if short := c.answerOf(member, pin, reported[i], failed[i], remote[i]); sharded || q.Shows(short.Status) {
@@ -249,6 +249,9 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 			}
 		}
 		if peers.Mark(global, doubts); sharded {
+			if n >= surveyed {
+				surveyed = n + survey.readAhead(ctx, pins[n:])
+			}
 			global = survey.withShards(ctx, pin, global)
 			keepMatching(global, q)
 		}

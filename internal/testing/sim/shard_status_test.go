@@ -203,3 +203,26 @@ func TestShardStatusAfterRecover(t *testing.T) {
 		f.wantStatus(ctx, 2, api.StatusPinned)
 	})
 }
+
+// Only messages take simulated time, so it counts the rounds of requests.
+func TestSmallShardedPinsShareStatusRequests(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d, query := c.newMovedDAG(), api.StatusQuery{}
+		c.WaitAllUp()
+		for i := range 40 {
+			query.Cids = append(query.Cids, api.NewCid(c.publishTree(i, true)[0].Cid()))
+			d.pinAs(query.Cids[i], inLargeShards([]api.Erasure{"", "2+1"}[i%2]))
+		}
+		c.AwaitSettled()
+		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+			began, safe := time.Now(), 0
+			for info, err := range via.StatusAll(ctx, query) {
+				safe += oneIf(err == nil && info.Sharding != nil && info.Sharding.Survives == 1)
+			}
+			if took := time.Since(began); safe != len(query.Cids) || took > 12*baseDelay {
+				t.Errorf("%d pins survive a failure, and their status took %s", safe, took)
+			}
+			return nil
+		})
+	})
+}
