@@ -61,7 +61,7 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 // addsOnlyCompleteCopies reports whether an add has written whole copies of a pin whose shards cannot supply every
 // block. A lost shard cannot be repaired from those copies, because its manifest is lost too.
 func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
-	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Options.Mode.MaxDepth() >= 0 {
+	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Written == 0 || req.Options.Mode.MaxDepth() >= 0 {
 		return false
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)

@@ -152,6 +152,23 @@ func TestPlainAddOverUnreadableShards(t *testing.T) {
 	}
 }
 
+// "ipfs dag put --pin" names a holder, as an add does, but has written only the root.
+func TestPutOfTheRootKeepsTheForm(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d := c.newMovedDAG()
+		d.pinAs(d.root, inLargeShards(""))
+		before, _ := d.stored()
+		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+			_, err := via.Pin(ctx, api.PinRequest{Cid: d.root, Keep: true, Allocations: before.Allocations[:1]})
+			return err
+		})
+		if after, _ := d.stored(); !after.RootOnly() || after.Sharding.Layout != before.Sharding.Layout {
+			t.Errorf("the form is now %+v", after.Sharding)
+		}
+		d.unpinRoot()
+	})
+}
+
 func TestTakedownOfAShardNamesItsPin(t *testing.T) {
 	simulate(t, three, func(c *Cluster) {
 		d := c.newAddedDAG()
