@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -66,13 +67,14 @@ func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
 }
 
 // NoSpare gives the cause and the remedy if the stripe of pin, a shard of root, does not Fit.
-func NoSpare(pin api.Pin, root api.Cid) string { return noSpare(pin.Stripe.Erasure, root) }
-
-func noSpare(code api.Erasure, root api.Cid) string {
+func NoSpare(pin api.Pin, root api.Cid) string {
 	return fmt.Sprintf("there is no spare peer for its shards of %s, whose erasure code %s needs %d peers. "+
 		"Add a peer, start those that are down, or give the pin a narrower code with 'cluster-ctl pin convert'",
-		root, code, code.Width())
+		root, pin.Stripe.Erasure, len(pin.Stripe.Shards))
 }
+
+// claimPatience is how long peers are kept for a tenant's unbuilt stripes, whose content may not exist.
+const claimPatience = time.Hour
 
 // NoSpareForUnbuilt is NoSpare for the first of roots whose remaining stripes need more than the usable peers, or "".
 // Those stripes have no holders yet, so they depend on every peer.
@@ -81,8 +83,12 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, err
 		if err != nil {
 			return "", err
 		}
+		if root.Claimed && time.Since(root.Timestamp) > claimPatience {
+			continue
+		}
 		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {
-			return noSpare(target.Erasure, root.Cid), nil
+			return fmt.Sprintf("there is no spare peer for the shards of %s that are still being built, and its erasure code %s needs %d peers. "+
+				"Add a peer, start those that are down, or give the pin a narrower code once it is complete", root.Cid, target.Erasure, target.Erasure.Width()), nil
 		}
 	}
 	return "", nil
