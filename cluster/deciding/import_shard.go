@@ -72,8 +72,11 @@ func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pi
 	lease, err := c.deps.State.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: saved.Layout})
 	leased := lease.Revision != 0
 	isNew := current.Revision == 0 || current.Mode.MaxDepth() >= 0 && current.Sharding == nil
-	if replaces := leased && saved.Complete() && current.RootOnly(); err != nil || !isNew && !replaces {
+	if err != nil {
 		return nil, err
+	}
+	if replaces := leased && saved.Complete() && current.RootOnly(); !isNew && !replaces {
+		return c.resumedForm(*saved, next)
 	}
 	next.Sharding = new(*saved)
 	next.Sharding.Next, next.Sharding.Base = nil, ""
@@ -83,6 +86,37 @@ func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pi
 		next.Sharding.State = api.ShardsBuilding
 	}
 	return &state.ShardingChange{To: next.Sharding, Leased: leased}, nil
+}
+
+// resumedForm gives a pin its saved layout again if an earlier import stopped before the shards, and the leader has
+// begun to build others. That build cannot end if some blocks must be decoded from the saved parity.
+func (c *Decider) resumedForm(saved api.Sharding, pin *api.Pin) (*state.ShardingChange, error) {
+	now := pin.Sharding
+	if now == nil || now.State != api.ShardsBuilding || now.Base != saved.Layout || now.Erasure != saved.Erasure {
+		return nil, nil
+	}
+	if imported, err := c.countShards(saved.Layout); err != nil || imported >= saved.Shards {
+		return nil, err
+	}
+	built, err := c.countShards(now.Layout)
+	if err != nil {
+		return nil, err
+	}
+	if saved.State, saved.Next, saved.Base = api.ShardsBuilding, nil, ""; built > 0 {
+		saved.Base = now.Layout
+	}
+	pin.Sharding = &saved
+	return &state.ShardingChange{To: pin.Sharding}, nil
+}
+
+func (c *Decider) countShards(layout string) (n uint64, _ error) {
+	for _, err := range c.deps.State.Shards(layout) {
+		if err != nil {
+			return 0, err
+		}
+		n++
+	}
+	return n, nil
 }
 
 // restoredForm is importedForm for a pin that otherwise stays as it is. It fails with agreement.ErrNothingToDo

@@ -152,6 +152,7 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		return to, to != nil, err
 	}
 	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {
+		target.Base = ""
 		return inState(target, api.ShardsStored), ready, err
 	}
 	ready, err = l.lostShard(ctx, pin, target)

@@ -38,6 +38,15 @@ func (d movedDAG) importPinset(export string) {
 	}))
 }
 
+func (d movedDAG) importWithoutShards(root api.Pin) {
+	var lines importer.Lines
+	d.must(lines.Add(root))
+	d.on(d.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+		_, err := admin.Importer{Cluster: via, Pinset: d.pinset()}.Import(ctx, &lines, nil)
+		return err
+	})
+}
+
 func (d movedDAG) unpinAndSweep() {
 	for d.unpinRoot(); d.pinset().ShardCount() > 0; {
 		time.Sleep(5 * time.Second)
@@ -123,14 +132,45 @@ func TestInterruptedImportKeepsTheBlocks(t *testing.T) {
 		d := c.newMovedDAG().store(inLargeShards(""))
 		root, _ := d.stored()
 		d.unpinAndSweep()
-		var lines importer.Lines
-		c.must(lines.Add(root))
-		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
-			_, err := admin.Importer{Cluster: via, Pinset: d.pinset()}.Import(ctx, &lines, nil)
-			return err
-		})
+		d.importWithoutShards(root)
 		d.collectRunning()
 		time.Sleep(time.Hour)
+		d.awaitForm(true)
+		d.wantCopies(2)
+	})
+}
+
+// The leader has given up waiting for the shards, and only their parity can supply a block.
+func TestImportResumedAfterAnHour(t *testing.T) {
+	slow.Test(t)
+	simulate(t, three, func(c *Cluster) {
+		d := c.newMovedDAG().store(inLargeShards("2+1"))
+		export := d.exportPinset()
+		root, _ := d.stored()
+		d.unpinAndSweep()
+		for _, p := range c.Peers() {
+			p.Disk.Damage(d.blocks[0].Cid())
+		}
+		d.importWithoutShards(root)
+		time.Sleep(62 * time.Minute)
+		d.importPinset(export)
+		d.awaitForm(true)
+		d.wantCopies(1)
+		if root, _ = d.stored(); root.Sharding.Base != "" {
+			t.Errorf("the pin keeps a second layout: %+v", root.Sharding)
+		}
+	})
+}
+
+func TestImportOntoTooFewPeersCanBeConverted(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d, lost := c.newMovedDAG().store(inLargeShards("2+1")), c.Follower()
+		export := d.exportPinset()
+		d.unpinAndSweep()
+		d.drainAway(lost)
+		d.importPinset(export)
+		time.Sleep(time.Minute)
+		c.must(d.requestForm(ops.ToShards, ""))
 		d.awaitForm(true)
 		d.wantCopies(2)
 	})
