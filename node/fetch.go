@@ -100,6 +100,7 @@ func (n *Node) fetchOnce(ctx context.Context, pin api.Pin, was *api.Amount, hold
 		tokens: n.limiter.NewReservation(isBackground(pin)), blockSize: usualBlockSize, recent: time.Since(pin.Timestamp) < receiverAge}
 	defer f.tokens.Close()
 	f.sharded = pin.Sharding.Complete() && n.config.Elsewhere != nil
+	f.verifies = replacesCopies(pin)
 	if f.sizeLimit, f.maxSize, err = o.sizeLimits(ctx, n.config.PinMost, &pin); err != nil {
 		unprotect(false)
 		return withCause(ctx, err)
@@ -136,6 +137,13 @@ func isBackground(pin api.Pin) bool {
 	return pin.Priority == api.PriorityLow || pin.Priority != api.PriorityHigh && time.Since(pin.Timestamp) > 24*time.Hour
 }
 
+// replacesCopies reports whether a pin is being moved or converted to whole copies. Other copies are removed once its
+// fetch ends, so that also hashes the raw leaves which are already stored: no scrub has read them if they were unpinned.
+func replacesCopies(pin api.Pin) bool {
+	return pin.Sharding != nil && pin.Sharding.State == api.ShardsJoining ||
+		pin.ReplicationFactorMax > 0 && len(pin.Allocations) > pin.ReplicationFactorMax
+}
+
 // sizeLimits returns the size at which fetching pin stops, given the peer's limit, and the pin's
 // own MaxSize. Zero means no limit. A pin that is already pinned here has no limits, so that it can
 // always be repaired.
@@ -158,6 +166,7 @@ type fetch struct {
 	mode        api.PinMode
 	recent      bool   // see receiverAge
 	sharded     bool   // see fetchFromShards
+	verifies    bool   // see replacesCopies
 	sizeLimit   uint64 // limit on the pin's bytes if any block must be downloaded; 0: none
 	maxSize     uint64 // the pin's MaxSize, which applies even if all blocks are local; 0: none
 	holders     []peer.AddrInfo
@@ -305,7 +314,7 @@ func (f *fetch) advance(ctx context.Context) error {
 			f.noteRepeat(c)
 			continue
 		}
-		local, err := f.open.visitLocal(ctx, f.walk, c)
+		local, err := f.visitLocal(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -316,12 +325,19 @@ func (f *fetch) advance(ctx context.Context) error {
 	return nil
 }
 
+func (f *fetch) visitLocal(ctx context.Context, c cid.Cid) (bool, error) {
+	if f.verifies {
+		return f.open.visitVerified(ctx, f.walk, c)
+	}
+	return f.open.visitLocal(ctx, f.walk, c)
+}
+
 // recheck looks up the missing blocks again, because another fetch or an add may have stored them.
 func (f *fetch) recheck(ctx context.Context) error {
 	missing := f.missing
 	f.missing = nil
 	for _, c := range missing {
-		local, err := f.open.visitLocal(ctx, f.walk, c)
+		local, err := f.visitLocal(ctx, c)
 		if err != nil {
 			return err
 		}
