@@ -32,8 +32,6 @@ func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stor
 	switch {
 	case err != nil:
 		return 0, err
-	case intact == wanted:
-		return reported, nil
 	case intact < min(wanted, max(pin.ReplicationFactorMin, min(2, s.plan.params.Erasure.Copies()))): // k+1 shards equal two copies
 		return 0, fmt.Errorf("only %d of its %d copies were found intact", intact, wanted)
 	}
