@@ -46,6 +46,7 @@ type Leader struct {
 	renewals   renewals
 	written    recentWrites
 	unreadable map[string]time.Time // since when each unfinished layout has been out of reach; only Run uses it
+	onlyForm   map[string]time.Time // since when each has been the only readable form of its pin; likewise
 }
 
 // Bindings returns the handlers of the operations on shards.
@@ -69,7 +70,7 @@ const (
 // Run works until ctx is cancelled, which must happen when leadership ends.
 func (l *Leader) Run(ctx context.Context) {
 	l.renewals.keepOnly(nil)
-	l.unreadable = map[string]time.Time{}
+	l.unreadable, l.onlyForm = map[string]time.Time{}, map[string]time.Time{}
 	aligned := map[string]uint64{}
 	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned)) })
 }

@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,6 +51,26 @@ func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding
 	waited := time.Since(since)
 	return waited >= importPatience ||
 		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
+}
+
+// outlivedOldForm reports whether the stripes of a conversion have been the only readable form of their pin for
+// holderPatience. Reads use the old form, so they then take its place although some of their shards are missing.
+func (l *Leader) outlivedOldForm(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
+	since := cmp.Or(l.onlyForm[layout.Layout], time.Now())
+	delete(l.onlyForm, layout.Layout)
+	if pin.RootOnly() {
+		if found, err := l.lossOf(ctx, *pin.Sharding); err != nil || found == noLoss {
+			return false, err
+		}
+	} else if l.statusOf(ctx, pin).HasCopy() {
+		return false, nil
+	}
+	readable, found, err := l.everyStripe(ctx, layout, func(s copies.Stripe) bool { return s.Survives() >= 0 })
+	if !readable || found < layout.Shards || ctx.Err() != nil {
+		return false, err
+	}
+	l.onlyForm[layout.Layout] = since
+	return time.Since(since) >= holderPatience, nil
 }
 
 // lossOf returns the loss of the worst shard or stripe of a layout.

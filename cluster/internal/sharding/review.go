@@ -75,6 +75,7 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 	}
 	maps.DeleteFunc(aligned, func(layout string, _ uint64) bool { return !exists[layout] })
 	maps.DeleteFunc(l.unreadable, func(layout string, _ time.Time) bool { return !exists[layout] })
+	maps.DeleteFunc(l.onlyForm, func(layout string, _ time.Time) bool { return !exists[layout] })
 	for _, pin := range due {
 		if layout := pin.Sharding.Layout; aligned[layout] != pin.Revision {
 			align := func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) }
@@ -170,7 +171,10 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 		return false, nil
 	}
 	if layout.Erasure != "" {
-		return l.stripesReady(ctx, pin, layout)
+		if ready, err := l.stripesReady(ctx, pin, layout); ready || err != nil || layout.State != api.ShardsSplitting {
+			return ready, err
+		}
+		return l.outlivedOldForm(ctx, pin, layout)
 	}
 	var whole copies.Summary
 	if !pin.RootOnly() {

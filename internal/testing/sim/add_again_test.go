@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -149,6 +152,39 @@ func TestPlainAddOverUnreadableShards(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// The add has acknowledged stripes that survive two failures. These come before the conversion ends, and take the old form.
+func TestAddedStripesOutliveTheOldForm(t *testing.T) {
+	slow.Test(t)
+	for form, options := range map[string]api.PinOptions{"whole": {}, "shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
+		t.Run(form, func(t *testing.T) {
+			simulate(t, Options{Peers: 5}, func(c *Cluster) {
+				d := c.newAddedDAG()
+				d.add(api.DefaultNamespace, options)
+				time.Sleep(20 * time.Second) // until all peers vote
+				root, shards := d.stored()
+				holders := root.Allocations
+				if len(shards) > 0 {
+					holders = slices.Concat(shards[0].Allocations, shards[len(shards)-1].Allocations)
+				}
+				d.add(api.DefaultNamespace, api.PinOptions{Erasure: "3+2"})
+				for _, id := range holders[:2] {
+					c.ByID(id).Crash(0)
+					defer c.Start(c.ByID(id))
+				}
+				time.Sleep(5 * time.Minute)
+				d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+					time.Sleep(20 * time.Second)
+					info, err := via.Status(ctx, d.root, false)
+					if err == nil && !copies.In(info).HasCopy() {
+						return fmt.Errorf("the pin has no copy: %+v", info.Sharding)
+					}
+					return err
+				})
+			})
+		})
 	}
 }
 
