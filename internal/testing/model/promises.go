@@ -162,10 +162,7 @@ func (m *promises) write(r request, now time.Time) {
 	case r.stores > 0:
 		c.source, c.spare = complete, min(r.stores-1, c.survives)
 	case old.stored() && old.source >= c.source && (c.direct || !old.direct):
-		c.source, c.spare = old.source, min(old.spare, c.survives)
-		if c.survives < old.survives { // the copies that stay may be those that have rotted
-			c.spare = min(c.spare, c.survives-m.losses)
-		}
+		m.takeOver(&c, old)
 	}
 	if c.spare < 0 {
 		c.source = nowhere
@@ -190,6 +187,17 @@ func (m *promises) write(r request, now time.Time) {
 	case c.direct && old.loose || !later(c.goneAt, old.goneAt).Equal(c.goneAt): // it may have kept more than was promised
 		old.doubt = true
 		m.discard(r.claimID, old, now, true)
+	}
+}
+
+// takeOver gives a claim the content that it had under its old options.
+func (m *promises) takeOver(c *claim, old claim) {
+	c.source, c.spare = old.source, min(old.spare, c.survives)
+	if c.survives < old.survives { // the copies that stay may be those that have rotted
+		c.spare = min(c.spare, c.survives-m.losses)
+	}
+	if c.spare < 0 {
+		c.source = nowhere
 	}
 }
 

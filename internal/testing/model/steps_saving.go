@@ -110,7 +110,8 @@ func (r *run) revive(state savedState, overwrite bool) {
 			stays := c.successor == claimID{} && !managed
 			c.deepened = live.direct && !c.direct && c.source == nowhere
 			if c = either(c, live); stays || managed {
-				c.doubt, c.source, c.spare = false, live.source, min(live.spare, c.survives)
+				c.doubt = false
+				r.takeOver(&c, live)
 			}
 		default:
 			c = live
