@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -81,10 +82,14 @@ func (r *run) export(s Step) {
 func (r *run) importExport(s Step) {
 	defer r.adoptRevived(maps.Clone(r.sites.followers))
 	state := r.saved.exports[s.Name]
-	r.write(func(ctx context.Context) error {
-		return r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
-	},
-		func() { r.revive(state, true) })
+	var err error
+	revive := func() { r.revive(state, true) }
+	if !r.write(func(ctx context.Context) error {
+		err = r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
+		return err
+	}, revive) && strings.Contains(err.Error(), "the import is incomplete") { // only some of its pins were refused
+		r.maybe(revive)
+	}
 	r.adoptSettings()
 }
 
