@@ -59,13 +59,22 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 }
 
 // addsOnlyCompleteCopies reports whether an add has written whole copies of a pin whose shards cannot supply every
-// block. A lost shard cannot be repaired from those copies, because its manifest is lost too.
+// block, or whose code is too weak for the add. A lost shard cannot be repaired from those copies, because its manifest
+// is lost too.
 func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
 	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Written == 0 || req.Options.Mode.MaxDepth() >= 0 {
 		return false
 	}
+	if exceedsCode(req, current) {
+		return true
+	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
 	return err == nil && info.Sharding != nil && info.Sharding.Survives < 0
+}
+
+// exceedsCode reports whether a request needs more copies than the erasure code of a pin in shards equals (INV-COPIES).
+func exceedsCode(req *api.PinRequest, current api.Pin) bool {
+	return current.Sharding.Erasure != "" && req.Options.ReplicationFactorMin > current.Sharding.Erasure.Copies()
 }
 
 // withCodedFactors makes a request for an erasure code ask for the replicas that the code equals. Those apply if
@@ -96,6 +105,8 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 		wanted = built.Copies()
 	case built != "": // a stripe is written with at least k+1 shards
 		wanted = 2
+	case current.RootOnly() && exceedsCode(req, current):
+		return true
 	case old != "": // while it is readable, it is repaired
 		wanted = 1
 	}
