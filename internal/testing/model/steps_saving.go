@@ -102,9 +102,7 @@ func (r *run) revive(state savedState, overwrite bool) {
 		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && time.Now().Add(expiryMargin).After(c.until)
 		managed := id.is(byName) || id.is(byFollow)
 		c.doubt = c.doubt || managed || c.replaced || r.denied[id.item]
-		if entry, trashed := r.claims[id.inTrash(true)]; trashed { // it keeps the code to which its owner has converted it
-			c.assured, c.width = min(c.assured, entry.assured), max(c.width, entry.width)
-		}
+		r.keepForm(id, &c)
 		switch r.link(id, &c); {
 		case !exists && r.isLost(id.item):
 			c.source, c.lost = nowhere, true
@@ -131,6 +129,16 @@ func (r *run) revive(state savedState, overwrite bool) {
 		}
 	}
 	r.update(func(id claimID, _ claim) bool { return id.trashed && r.exists(pinsOf(id.namespace, id.item)) }, func(c *claim) { c.replaced = true })
+}
+
+// keepForm allows a revived claim the form that its owner has chosen since, if another of its claims has kept the item.
+func (r *run) keepForm(id claimID, c *claim) {
+	coded := c.width > 0
+	for other, kept := range r.claims {
+		if other == id.inTrash(true) || coded && other != id && other.namespace == id.namespace && other.item == id.item {
+			c.assured, c.width = min(c.assured, kept.assured), max(c.width, kept.width)
+		}
+	}
 }
 
 // discardUnlessKept allows for an entry of the trash that a revived claim may become.
