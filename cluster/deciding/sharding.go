@@ -33,10 +33,11 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 			baseLayout = base.Sharding.Layout
 		}
 	}
+	minimum := cmp.Or(req.Options.ReplicationFactorMin, next.ReplicationFactorMin)
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
 		Owner:    !byDefault && sharding.Owns(req.By, set.Claims) && mayRecode(req, set) && next.ReplicationFactorMin != api.Everywhere,
 		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
-		Replaces: func() bool { return c.replacesLayout(ctx, req, current) }}
+		Replaces: func() bool { return c.replacesLayout(ctx, req, current, minimum) }}
 	var change *state.ShardingChange
 	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
 	if (asked.InShards() || byDefault) && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
@@ -44,7 +45,7 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 			change.To.Base = cmp.Or(baseLayout, change.To.Base)
 			after.Sharding = change.To
 		}
-	} else if c.addsOnlyCompleteCopies(ctx, req, current) {
+	} else if c.addsOnlyCompleteCopies(ctx, req, current, minimum) {
 		next.Shard = false
 		return &state.ShardingChange{To: sharding.FromWholeCopies(*current.Sharding)}, nil
 	}
@@ -61,20 +62,20 @@ func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims
 // addsOnlyCompleteCopies reports whether an add has written whole copies of a pin whose shards cannot supply every
 // block, or whose code is too weak for the add. A lost shard cannot be repaired from those copies, because its manifest
 // is lost too.
-func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
+func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin, minimum int) bool {
 	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Written == 0 || req.Options.Mode.MaxDepth() >= 0 {
 		return false
 	}
-	if exceedsCode(req, current) {
+	if exceedsCode(minimum, current) {
 		return true
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
 	return err == nil && info.Sharding != nil && info.Sharding.Survives < 0
 }
 
-// exceedsCode reports whether a request needs more copies than the erasure code of a pin in shards equals (INV-COPIES).
-func exceedsCode(req *api.PinRequest, current api.Pin) bool {
-	return current.Sharding.Erasure != "" && req.Options.ReplicationFactorMin > current.Sharding.Erasure.Copies()
+// exceedsCode reports whether a minimum of copies is more than the erasure code of a pin in shards equals (INV-COPIES).
+func exceedsCode(minimum int, current api.Pin) bool {
+	return current.Sharding.Erasure != "" && minimum > current.Sharding.Erasure.Copies()
 }
 
 // withCodedFactors makes a request for an erasure code ask for the replicas that the code equals. Those apply if
@@ -93,7 +94,7 @@ func (c *Decider) checkShardOptions(options *api.PinOptions) error {
 
 // replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
-func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin) bool {
+func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin, minimum int) bool {
 	wanted := writeack.Wanted(current.PinOptions)
 	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
 		if err != nil || len(shard.Allocations)+req.Shards.Erasure.Parity() < wanted {
@@ -105,7 +106,7 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 		wanted = built.Copies()
 	case built != "": // a stripe is written with at least k+1 shards
 		wanted = 2
-	case current.RootOnly() && exceedsCode(req, current):
+	case current.RootOnly() && exceedsCode(minimum, current):
 		return true
 	case old != "": // while it is readable, it is repaired
 		wanted = 1

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -186,6 +187,18 @@ func TestAddedStripesOutliveTheOldForm(t *testing.T) {
 			})
 		})
 	}
+}
+
+// INV-COPIES
+func TestAddWithADefaultMinimumAboveTheCode(t *testing.T) {
+	configure := func(c *config.Config) { c.ReplicationMin, c.ReplicationMax = 3, 3 }
+	simulate(t, Options{Peers: 4, Configure: configure}, func(c *Cluster) {
+		d := c.newAddedDAG()
+		d.add(api.DefaultNamespace, inLargeShards("3+1"))
+		if added := d.add("other", api.PinOptions{}); added.Copies != 3 {
+			t.Errorf("the add has made %d copies", added.Copies)
+		}
+	})
 }
 
 // "ipfs dag put --pin" names a holder, as an add does, but has written only the root.
