@@ -83,7 +83,7 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, err
 		if err != nil {
 			return "", err
 		}
-		if root.Claimed && time.Since(root.Timestamp) > claimPatience {
+		if root.Claimed && root.Form() == string(api.ShardsBuilding) && time.Since(root.Timestamp) > claimPatience {
 			continue
 		}
 		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {

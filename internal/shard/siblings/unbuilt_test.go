@@ -8,7 +8,7 @@ import (
 )
 
 func TestNoSpareForUnbuilt(t *testing.T) {
-	wide := &api.Sharding{Erasure: "3+2"}
+	wide := &api.Sharding{State: api.ShardsBuilding, Erasure: "3+2"}
 	for name, test := range map[string]struct {
 		root    api.Pin
 		refused bool
@@ -16,7 +16,7 @@ func TestNoSpareForUnbuilt(t *testing.T) {
 		"too wide":           {api.Pin{Sharding: wide}, true},
 		"fits":               {api.Pin{Sharding: &api.Sharding{Erasure: "3+1"}}, false},
 		"built":              {api.Pin{Sharding: &api.Sharding{Erasure: "3+2", Shards: 5}}, false},
-		"conversion":         {api.Pin{Sharding: &api.Sharding{Shards: 2, Next: &api.NextLayout{Erasure: "3+2"}}}, true},
+		"conversion":         {api.Pin{Claimed: true, Sharding: &api.Sharding{Shards: 2, Next: &api.NextLayout{Erasure: "3+2"}}}, true},
 		"a tenant's new pin": {api.Pin{Sharding: wide, Claimed: true, Timestamp: time.Now()}, true},
 		"a tenant's old pin": {api.Pin{Sharding: wide, Claimed: true, Timestamp: time.Now().Add(-2 * time.Hour)}, false},
 	} {
