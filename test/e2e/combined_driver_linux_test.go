@@ -21,6 +21,7 @@ import (
 	car "github.com/ipld/go-car/v2"
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
 	"github.com/holdfast-ipfs/holdfast/test/internal/fixture"
 )
@@ -236,6 +237,9 @@ func (c *processes) Import(ctx context.Context, p model.Peer, export []byte) err
 	file := filepath.Join(c.d.Dir, "export.ndjson")
 	c.check(os.WriteFile(file, export, 0o600))
 	_, err := c.peers[p.Number].Try(ctx, "cluster-service", "state", "import", "--skip-tokens", file)
+	if err != nil && strings.Contains(err.Error(), "keeps fewer blocks") { // the exit code does not tell a refusal from a failure
+		return api.Errorf(api.CodeInvalid, "%w: %s", model.ErrPartial, err.Error())
+	}
 	return err
 }
 

@@ -2,6 +2,7 @@ package model
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -84,3 +85,6 @@ const (
 	AdminUser     = "admin"
 	AdminPassword = "password-of-the-administrator"
 )
+
+// ErrPartial is wrapped in the error of an Import that has begun to store pins.
+var ErrPartial = errors.New("partial import")

@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -87,7 +86,7 @@ func (r *run) importExport(s Step) {
 	if !r.write(func(ctx context.Context) error {
 		err = r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
 		return err
-	}, revive) && strings.Contains(err.Error(), "the import is incomplete") { // only some of its pins were refused
+	}, revive) && errors.Is(err, ErrPartial) { // only some of its pins were refused
 		r.maybe(revive)
 	}
 	r.adoptSettings()
@@ -133,9 +132,11 @@ func (r *run) revive(state savedState, overwrite bool) {
 
 // keepForm allows a revived claim the form that its owner has chosen since, if another of its claims has kept the item.
 func (r *run) keepForm(id claimID, c *claim) {
-	coded := c.width > 0
+	recoded := c.width > 0 && (r.coded[id.namespace] || slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
+		return s.Namespace == id.namespace && s.Item == id.item && s.code() != "" && s.code().Parity() < c.assured
+	}))
 	for other, kept := range r.claims {
-		if other == id.inTrash(true) || coded && other != id && other.namespace == id.namespace && other.item == id.item {
+		if other == id.inTrash(true) || recoded && other != id && other.namespace == id.namespace && other.item == id.item {
 			c.assured, c.width = min(c.assured, kept.assured), max(c.width, kept.width)
 		}
 	}

@@ -151,7 +151,10 @@ func (d *modelDriver) Import(ctx context.Context, p model.Peer, export []byte) e
 	if err := i.Plan(ctx, d.pinset(p)); err != nil {
 		return err
 	}
-	return i.Apply(ctx)
+	if err := i.Apply(ctx); err != nil {
+		return errors.Join(model.ErrPartial, err)
+	}
+	return nil
 }
 
 func (d *modelDriver) Stored(_ context.Context, p model.Peer) ([]cid.Cid, error) {
