@@ -101,8 +101,13 @@ func TestDecodingWithoutThreeShards(t *testing.T) {
 	simulate(t, Options{Peers: 7, Configure: keepDegraded}, func(c *Cluster) {
 		d := c.newDecodedDAG("4+2")
 		of, holders := d.holdersOfAStripe()
-		for _, p := range holders[:3] {
-			p.Stop()
+		root, _ := d.stored()
+		positions := []int{0, 1, 2}
+		if root.AllocatedTo(holders[0].ID) && root.AllocatedTo(holders[1].ID) && root.AllocatedTo(holders[2].ID) {
+			positions[2] = 3 // only a holder of the root can find the stripe of a block
+		}
+		for _, position := range positions {
+			holders[position].Stop()
 		}
 		time.Sleep(time.Minute)
 		left := slices.DeleteFunc(slices.Clone(c.Peers()), func(p *Peer) bool { return !p.up() })
@@ -113,8 +118,8 @@ func TestDecodingWithoutThreeShards(t *testing.T) {
 					t.Errorf("block %s on %s: %v", id, p.Name, err)
 				}
 			}
-			for position, lost := range holders[:3] {
-				if !strings.Contains(fmt.Sprint(failed), fmt.Sprintf("%s on %s", of.Shards[position], lost.Name)) {
+			for _, position := range positions {
+				if !strings.Contains(fmt.Sprint(failed), fmt.Sprintf("%s on %s", of.Shards[position], holders[position].Name)) {
 					t.Errorf("%s does not name shard %d: %.900s", p.Name, position, fmt.Sprint(failed))
 				}
 			}
