@@ -23,7 +23,10 @@ func knownFaults() []knownFault {
 			return f.Violation == Unrepaired && f.readable && f.about.width == 0 && f.code > f.peers
 		}},
 		{"code-fails-a-plain-upload", func(f *Failure, steps []Step) bool {
-			return f.Violation == Unavailable && f.claim.item != "" && f.code > 0 && (f.code > f.peers || steps[len(steps)-1].Min > 2)
+			needsMore := steps[len(steps)-1].Min > 2 && (f.code > 0 || slices.ContainsFunc(steps, func(s Step) bool {
+				return s.Item == f.claim.item && s.code().Width() > f.peers // a code outlasts the claim that chose it
+			}))
+			return f.Violation == Unavailable && f.claim.item != "" && (f.code > f.peers || needsMore)
 		}},
 		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
