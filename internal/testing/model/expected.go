@@ -36,6 +36,15 @@ func knownFaults() []knownFault {
 			isGone := f.Violation == Unpinned || f.Violation == Unrestored && f.During == "backup" && f.revived
 			return (isGone && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")
 		}},
+		{"restored-version-counts-as-newest", func(f *Failure, steps []Step) bool {
+			syncs := func(s Step) bool {
+				return s.Kind == "sync" && s.Namespace == f.claim.namespace && bySync+s.Name == f.claim.key
+			}
+			unpins := func(s Step) bool { return strings.Contains(s.Kind, "unpin") && s.Namespace == f.claim.namespace } // its numbers start again
+			restores := func(s Step) bool { return s.Kind == "restore" || s.Kind == "import" }
+			return f.Violation == Unpinned && !f.claim.trashed &&
+				inOrder(steps, syncs, unpins, func(s Step) bool { return syncs(s) && s.Item == f.claim.item }, restores, syncs)
+		}},
 	}
 }
 
@@ -59,4 +68,14 @@ func (r Result) Expected() string {
 
 func hasStep(steps []Step, kinds ...string) bool {
 	return slices.ContainsFunc(steps, func(s Step) bool { return slices.Contains(kinds, s.Kind) })
+}
+
+// inOrder reports whether steps has a match for each of wanted, one after the other.
+func inOrder(steps []Step, wanted ...func(Step) bool) bool {
+	for _, s := range steps {
+		if len(wanted) > 0 && wanted[0](s) {
+			wanted = wanted[1:]
+		}
+	}
+	return len(wanted) == 0
 }
