@@ -234,6 +234,12 @@ func (m *promises) put(id claimID, c claim) {
 		return
 	}
 	m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.replaced = true })
+	if entry, trashed := m.claims[id.inTrash(true)]; trashed && c.survives < entry.survives && (entry.direct || !c.direct) {
+		kept := entry // the pin takes the place of the entry, with its own number of copies
+		kept.survives = c.survives
+		m.takeOver(&kept, entry)
+		m.claims[id.inTrash(true)] = kept
+	}
 	primary, exists := m.claims[claimID{namespace: id.namespace, item: id.item}]
 	m.update(pinsOf(id.namespace, id.item), func(other *claim) {
 		if other.inherits && exists && primary.copies < other.copies {
