@@ -127,8 +127,9 @@ func TestReadErrors(t *testing.T) {
 			if _, err := store.Get(ctx, record); err != nil {
 				t.Errorf("afterwards: %v", err)
 			}
+			damaged := store.corrupt.List()
 			got, err := store.Get(ctx, Key(blk.Cid()))
-			if damaged := store.corrupt.List(); test.damage != (len(damaged) == 1) || test.damage != (err != nil) {
+			if stays := test.damage && test.err != syscall.EIO; test.damage != (len(damaged) == 1) || stays != (err != nil) {
 				t.Errorf("afterwards the block reads %v, and damaged are %v", err, damaged)
 			}
 			if err == nil && !bytes.Equal(got, blk.RawData()) {

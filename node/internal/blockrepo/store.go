@@ -30,6 +30,7 @@ type Store struct {
 	disks     *Disks // may be nil
 	pinFilter pinFilter
 	sharedLog bool // see SharedLog
+	rereads   rereads
 	hidden    atomic.Pointer[ds.Key]
 }
 
@@ -215,7 +216,7 @@ func isEmptyBlock(block ds.Key) bool {
 // transient or the block may just have been repaired.
 func (s *Store) readBlock(ctx context.Context, key ds.Key, read func() error) (err error) {
 	defer recoverClosed(&err)
-	if err = s.corrupt.Check(key); err == nil {
+	if err = s.checkRecord(ctx, key); err == nil {
 		err = read()
 		if errors.Is(err, ds.ErrNotFound) && isEmptyBlock(key) {
 			return nil // the empty block is always present

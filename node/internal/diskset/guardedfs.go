@@ -1,9 +1,11 @@
 package diskset
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -82,6 +84,8 @@ func (v *Volume) ReadAt(path string, data []byte, at int64) (int, error) {
 	}
 	if err == nil {
 		v.readErrors.Store(0)
+	} else if errors.Is(err, syscall.EIO) && v.badSectors.add(path, at) {
+		return n, cmp.Or(v.Verify(), err)
 	}
 	return n, v.afterRead(err)
 }

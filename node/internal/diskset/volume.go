@@ -52,6 +52,7 @@ type Volume struct {
 	full       atomic.Bool           // a write has failed for lack of space since the last measurement
 	readOnly   atomic.Pointer[fault] // why writes are rejected, or nil
 	readErrors atomic.Int32          // in a row
+	badSectors badSectors
 	space      atomic.Pointer[space]
 	probedAt   time.Time // last write test; used only by the disk's check
 }

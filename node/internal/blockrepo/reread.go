@@ -1,0 +1,48 @@
+package blockrepo
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
+)
+
+// rereadPauseFactor is the pause after a failed reread, as a multiple of its duration. A disk may spend seconds on a
+// bad sector.
+const rereadPauseFactor = 100
+
+// rereads limits the reads of blocks that are recorded with an I/O error.
+type rereads struct {
+	running sync.Mutex
+	next    time.Time
+}
+
+// checkRecord is CorruptBlocks.Check, but first tries to recover a block whose read failed with an I/O error. The
+// error may have been temporary, as with a loose cable, and no other peer may have the block.
+func (s *Store) checkRecord(ctx context.Context, key ds.Key) error {
+	recorded := s.corrupt.Check(key)
+	corrupt, isCorrupt := errors.AsType[*CorruptError](recorded)
+	if !isCorrupt || !meansUnreadable(corrupt.Reason) || !s.rereads.running.TryLock() {
+		return recorded
+	}
+	defer s.rereads.running.Unlock()
+	began := time.Now()
+	if began.Before(s.rereads.next) {
+		return recorded
+	}
+	// The block is written again, because its sector may be weak. That removes the record.
+	if value, err := s.Datastore.Get(ctx, key); err != nil || pack.Verify(key, value) != nil || s.Put(ctx, key, value) != nil {
+		s.rereads.next = time.Now().Add(rereadPauseFactor * time.Since(began))
+		return recorded
+	}
+	return nil
+}
+
+// meansUnreadable reports whether a record is for an I/O error. Records store only the text of their error.
+func meansUnreadable(reason string) bool { return strings.Contains(reason, syscall.EIO.Error()) }
