@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/model"
 )
 
@@ -51,7 +52,8 @@ func readCombinedPlan(t *testing.T, file string) model.Plan {
 }
 
 func runCombined(t *testing.T, plan model.Plan) {
-	result := model.Run(startProcesses(t, plan.Setup), plan, model.Options{Patience: 4 * time.Minute, TempDir: t.TempDir()})
+	const patience = api.DefaultFollowInterval + 2*time.Minute // a follow retires an imported version at its next check
+	result := model.Run(startProcesses(t, plan.Setup), plan, model.Options{Patience: patience, TempDir: t.TempDir()})
 	t.Log(strings.Join(result.Trace, "\n"))
 	switch known := result.Expected(); {
 	case known != "":
