@@ -84,7 +84,9 @@ func buildCompose(binary string) error {
 	for _, args := range [][]string{
 		{"mod", "init", "composebuild"},
 		{"get", composeModule + "@" + composeVersion},
-		{"build", "-mod=mod", "-trimpath", "-ldflags", "-s -w -X " + composeModule + "/internal.Version=" + composeVersion, "-o", temp, composeModule + "/cmd"},
+		// Without inlining and debug information it compiles a third faster. The standard library is already cached.
+		{"build", "-mod=mod", "-trimpath", "-gcflags=all=-l -dwarf=false", "-gcflags=std=",
+			"-ldflags", "-s -w -X " + composeModule + "/internal.Version=" + composeVersion, "-o", temp, composeModule + "/cmd"},
 	} {
 		if out, err := command(context.Background(), dir, nil, "go", args...); err != nil {
 			return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, out)

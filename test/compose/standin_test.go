@@ -20,7 +20,7 @@ import (
 )
 
 // standIn creates a substitute for the Dockerfile's base image if that is missing. It takes Go, a
-// shell, certificates and the module cache (as a proxy) from this machine.
+// shell, certificates, the module cache (as a proxy) and compiled packages from this machine.
 func standIn() error {
 	ctx := context.Background()
 	dockerfile, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
@@ -51,7 +51,7 @@ func standIn() error {
 	}
 	fmt.Println("building from a stand-in of", image, "made of this machine's files")
 	cmd := exec.Command("docker", "import", "--message", comment,
-		"--change", "ENV PATH=/usr/local/go/bin:/usr/bin:/bin",
+		"--change", "ENV PATH=/usr/bin:/bin",
 		"--change", "ENV GOPROXY=file:///goproxy GOSUMDB=off GOTOOLCHAIN=local GOPATH=/go", "-", image)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -91,7 +91,7 @@ func writeStandIn(w io.Writer) error {
 	if _, err := io.WriteString(a, passwd); err != nil {
 		return err
 	}
-	for _, program := range []string{"/bin/sh", "/bin/mkdir", "/bin/chmod"} {
+	for _, program := range []string{"/bin/sh", "/bin/mkdir", "/bin/chmod", "/bin/cp"} {
 		if err := a.program(program); err != nil {
 			return err
 		}
@@ -107,6 +107,9 @@ func writeStandIn(w io.Writer) error {
 		return err
 	}
 	if err := a.modules(); err != nil {
+		return err
+	}
+	if err := a.compiledPackages(); err != nil {
 		return err
 	}
 	return a.Close()

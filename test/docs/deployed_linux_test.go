@@ -54,7 +54,7 @@ func TestExamples(t *testing.T) {
 func goEnvironment(t *testing.T) []string {
 	t.Helper()
 	env := []string{"GOPROXY=off", "GOFLAGS=" + os.Getenv("GOFLAGS") + " -buildvcs=false"}
-	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
+	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV", "CGO_ENABLED"} {
 		value, err := exec.CommandContext(t.Context(), "go", "env", name).Output()
 		if err != nil {
 			t.Fatal(err)

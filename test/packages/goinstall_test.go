@@ -23,7 +23,7 @@ func TestGoInstall(t *testing.T) {
 		"GOBIN="+bin, "GOMODCACHE="+cache, "GOSUMDB=off", "GONOPROXY="+module,
 		"GOPROXY=file://"+sh(t, root, "go env GOMODCACHE")+"/cache/download",
 		// With -trimpath the dependencies come from the build cache, although their directory is new.
-		"GOFLAGS=-trimpath -modcacherw",
+		"GOFLAGS=-trimpath -modcacherw", "GOGC=400",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+repository+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+module)
 
 	// A module zip leaves out some files, and the compiler does not notice one missing from an embedded directory.

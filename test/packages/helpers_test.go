@@ -22,9 +22,9 @@ const (
 	tag    = "v" + version.Version
 )
 
-// cgo is the value for "make dist". Releases have 0, which compiles Kubo a second time and takes
-// minutes, so only "make packages" uses it.
-func cgo() string { return cmp.Or(os.Getenv("PACKAGES_CGO"), "1") }
+// cgo is the value for "make dist". Releases have 0. By default it is that of other builds, because
+// another value compiles Kubo a second time.
+func cgo() string { return cmp.Or(os.Getenv("PACKAGES_CGO"), os.Getenv("CGO_ENABLED"), "1") }
 
 // sh runs a script in dir and returns its standard output. Git ignores the user's configuration.
 func sh(t *testing.T, dir, script string, env ...string) string {
