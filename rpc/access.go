@@ -111,6 +111,7 @@ var accessRules = map[string]rule{
 	"Node.CollectGarbage":       {roles: members, doc: "runs GC and streams the removed blocks"},
 	"Node.GetBlocks":            {roles: members, doc: "streams those of the requested blocks that the peer's node has"},
 	"Node.PutBlocks":            {roles: members, doc: "stores the blocks of an add and acknowledges them once they are on disk"},
+	"Reuse.Confirm":             {roles: members, doc: "reports whether the peer has hashed its copy of a pin that the caller is about to drop"},
 	"Reuse.Has":                 {roles: members, doc: "reports which of some blocks the peer's node has"},
 	"Reuse.Keep":                {roles: members, doc: "reports which blocks of an add the node has intact, and protects them from GC"},
 	"Reuse.Survey":              {roles: members, doc: "lists the blocks of an added DAG that the node lacks, and protects the others from GC"},

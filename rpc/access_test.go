@@ -112,6 +112,8 @@ func (stubHandler) AdoptName(context.Context, api.NameAdoption) (api.OwnedName, 
 
 type stubReuse struct{}
 
+func (stubReuse) Confirm(context.Context, reuse.PinRevision) (bool, error) { return false, nil }
+
 func (stubReuse) Has(context.Context, []api.Cid) ([]bool, error)  { return nil, nil }
 func (stubReuse) Keep(context.Context, []api.Cid) ([]bool, error) { return nil, nil }
 func (stubReuse) Survey(context.Context, reuse.Survey) iter.Seq2[reuse.Finding, error] {

@@ -33,6 +33,10 @@ func (c reuseClient) Survey(ctx context.Context, survey reuse.Survey) iter.Seq2[
 	return frames(ctx, c.client, c.to, serviceReuse, "Survey", survey, longIdleTimeout, noSurvey)
 }
 
+func (c reuseClient) Confirm(ctx context.Context, r reuse.PinRevision) (bool, error) {
+	return call[reuse.PinRevision, bool](ctx, c.client, c.to, serviceReuse, "Confirm", r)
+}
+
 func errNoReuse() error {
 	return api.Errorf(api.CodeUnsupported, "the peer does not report which blocks it has")
 }
@@ -62,4 +66,11 @@ func (s *reuseService) Survey(ctx context.Context, in <-chan reuse.Survey, out c
 		}
 		return s.handler.Survey(ctx, survey)
 	})
+}
+
+func (s *reuseService) Confirm(ctx context.Context, r reuse.PinRevision, out *Reply[bool]) error {
+	if s.handler == nil {
+		return out.set(false, errNoReuse())
+	}
+	return out.set(s.handler.Confirm(ctx, r))
 }

@@ -38,6 +38,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/divergence"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/confirm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -94,6 +95,7 @@ type Daemon struct {
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
 	declines      *capacity.Declines
+	hasher        *confirm.Hasher
 	monitor       *monitor.Monitor
 	cluster       *cluster.Cluster
 	node          Node

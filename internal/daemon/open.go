@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/readindex"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/capacity"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/confirm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/drainwarning"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/gc"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -177,7 +178,7 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 			return peering.Holders(others, d.ID(), pin)
 		},
 		FS:       d.seams.FS,
-		Released: func(ctx context.Context, pin api.Pin) bool { return d.cluster.Released(ctx, pin) },
+		Released: d.released,
 		Held:     func() int64 { return d.node.Stats().FetchHeld },
 
 		NamespaceLanes: func() bool { return d.state.Version() >= api.IsolationSince },
@@ -194,6 +195,7 @@ func (d *Daemon) openTracker(g *worker.Group) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w; if the disk is readable, remove %s: every pin is then checked again", err, dir)
 	}
+	d.hasher = confirm.NewHasher(d.state, d.tracker, d.node)
 	d.tenantFaults = tenantfault.NewCounter(d.state, d.tracker)
 	d.alertSources = append(d.alertSources, func() []api.Condition { return d.tenantFaults.Mark(d.tracker.Conditions()) })
 	g.AtStop("tracker store", d.tracker.Close)

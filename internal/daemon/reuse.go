@@ -1,17 +1,20 @@
 package daemon
 
 import (
+	"context"
+
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/confirm"
 )
 
 // reuseServer tells adds which blocks this peer has.
 func (d *Daemon) reuseServer() reuse.Server {
-	return reuse.Server{Node: d.node, Pinned: func(c cid.Cid) bool {
+	return reuse.Server{Node: d.node, Hashed: d.hasher.Confirm, Pinned: func(c cid.Cid) bool {
 		for info, err := range d.tracker.StatusAll(api.StatusQuery{Cids: []api.Cid{api.NewCid(c)}}) {
 			return err == nil && info.Status == api.StatusPinned && info.Form == ""
 		}
@@ -34,4 +37,15 @@ func (d *Daemon) reusePeers() *reuse.Peers {
 			return append([]peer.ID{d.ID()}, others...)
 		},
 	}
+}
+
+// released reports whether this peer may drop its copy of a pin that is no longer allocated to it.
+func (d *Daemon) released(ctx context.Context, pin api.Pin) bool {
+	if !d.cluster.Released(ctx, pin) {
+		return false
+	}
+	others, _ := blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View())
+	return confirm.Minimum(ctx, pin, others, func(ctx context.Context, id peer.ID, r reuse.PinRevision) (bool, error) {
+		return d.remote.Reuse(id).Confirm(ctx, r)
+	})
 }

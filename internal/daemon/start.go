@@ -114,6 +114,7 @@ func (d *Daemon) startCore(g *worker.Group) error {
 	}
 	g.Go(worker.Essential("peering", updater.Run))
 	g.Go(worker.Essential("declines", d.declines.Run))
+	g.Go(worker.Essential("confirm-copies", d.hasher.Run))
 	g.Start("membership", func(ctx context.Context) error { return d.membership.Watch(ctx, d.state) })
 	g.Go(worker.Essential("cancel-departure", func(ctx context.Context) error { return d.membership.CancelDeparture(ctx, d.cluster) }))
 	others := join.Others{Known: d.trust.Contacts, HasLeader: func() bool { _, ok := d.log.Leader(); return ok }, Standing: d.remote.Standing}

@@ -23,6 +23,7 @@ type Peer interface {
 	Has(context.Context, []api.Cid) ([]bool, error)
 	Keep(context.Context, []api.Cid) ([]bool, error)
 	Survey(context.Context, Survey) iter.Seq2[Finding, error]
+	Confirm(context.Context, PinRevision) (bool, error)
 }
 
 // Peers reaches the members of the cluster, including this peer.

@@ -30,11 +30,24 @@ type Keeper interface {
 	KeepDAG(ctx context.Context, survey Survey, progress func(bytes uint64) error) (Finding, error)
 }
 
-// Server answers the questions of adds about this peer's blocks.
+// Server answers the questions of adds and other peers about this peer's blocks.
 type Server struct {
 	Node Node
 	// Pinned reports whether this peer has a complete copy of a pin.
 	Pinned func(cid.Cid) bool
+	// Hashed implements Confirm.
+	Hashed func(context.Context, PinRevision) (bool, error)
+}
+
+// PinRevision identifies one state of a pin.
+type PinRevision struct {
+	Cid      api.Cid
+	Revision uint64
+}
+
+// Confirm reports whether this peer has hashed its copy of a pin since that got a revision. If not, it starts to.
+func (s Server) Confirm(ctx context.Context, r PinRevision) (bool, error) {
+	return s.Hashed(ctx, r)
 }
 
 func (s Server) keeper() Keeper {

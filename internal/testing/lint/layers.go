@@ -139,6 +139,7 @@ var layers = []layer{
 	{pkg: "internal/content/names", why: whyFeature},
 	{pkg: "internal/apps/orbitdb", may: []string{"internal/content/dag", "internal/replica/replace", "internal/replica/watch"}, why: whyFeature},
 	{pkg: "internal/replica/tenantfault", why: whyFeature},
+	{pkg: "internal/replica/confirm", may: []string{"internal/content/reuse"}, why: whyFeature},
 	{pkg: "internal/observe/overview", may: []string{"state"}, why: whyFeature},
 	{pkg: "internal/replica/replace", may: with(storage, "internal/replica/watch"), why: whyFeature},
 	{pkg: "internal/replica/proof", may: []string{"internal/content/dag"}, why: "proofs are verified without a peer"},

@@ -162,7 +162,7 @@ func (m *promises) write(r request, now time.Time) {
 	case r.stores > 0:
 		c.source, c.spare = complete, min(r.stores-1, c.survives)
 	case old.stored() && old.source >= c.source && (c.direct || !old.direct):
-		m.takeOver(&c, old)
+		c.source, c.spare = old.source, min(old.spare, c.survives)
 	}
 	if c.spare < 0 {
 		c.source = nowhere
@@ -187,17 +187,6 @@ func (m *promises) write(r request, now time.Time) {
 	case c.direct && old.loose || !later(c.goneAt, old.goneAt).Equal(c.goneAt): // it may have kept more than was promised
 		old.doubt = true
 		m.discard(r.claimID, old, now, true)
-	}
-}
-
-// takeOver gives a claim the content that it had under its old options.
-func (m *promises) takeOver(c *claim, old claim) {
-	c.source, c.spare = old.source, min(old.spare, c.survives)
-	if c.survives < old.survives { // the copies that stay may be those that have rotted
-		c.spare = min(c.spare, c.survives-m.losses)
-	}
-	if c.spare < 0 {
-		c.source = nowhere
 	}
 }
 
@@ -235,10 +224,9 @@ func (m *promises) put(id claimID, c claim) {
 	}
 	m.update(entriesOf(id.namespace, id.item), func(entry *claim) { entry.replaced = true })
 	if entry, trashed := m.claims[id.inTrash(true)]; trashed && c.survives < entry.survives && (entry.direct || !c.direct) {
-		kept := entry // the pin takes the place of the entry, with its own number of copies
-		kept.survives = c.survives
-		m.takeOver(&kept, entry)
-		m.claims[id.inTrash(true)] = kept
+		// The pin takes the place of the entry, with its own number of copies.
+		entry.survives, entry.spare = c.survives, min(entry.spare, c.survives)
+		m.claims[id.inTrash(true)] = entry
 	}
 	primary, exists := m.claims[claimID{namespace: id.namespace, item: id.item}]
 	m.update(pinsOf(id.namespace, id.item), func(other *claim) {

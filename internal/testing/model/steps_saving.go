@@ -112,8 +112,7 @@ func (r *run) revive(state savedState, overwrite bool) {
 			stays := c.successor == claimID{} && !managed
 			c.deepened = live.direct && !c.direct && c.source == nowhere
 			if c = either(c, live); stays || managed {
-				c.doubt = false
-				r.takeOver(&c, live)
+				c.doubt, c.source, c.spare = false, live.source, min(live.spare, c.survives)
 			}
 		default:
 			c = live
