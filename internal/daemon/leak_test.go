@@ -71,8 +71,8 @@ func TestStartsAndStops(t *testing.T) {
 	// Kubo v0.43.1 never closes the provider query manager of a node, which holds the node.
 	const kubos = 3
 	kubosHeap := int64(1 << 20)
-	if raceEnabled {
-		kubosHeap = 5 << 20 // in every other run, Pebble's last memtables are in the heap then: 3 MiB
+	if pebbleUsesHeap {
+		kubosHeap = 5 << 20 // its last memtables take 3 MiB
 	}
 	limit := usage{goroutines: first.goroutines + kubos*rounds + 5, files: first.files + 3, heap: first.heap + int64(rounds)*kubosHeap}
 	now := run(rounds)

@@ -3,6 +3,7 @@
 package packages
 
 import (
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -60,7 +61,7 @@ func TestStaticPackaging(t *testing.T) {
 	snapshotVersion := version.Version + "-dev.20260102030405.g" + sh(t, source, "git rev-parse --short=12 HEAD")
 	formats := map[string]string{"linux-" + runtime.GOARCH: "statically linked"}
 	build := "make dist PLATFORMS=host"
-	if cgo() == "0" {
+	if os.Getenv("PACKAGES_CGO") == "0" {
 		build = "make dist"
 		formats = map[string]string{"linux-amd64": "x86-64", "linux-arm64": "aarch64", "darwin-arm64": "Mach-O 64-bit arm64", "windows-amd64": "PE32+"}
 	}
