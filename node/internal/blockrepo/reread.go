@@ -36,11 +36,13 @@ func (s *Store) checkRecord(ctx context.Context, key ds.Key) error {
 	if began.Before(s.rereads.next) {
 		return recorded
 	}
-	// The block is written again, because its sector may be weak. That removes the record.
-	if value, err := s.Datastore.Get(ctx, key); err != nil || pack.Verify(key, value) != nil || s.Put(ctx, key, value) != nil {
+	value, err := s.Datastore.Get(ctx, key)
+	if err != nil || pack.Verify(key, value) != nil {
 		s.rereads.next = time.Now().Add(rereadPauseFactor * time.Since(began))
 		return recorded
 	}
+	// The sector may be weak, so the record stays until the block is written again. A full disk still serves it.
+	_ = s.Put(ctx, key, value)
 	return nil
 }
 
