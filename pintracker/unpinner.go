@@ -145,7 +145,7 @@ func (u *unpinner) postponeMoved(ctx context.Context, ops []*op) ([]*op, error) 
 		}
 	}
 	_ = checks.Wait() // the goroutines return no errors
-	return u.postpone(ops, keep, "unpin postponed until enough of the new holders have the pin")
+	return u.postpone(ops, keep, "unpin postponed until enough of the new holders have the pin and have verified it")
 }
 
 // postpone requeues the operations for which keep is set, showing why to users, and returns the rest.

@@ -45,7 +45,8 @@ func (d *Daemon) released(ctx context.Context, pin api.Pin) bool {
 		return false
 	}
 	others, _ := blocktransfer.Candidates(d.ID(), d.members(), d.monitor.View())
-	return confirm.Minimum(ctx, pin, others, func(ctx context.Context, id peer.ID, r reuse.PinRevision) (bool, error) {
+	remote := confirm.Remote{Status: d.remote.Status, Confirm: func(ctx context.Context, id peer.ID, r reuse.PinRevision) (bool, error) {
 		return d.remote.Reuse(id).Confirm(ctx, r)
-	})
+	}}
+	return remote.Minimum(ctx, pin, others)
 }

@@ -123,7 +123,9 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 			} else if own.Status == api.StatusRemote {
 				continue // the peer has unpinned it, or is down; the next listing shows which
 			}
-			verdict, why = compareRetained(pin, own, infos[i])
+			if verdict, why = compareRetained(pin, own, infos[i]); d.awaitsConfirmation(k.id, own, copies.Of(pin, infos[i])) {
+				verdict, why = relocate.InProgress, "its holders are verifying their copies; leave this peer running until they have"
+			}
 		}
 		if verdict == relocate.Copied {
 			continue
@@ -137,6 +139,16 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 		}
 		k.window, k.after = append(k.window, pin), pin.Cid
 	}
+}
+
+// awaitsConfirmation reports whether a peer keeps a pin only until its holders have hashed it (INV-INTACT). An unpin
+// that was never tried does not count, because a peer tries none while its IPFS node is down.
+func (d *source) awaitsConfirmation(id peer.ID, own api.PinInfoShort, have copies.Summary) bool {
+	if tried := own.Status == api.StatusUnpinning || own.Status == api.StatusUnpinQueued && own.Error != ""; !tried {
+		return false
+	}
+	claims, err := d.State.ClaimsOn(have.Pin.Cid.Cid)
+	return err != nil || have.SafeToDrop(id, claims)
 }
 
 // compareRetained checks whether the holders of a pin have as much of it as its former holder.

@@ -14,22 +14,34 @@ import (
 // callTimeout limits a call to one holder.
 const callTimeout = answerWait + 4*time.Second
 
-// AskFunc calls Hasher.Confirm on a peer. One of an earlier release fails with api.CodeUnsupported.
-type AskFunc func(context.Context, peer.ID, reuse.PinRevision) (bool, error)
+// Remote calls other peers.
+type Remote struct {
+	// Confirm calls Hasher.Confirm. A peer of an earlier release fails with api.CodeUnsupported.
+	Confirm func(context.Context, peer.ID, reuse.PinRevision) (bool, error)
+	Status  func(context.Context, peer.ID, api.Cid) (api.PinInfo, error)
+}
 
 // Minimum reports whether the minimum of a pin's holders, among the given peers, have hashed their copies. If not, some
-// may have begun to, so the caller asks again later. It must check their statuses too, because a holder of an earlier
-// release always counts.
-func Minimum(ctx context.Context, pin api.Pin, peers []peer.ID, ask AskFunc) bool {
+// may have begun to, so the caller asks again later.
+func (r Remote) Minimum(ctx context.Context, pin api.Pin, peers []peer.ID) bool {
 	holders := slices.DeleteFunc(slices.Sorted(slices.Values(peers)), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 	needed := pin.Needed()
 	for ; needed > 0 && needed <= len(holders); holders = holders[1:] {
-		call, cancel := context.WithTimeout(ctx, callTimeout)
-		intact, err := ask(call, holders[0], reuse.PinRevision{Cid: pin.Cid, Revision: pin.Revision})
-		cancel()
-		if intact && err == nil || api.CodeOf(err) == api.CodeUnsupported {
+		if r.confirms(ctx, holders[0], pin) {
 			needed--
 		}
 	}
 	return needed == 0
+}
+
+// confirms asks one holder. One of an earlier release counts by its status.
+func (r Remote) confirms(ctx context.Context, holder peer.ID, pin api.Pin) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	intact, err := r.Confirm(ctx, holder, reuse.PinRevision{Cid: pin.Cid, Revision: pin.Revision})
+	if api.CodeOf(err) != api.CodeUnsupported {
+		return intact && err == nil
+	}
+	info, err := r.Status(ctx, holder, pin.Cid)
+	return err == nil && pin.KeptBy(info.PinInfoShort)
 }

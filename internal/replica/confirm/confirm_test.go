@@ -114,13 +114,13 @@ func TestFullQueueDelaysNoRequest(t *testing.T) {
 
 func TestMinimum(t *testing.T) {
 	for _, test := range []struct {
-		answers string // of the holders: yes, no, error, old release, down
+		answers string // of the holders: yes, no, error, down, and an old release that has pinned it or is fetching it
 		minimum int
 		want    bool
 		asked   int
 	}{
 		{"yyy", 2, true, 2}, {"nyy", 2, true, 3}, {"yne", 2, false, 3}, {"ny", 2, false, 1},
-		{"oy", 2, true, 2}, {"yd", 2, false, 0}, {"dy", 1, true, 1}, {"y", 3, true, 1},
+		{"py", 2, true, 2}, {"nf", 1, false, 2}, {"yd", 2, false, 0}, {"dy", 1, true, 1}, {"y", 3, true, 1},
 	} {
 		pin, up, asked := api.Pin{PinOptions: api.PinOptions{ReplicationFactorMin: test.minimum}}, []peer.ID{"no holder"}, 0
 		for i, answer := range test.answers {
@@ -128,11 +128,21 @@ func TestMinimum(t *testing.T) {
 				up = append(up, pin.Allocations[i])
 			}
 		}
-		got := Minimum(t.Context(), pin, up, func(_ context.Context, id peer.ID, _ reuse.PinRevision) (bool, error) {
-			asked++
-			answer := test.answers[slices.Index(pin.Allocations, id)]
-			return answer == 'y', map[byte]error{'e': api.ErrUnavailable, 'o': api.Errorf(api.CodeUnsupported, "no such method")}[answer]
-		})
+		answerOf := func(id peer.ID) byte { return test.answers[slices.Index(pin.Allocations, id)] }
+		old := api.Errorf(api.CodeUnsupported, "no such method")
+		remote := Remote{
+			Confirm: func(_ context.Context, id peer.ID, _ reuse.PinRevision) (bool, error) {
+				asked++
+				return answerOf(id) == 'y', map[byte]error{'e': api.ErrUnavailable, 'p': old, 'f': old}[answerOf(id)]
+			},
+			Status: func(_ context.Context, id peer.ID, _ api.Cid) (info api.PinInfo, _ error) {
+				if info.Status = api.StatusPinned; answerOf(id) == 'f' {
+					info.Status = api.StatusPinning
+				}
+				return info, nil
+			},
+		}
+		got := remote.Minimum(t.Context(), pin, up)
 		if got != test.want || asked != test.asked {
 			t.Errorf("%+v: %t after %d calls", test, got, asked)
 		}
