@@ -32,16 +32,23 @@ func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stor
 	switch {
 	case err != nil:
 		return 0, err
+	case s.wroteTarget(pin): // the old form was only repaired, because it stays if the conversion is cancelled
+		return reported, nil
 	case intact < min(wanted, max(pin.ReplicationFactorMin, min(2, s.plan.params.Erasure.Copies()))): // k+1 shards equal two copies
 		return 0, fmt.Errorf("only %d of its %d copies were found intact", intact, wanted)
 	}
 	return intact, nil
 }
 
-// wroteAll reports whether the add has itself written the form that a pin has or is converted to.
+// wroteTarget reports whether the add has written the shards that a pin has or is converted to.
+func (s *sink) wroteTarget(pin api.Pin) bool {
+	return s.shards != nil && pin.Sharding != nil && pin.Sharding.Target().Layout == s.shards.layout
+}
+
+// wroteAll reports whether the add has itself written the form that a pin has.
 func (s *sink) wroteAll(pin api.Pin, stored []peer.ID) bool {
 	if s.shards != nil {
-		return pin.Sharding != nil && (pin.Sharding.Layout == s.shards.layout || pin.Sharding.Target().Layout == s.shards.layout)
+		return pin.Sharding != nil && pin.Sharding.Layout == s.shards.layout && pin.Sharding.State != api.ShardsSplitting
 	}
 	if pin.RootOnly() || pin.Sharding != nil && pin.Sharding.Shards > 0 || len(stored) == 0 {
 		return false
