@@ -3,8 +3,11 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
@@ -51,6 +54,25 @@ func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding
 	waited := time.Since(since)
 	return waited >= importPatience ||
 		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
+}
+
+// needsWholeCopies reports whether a pin without any complete form has too few peers for new stripes, and holders with
+// room for all of it. They then fetch its blocks while these still exist.
+func (l *Leader) needsWholeCopies(ctx context.Context, pin api.Pin) bool {
+	now := pin.Sharding
+	if now.State != api.ShardsBuilding || now.Erasure == "" || now.Bytes == 0 ||
+		!errors.Is(l.checkPeers(ctx, pin, now.Erasure), api.ErrNotEnoughPeers) {
+		return false
+	}
+	candidates, _ := l.Pins.Look(nil)
+	holders := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live || !pin.AllocatedTo(c.ID) })
+	if len(holders) == 0 {
+		return false
+	}
+	request := requestFor(pin.Cid.Cid, pin.PinOptions)
+	request.Min, request.Max, request.Bytes = len(holders), len(holders), now.Bytes
+	_, err := allocator.NewPeers(holders, l.Defaults.SpreadBy).Place(request)
+	return err == nil
 }
 
 // outlivedOldForm reports whether the stripes of a conversion have been the only readable form of their pin for

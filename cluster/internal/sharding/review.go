@@ -156,7 +156,9 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		target.Base = ""
 		return inState(target, api.ShardsStored), ready, err
 	}
-	ready, err = l.lostShard(ctx, pin, target)
+	if ready, err = l.lostShard(ctx, pin, target); ready && l.needsWholeCopies(ctx, pin) {
+		return FromWholeCopies(now), true, err
+	}
 	return restarted(now), ready, err
 }
 

@@ -260,6 +260,9 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 		if c.stored() && (rep.survives < want || rep.converting && rep.width <= len(r.live) && !tooWide) {
 			failure := r.failure(Unrepaired, id, "%s should survive %d failures, and survives %d: %s", id, want, rep.survives, rep.text)
 			failure.code, failure.readable = rep.width, rep.survives >= 0
+			if tooWide && c.source != complete && !failure.readable {
+				failure.grace = time.Hour // unfinished stripes wait that long for their peers
+			}
 			return failure
 		}
 		safety[id] = rep.survives

@@ -222,8 +222,8 @@ func (r *run) await(check func() *Failure) {
 		if failure == nil {
 			return
 		}
-		if time.Since(began) > r.options.Patience {
-			failure.Text += fmt.Sprintf(" (after %s without faults)", r.options.Patience)
+		if patience := r.options.Patience + failure.grace; time.Since(began) > patience {
+			failure.Text += fmt.Sprintf(" (after %s without faults)", patience)
 			panic(failure)
 		}
 		time.Sleep(max(500*time.Millisecond, time.Since(began)/4))
