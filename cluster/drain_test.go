@@ -365,6 +365,7 @@ func TestDrainOfRetainedPins(t *testing.T) {
 			got.Problems[0].Cid != moved || !strings.Contains(got.Problems[0].Error, "leave this peer running") {
 			t.Errorf("with the only copy of a pin: %+v", got)
 		}
+		f.others[testPeer(1)].unpin(func(c api.Cid) bool { return c == moved })
 		time.Sleep(time.Minute)
 		if got := f.drain(api.DrainRequest{Peer: testPeer(1)}); !got.Done || got.PinsLeft != 0 || len(got.Problems) > 0 {
 			t.Errorf("when another has it: %+v", got)
@@ -397,6 +398,8 @@ func TestDrainOfManyRetainedPins(t *testing.T) {
 		if got := f.drain(api.DrainRequest{Peer: testPeer(1)}); got.Done || got.PinsLeft != pins || len(got.Problems) != 5 {
 			t.Errorf("while others fetch them: %+v", got)
 		}
+		time.Sleep(10 * time.Second)
+		keeper.unpin(func(api.Cid) bool { return true })
 		time.Sleep(time.Minute)
 		if got := f.drain(api.DrainRequest{Peer: testPeer(1)}); !got.Done || got.PinsLeft != 0 {
 			t.Errorf("when they have them: %+v", got)

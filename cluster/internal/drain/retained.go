@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -124,7 +125,7 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 				continue // the peer has unpinned it, or is down; the next listing shows which
 			}
 			if verdict, why = compareRetained(pin, own, infos[i]); d.awaitsConfirmation(k.id, own, copies.Of(pin, infos[i])) {
-				verdict, why = relocate.InProgress, "its holders are verifying their copies; leave this peer running until they have"
+				verdict, why = relocate.InProgress, cmp.Or(own.Error, "its holders are verifying their copies")+"; leave this peer running"
 			}
 		}
 		if verdict == relocate.Copied {
@@ -141,14 +142,18 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 	}
 }
 
-// awaitsConfirmation reports whether a peer keeps a pin only until its holders have hashed it (INV-INTACT). An unpin
-// that was never tried does not count, because a peer tries none while its IPFS node is down.
+// awaitsConfirmation reports whether a peer keeps a pin only until its holders have hashed it, or have repaired what
+// that has found (INV-INTACT). A peer whose IPFS node is down neither unpins nor supplies anything.
 func (d *source) awaitsConfirmation(id peer.ID, own api.PinInfoShort, have copies.Summary) bool {
-	if tried := own.Status == api.StatusUnpinning || own.Status == api.StatusUnpinQueued && own.Error != ""; !tried {
+	view, _ := d.Peers.View(id)
+	if view.Report.NodeError != "" || own.Status&(api.StatusPinned|api.StatusUnpinQueued|api.StatusUnpinning) == 0 {
 		return false
 	}
+	repairs := func(h copies.Holder) bool {
+		return (h.State() == copies.Waiting || h.State() == copies.Fetching) && (h.Reason == api.ReasonBadBlock || h.Reason == api.ReasonIncomplete)
+	}
 	claims, err := d.State.ClaimsOn(have.Pin.Cid.Cid)
-	return err != nil || have.SafeToDrop(id, claims)
+	return err != nil || have.SafeToDrop(id, claims) || have.Any(repairs)
 }
 
 // compareRetained checks whether the holders of a pin have as much of it as its former holder.
