@@ -27,8 +27,12 @@ func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stor
 	if pin.RootOnly() && pin.Sharding.Erasure != "" { // more holders of the root are no more copies
 		wanted = min(wanted, pin.Sharding.Erasure.Copies())
 	}
-	intact, err := a.deps.Reuse.Verify(ctx, reuse.Existing{Root: pin.Cid, Namespace: api.CallerOf(ctx).In(), Wanted: wanted, Failed: s.failed(),
-		Written: slices.DeleteFunc(slices.Clone(stored), func(id peer.ID) bool { return !pin.AllocatedTo(id) })})
+	existing := reuse.Existing{Root: pin.Cid, Namespace: api.CallerOf(ctx).In(), Wanted: wanted, Failed: s.failed(),
+		Written: slices.DeleteFunc(slices.Clone(stored), func(id peer.ID) bool { return !pin.AllocatedTo(id) })}
+	if s.shards != nil {
+		existing.Layout = s.shards.layout
+	}
+	intact, err := a.deps.Reuse.Verify(ctx, existing)
 	switch {
 	case err != nil:
 		return 0, err

@@ -37,6 +37,7 @@ type Existing struct {
 	Root      api.Cid
 	Namespace string    // of the add
 	Written   []peer.ID // the peers to which the add has written a whole copy
+	Layout    string    // the shards that it has written, if any
 	Failed    []peer.ID // those to which it could not; they are not asked
 	Wanted    int       // copies
 }
@@ -101,7 +102,7 @@ func (v *verification) parts() (needed, others []api.Pin, err error) {
 	if pin.RootOnly() {
 		needed, err = v.shardsOf(pin.Sharding.Layout)
 	}
-	if target := pin.Sharding.Target(); err == nil && target != nil && target.State == api.ShardsSplitting {
+	if target := pin.Sharding.Target(); err == nil && target != nil && target.State == api.ShardsSplitting && target.Layout != v.Layout {
 		others, err = v.shardsOf(target.Layout)
 	}
 	return needed, others, err
