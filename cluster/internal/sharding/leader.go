@@ -47,6 +47,8 @@ type Leader struct {
 	written    recentWrites
 	unreadable map[string]time.Time // since when each unfinished layout has been out of reach; only Run uses it
 	onlyForm   map[string]time.Time // since when each has been the only readable form of its pin; likewise
+
+	unbuiltBytes uint64 // the known sizes of the pins that were building when this round began; likewise
 }
 
 // Bindings returns the handlers of the operations on shards.

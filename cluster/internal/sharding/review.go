@@ -63,12 +63,16 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 // for each layout, the revision of the pin whose options its shards have.
 func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (failed error) {
 	var due []api.Pin
+	l.unbuiltBytes = 0
 	exists := map[string]bool{}
 	for pin, err := range l.State.ShardedPins() {
 		if err != nil {
 			return err
 		}
 		exists[pin.Sharding.Layout], exists[pin.Sharding.Target().Layout] = true, true
+		if pin.Sharding.State == api.ShardsBuilding {
+			l.unbuiltBytes += pin.Sharding.Bytes
+		}
 		if aligned[pin.Sharding.Layout] != pin.Revision || !pin.RootOnly() || !pin.Sharding.Target().Complete() || exceedsLimit(pin) || mayLackParity(pin) {
 			due = append(due, pin)
 		}
