@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-ipfs/holdfast/internal/version"
 )
 
 // program is a third-party program, which can import only public packages.
@@ -66,7 +68,7 @@ func TestExternalModule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Reusing this module's requirements avoids network lookups.
+	// Reusing this module's requirements avoids network lookups. With its version, the test of "go install" reuses the build.
 	_, requires, ok := strings.Cut(string(mod), "module github.com/holdfast-ipfs/holdfast\n")
 	if !ok {
 		t.Fatal("go.mod names another module")
@@ -76,13 +78,14 @@ func TestExternalModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"main.go": program, "go.sum": string(sums),
-		"go.mod": "module example.org/program\n" + requires + "\nrequire github.com/holdfast-ipfs/holdfast v0.0.0\n\nreplace github.com/holdfast-ipfs/holdfast => " + repoRoot + "\n"} {
+		"go.mod": "module example.org/program\n" + requires + "\nrequire github.com/holdfast-ipfs/holdfast v" + version.Version +
+			"\n\nreplace github.com/holdfast-ipfs/holdfast => " + repoRoot + "\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	run := exec.CommandContext(t.Context(), "go", "run", "-mod=mod", ".", filepath.Join(dir, "peer"))
-	run.Dir, run.Env = dir, append(os.Environ(), "GOFLAGS="+trimpath(), "GOPROXY=off", "GOWORK=off")
+	run.Dir, run.Env = dir, append(os.Environ(), "GOFLAGS="+trimpath(), "GOPROXY=off", "GOWORK=off", "GOGC=400")
 	var complaints bytes.Buffer
 	run.Stderr = &complaints
 	out, err := run.Output()
