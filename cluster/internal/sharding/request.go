@@ -74,6 +74,8 @@ func (r Request) afterAdd() *api.Sharding {
 		return recode(*inState(*r.Built, api.ShardsStored), *newLayout(old.ShardSize, old.Erasure))
 	case r.Current.RootOnly(), r.hasNoWholeCopy():
 		return inState(*r.Built, api.ShardsStored)
+	case old != nil && old.State == api.ShardsSplitting && old.Erasure != "" && r.Erasure == "" && copies.In(r.Holders()).HasCopy():
+		return nil // its conversion to a code goes on
 	case r.maySplit():
 		return inState(*r.Built, api.ShardsSplitting)
 	case copies.In(r.Holders()).HasCopy():
