@@ -47,6 +47,7 @@ type Leader struct {
 	written    recentWrites
 	unreadable map[string]time.Time // since when each unfinished layout has been out of reach; only Run uses it
 	onlyForm   map[string]time.Time // since when each has been the only readable form of its pin; likewise
+	holderDown map[string]time.Time // since when its conversion has waited only for holders that do not answer; likewise
 
 	unbuiltBytes uint64 // the known sizes of the pins that were building when this round began; likewise
 }
@@ -72,7 +73,7 @@ const (
 // Run works until ctx is cancelled, which must happen when leadership ends.
 func (l *Leader) Run(ctx context.Context) {
 	l.renewals.keepOnly(nil)
-	l.unreadable, l.onlyForm = map[string]time.Time{}, map[string]time.Time{}
+	l.unreadable, l.onlyForm, l.holderDown = map[string]time.Time{}, map[string]time.Time{}, map[string]time.Time{}
 	aligned := map[string]uint64{}
 	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned)) })
 }

@@ -98,6 +98,29 @@ func (l *Leader) outlivedOldForm(ctx context.Context, pin api.Pin, layout api.Sh
 	return time.Since(since) >= holderPatience, nil
 }
 
+// everyReplacement is everyShard for a conversion between whole copies and replicated shards. pair returns the new and
+// the old copies of a shard's blocks, and whether its other conditions hold. Holders beyond the minimum that do not
+// answer delay the conversion for holderPatience, because there may be no peer to replace them.
+func (l *Leader) everyReplacement(ctx context.Context, layout string,
+	pair func(shard copies.Summary) (next, old copies.Summary, ok bool)) (all bool, found uint64, err error) {
+	since, waits := cmp.Or(l.holderDown[layout], time.Now()), false
+	delete(l.holderDown, layout)
+	all, found, err = l.everyShard(ctx, layout, func(shard copies.Summary) bool {
+		next, old, ok := pair(shard)
+		if !ok || next.MayReplace(old) {
+			return ok
+		}
+		waits = true
+		silent := next.Count(func(h copies.Holder) bool { return h.State() == copies.Unreachable })
+		return next.Complete+silent >= next.NeededToReplace(old) && next.Complete >= max(old.Complete+old.Fetching+old.Waiting, next.Needed(), 2)
+	})
+	if all && waits {
+		l.holderDown[layout] = since
+		all = time.Since(since) >= holderPatience
+	}
+	return all, found, err
+}
+
 // lossOf returns the loss of the worst shard or stripe of a layout.
 func (l *Leader) lossOf(ctx context.Context, layout api.Sharding) (worst loss, err error) {
 	note := func(found loss) bool {

@@ -80,6 +80,7 @@ func (l *Leader) reviewPins(ctx context.Context, aligned map[string]uint64) (fai
 	maps.DeleteFunc(aligned, func(layout string, _ uint64) bool { return !exists[layout] })
 	maps.DeleteFunc(l.unreadable, func(layout string, _ time.Time) bool { return !exists[layout] })
 	maps.DeleteFunc(l.onlyForm, func(layout string, _ time.Time) bool { return !exists[layout] })
+	maps.DeleteFunc(l.holderDown, func(layout string, _ time.Time) bool { return !exists[layout] })
 	for _, pin := range due {
 		if layout := pin.Sharding.Layout; aligned[layout] != pin.Revision {
 			align := func(ctx context.Context, id api.Cid) error { return l.align(ctx, id, pin) }
@@ -142,7 +143,9 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		if ready = whole.MinimumReached(); ready && now.Erasure != "" {
 			ready = mayReplaceStripes(whole, now.Erasure)
 		} else if ready {
-			ready, _, err = l.everyShard(ctx, now.Layout, whole.MayReplace)
+			ready, _, err = l.everyReplacement(ctx, now.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
+				return whole, shard, true
+			})
 		}
 		return nil, ready, err
 	}
@@ -186,9 +189,9 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 	if !pin.RootOnly() {
 		whole = l.statusOf(ctx, pin)
 	}
-	ready, found, err := l.everyShard(ctx, layout.Layout, func(shard copies.Summary) bool {
+	ready, found, err := l.everyReplacement(ctx, layout.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
 		shard = shard.For(inherit(shard.Pin, pin.PinOptions))
-		return shard.MayReplace(whole) && mayReplaceStripes(shard, pin.Sharding.Erasure)
+		return shard, whole, mayReplaceStripes(shard, pin.Sharding.Erasure)
 	})
 	return ready && found >= layout.Shards && ctx.Err() == nil, err
 }
