@@ -3,11 +3,8 @@ package sharding
 import (
 	"cmp"
 	"context"
-	"errors"
-	"slices"
 	"time"
 
-	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
@@ -54,28 +51,6 @@ func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding
 	waited := time.Since(since)
 	return waited >= importPatience ||
 		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
-}
-
-// needsWholeCopies reports whether a pin without any complete form has too few peers for new stripes, and holders with
-// room for all unfinished pins, since those of one import fail together. They then fetch its blocks while these exist.
-func (l *Leader) needsWholeCopies(ctx context.Context, pin api.Pin) bool {
-	now := pin.Sharding
-	if now.State != api.ShardsBuilding || now.Erasure == "" || now.Bytes == 0 ||
-		!errors.Is(l.checkPeers(ctx, pin, now.Erasure), api.ErrNotEnoughPeers) {
-		return false
-	}
-	if shards, err := l.shardsOf(now.Layout); err != nil || uint64(len(shards)) < now.Shards {
-		return false // a second import can resume only a pin in this state
-	}
-	candidates, _ := l.Pins.Look(nil)
-	holders := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live || !pin.AllocatedTo(c.ID) })
-	if len(holders) == 0 {
-		return false
-	}
-	request := requestFor(pin.Cid.Cid, pin.PinOptions)
-	request.Min, request.Max, request.Bytes = len(holders), len(holders), l.unbuiltBytes
-	_, err := allocator.NewPeers(holders, l.Defaults.SpreadBy).Place(request)
-	return err == nil
 }
 
 // outlivedOldForm reports whether the stripes of a conversion have been the only readable form of their pin for

@@ -33,6 +33,8 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 		}
 		next := *target
 		switch next.Problem = fmt.Sprintf("%.*s", maxProblemSize, report.Problem); {
+		case report.Unplaced:
+			return l.whileUnplaced(pin, report.Bytes)
 		case report.WrongParity:
 			l.Logger.Error("the parity of a conversion is wrong, and is computed again", "cid", pin.Cid, "err", next.Problem)
 			if holders := pin.Allocations; len(holders) > 1 { // by another builder

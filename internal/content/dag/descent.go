@@ -151,6 +151,23 @@ func (d *Descent) branches(ctx context.Context, at branch) ([]branch, error) {
 	return out, nil
 }
 
+// DeclaredSize returns the size of a DAG according to its root, or 0 if that does not say. It may be untrue.
+func DeclaredSize(root cid.Cid, data []byte) uint64 {
+	size := uint64(len(data))
+	switch root.Type() {
+	case cid.Raw:
+		return size
+	case cid.DagProtobuf:
+		for _, b := range protobufBranches(data) {
+			if size += b.total; b.total == 0 || size < b.total {
+				return 0
+			}
+		}
+		return size
+	}
+	return 0
+}
+
 // minLinkBytes is the minimum size of a dag-pb link with a 20-byte hash.
 const minLinkBytes = 28
 

@@ -134,6 +134,7 @@ type BuildReport struct {
 	Problem       string
 	Verified      bool `codec:",omitempty"` // the stored parity has been test-decoded
 	WrongParity   bool `codec:",omitempty"` // that test has failed, so the layout must be built again
+	Unplaced      bool `codec:",omitempty"` // the Problem is a lack of peers, and Bytes is the size that the root declares
 }
 
 // ReportBuild records the outcome of an attempt to divide a pin into shards.

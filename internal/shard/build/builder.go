@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
@@ -56,7 +57,10 @@ type Builder struct {
 	Logger   *slog.Logger
 }
 
-const pollInterval = time.Second
+const (
+	pollInterval    = time.Second
+	unplacedTimeout = 10 * time.Second
+)
 
 // errSuperseded ends a build that is no longer up to this peer.
 var errSuperseded = errors.New("the pin has changed, or another holder builds its shards")
@@ -149,8 +153,22 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 		return context.Cause(ctx)
 	case t.err != nil:
 		return t.err
+	case errors.Is(err, api.ErrNotEnoughPeers) && pin.Sharding.State == api.ShardsBuilding && pin.Sharding.Erasure != "":
+		b.reportUnplaced(ctx, t, err)
 	}
 	return storageError(err)
+}
+
+// reportUnplaced tells the leader the size of a pin that has too few peers, so that it can have whole copies meanwhile.
+func (b *Builder) reportUnplaced(ctx context.Context, t *traversal, cause error) {
+	ctx, cancel := context.WithTimeout(ctx, unplacedTimeout)
+	defer cancel()
+	for root, err := range t.read(ctx, []cid.Cid{t.pin.Cid.Cid}) {
+		if err == nil { // after any error, the next attempt reports again
+			_ = b.Report(ctx, ops.BuildReport{Layout: t.pin.Sharding.Layout, Problem: cause.Error(), Unplaced: true,
+				Bytes: dag.DeclaredSize(t.pin.Cid.Cid, root.RawData())})
+		}
+	}
 }
 
 // superseded reports whether the layout that pin had as its Target is no longer up to this peer.

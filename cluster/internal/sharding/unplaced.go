@@ -1,0 +1,55 @@
+package sharding
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/allocator"
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+)
+
+// headroom is how many times the declared size of a new pin must fit on its holders. The sizes of other new pins are
+// unknown, and a repair needs space too.
+const headroom = 10
+
+// whileUnplaced gives a new pin whole copies if the cluster has lost a peer that its code needs. It would otherwise have
+// no copy until that peer is replaced. A build with a Base stays, because an import may resume it.
+func (l *Leader) whileUnplaced(pin api.Pin, declared uint64) (agreement.Command, error) {
+	candidates, undecided := l.Pins.Look(nil)
+	live := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live })
+	now := *pin.Sharding
+	if now.State != api.ShardsBuilding || now.Base != "" || undecided || len(live) >= now.Erasure.Width() ||
+		declared == 0 || declared > math.MaxInt64/headroom || !l.holdersHaveRoom(pin, headroom*declared) {
+		return nil, nil
+	}
+	return l.withSharding(pin, inState(now, api.ShardsSplitting)), nil
+}
+
+// needsWholeCopies reports whether a pin without any complete form has too few peers for new stripes, and holders with
+// room for all unfinished pins, since those of one import fail together. They then fetch its blocks while these exist.
+func (l *Leader) needsWholeCopies(ctx context.Context, pin api.Pin) bool {
+	now := pin.Sharding
+	if now.State != api.ShardsBuilding || now.Erasure == "" || now.Bytes == 0 ||
+		!errors.Is(l.checkPeers(ctx, pin, now.Erasure), api.ErrNotEnoughPeers) {
+		return false
+	}
+	if shards, err := l.shardsOf(now.Layout); err != nil || uint64(len(shards)) < now.Shards {
+		return false // a second import can resume only a pin in this state
+	}
+	return l.holdersHaveRoom(pin, l.unbuiltBytes)
+}
+
+func (l *Leader) holdersHaveRoom(pin api.Pin, bytes uint64) bool {
+	candidates, _ := l.Pins.Look(nil)
+	holders := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live || !pin.AllocatedTo(c.ID) })
+	if len(holders) == 0 {
+		return false
+	}
+	request := requestFor(pin.Cid.Cid, pin.PinOptions)
+	request.Min, request.Max, request.Bytes = len(holders), len(holders), bytes
+	_, err := allocator.NewPeers(holders, l.Defaults.SpreadBy).Place(request)
+	return err == nil
+}
