@@ -11,16 +11,18 @@ import (
 
 func TestDeclaredSize(t *testing.T) {
 	for _, test := range []struct {
+		child string
 		links []uint64
 		below uint64 // 0 if the size is unknown
 	}{
-		{[]uint64{100, 23}, 123},
-		{[]uint64{100, 0}, 0},
-		{[]uint64{math.MaxInt64, math.MaxInt64, 100}, 0},
+		{"text", []uint64{100, 23}, 123},
+		{"text", []uint64{100, 0}, 0},
+		{"", []uint64{100, 0}, 100},
+		{"text", []uint64{math.MaxInt64, math.MaxInt64, 100}, 0},
 	} {
 		root := merkledag.NodeWithData(nil)
 		for i, size := range test.links {
-			if err := root.AddRawLink(strconv.Itoa(i), &ipld.Link{Cid: EmptyRaw, Size: size}); err != nil {
+			if err := root.AddRawLink(strconv.Itoa(i), &ipld.Link{Cid: merkledag.NewRawNode([]byte(test.child)).Cid(), Size: size}); err != nil {
 				t.Fatal(err)
 			}
 		}
