@@ -33,10 +33,10 @@ type Failure struct {
 	about                claim
 	code                 int  // the widest erasure code that the item may have, or 0
 	billedTwice, revived bool // the namespace has a target of a name in its trash; it follows a name beside versions that it has kept
+	readable             bool // the cluster says that it has the content
+	peers                int  // that are running
 
-	grace    time.Duration // for which the manual lets the cluster wait before it repairs this
-	readable bool          // the cluster says that it has the content
-	peers    int           // that are running
+	grace time.Duration // for which the manual lets the cluster wait before it repairs this
 }
 
 func (f *Failure) Error() string {
