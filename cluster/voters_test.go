@@ -107,6 +107,37 @@ func TestLearnerCatchesUpFirst(t *testing.T) {
 	})
 }
 
+// A peer that has just died is still listed as up.
+func TestSilentLearnerIsNotPromoted(t *testing.T) {
+	w := newWorld(t, 3, nil)
+	w.members[2].Voter = false
+	learner := testPeer(2)
+	w.others[learner].err = errSilent
+	w.cluster.leader.Balance(t.Context(), time.Now())
+	err := w.cluster.SetRole(t.Context(), api.RoleRequest{Peer: learner, Role: api.RoleVoter})
+	if member, _, _ := w.state.Member(learner); api.CodeOf(err) != api.CodeConflict || w.members[2].Voter || member.Role == api.RoleVoter {
+		t.Fatalf("the promotion returns %v; the peer is %+v with the role %q", err, w.members[2], member.Role)
+	}
+	w.others[learner].err = nil
+	if w.cluster.leader.Balance(t.Context(), time.Now()); !w.members[2].Voter {
+		t.Error("it answers again, and does not vote")
+	}
+}
+
+// Of four voters one is demoted, but not while the other three would lack a quorum.
+func TestDemotionNeedsVotersThatAnswer(t *testing.T) {
+	w := newWorld(t, 4, nil)
+	for _, silence := range []error{errSilent, nil} {
+		for _, other := range w.others {
+			other.err = silence
+		}
+		w.cluster.leader.Balance(t.Context(), time.Now())
+		if demoted := slices.ContainsFunc(w.members, func(m api.RaftMember) bool { return !m.Voter }); demoted != (silence == nil) {
+			t.Fatalf("the others answer with %v, and the members are %v", silence, w.members)
+		}
+	}
+}
+
 // A transfer to an unsuitable peer is refused at once with the reason. A failed attempt gives its reason
 // too.
 func TestTransferLeadershipSaysWhyNot(t *testing.T) {

@@ -89,7 +89,7 @@ func (c *Seats) answers(ctx context.Context, id peer.ID) bool {
 	for _, err := range c.deps.Statuses.StatusesAt(ctx, id, api.StatusQuery{Cids: []api.Cid{empty}}) {
 		return err == nil
 	}
-	return true
+	return ctx.Err() == nil
 }
 
 func checkQuorum(members []api.RaftMember, id peer.ID, alive func(peer.ID) bool) error {

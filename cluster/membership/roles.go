@@ -27,9 +27,9 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 	if !ok {
 		return
 	}
-	step, done := c.deps.Raft.Demote, "demoted voter to learner"
+	step, done := c.demote, "demoted voter to learner"
 	if change.Voter {
-		step, done = c.deps.Raft.AddVoter, "promoted learner to voter"
+		step, done = c.promote, "promoted learner to voter"
 	}
 	if err := step(ctx, change.ID); err != nil {
 		worker.Report(ctx, fmt.Errorf("change the role of %s: %w", change.ID, err))
@@ -38,6 +38,29 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 		return
 	}
 	c.deps.Logger.Info(done, "peer", change.ID, "name", c.deps.Peers.NameOf(change.ID), "why", change.Why)
+}
+
+// promote gives a vote to a learner that answers now. One that has just died would enlarge the quorum for nothing.
+func (c *Seats) promote(ctx context.Context, id peer.ID) error {
+	if err := c.checkAnswers(ctx, id); err != nil {
+		return err
+	}
+	return c.deps.Raft.AddVoter(ctx, id)
+}
+
+func (c *Seats) checkAnswers(ctx context.Context, id peer.ID) error {
+	if !c.answers(ctx, id) {
+		return api.Errorf(api.CodeConflict, "%s does not answer, and a voter that is down weakens the quorum; start it first", id)
+	}
+	return nil
+}
+
+// demote takes a member's vote if most of the other voters answer now.
+func (c *Seats) demote(ctx context.Context, id peer.ID) error {
+	if err := c.confirmQuorumWithout(ctx, c.deps.Raft.Members(), api.RaftMember{ID: id, Voter: true}); err != nil {
+		return err
+	}
+	return c.deps.Raft.Demote(ctx, id)
 }
 
 // memberStates returns each member's role, health and lag, for choosing voters. Durations are
@@ -143,7 +166,11 @@ func (c *Seats) checkCanVote(ctx context.Context, member api.RaftMember) error {
 	if member.Voter {
 		return nil
 	}
-	return c.progress.retryWhileNew(ctx, func() error { return c.checkUpToDate(member.ID, "a voter that is down weakens the quorum") })
+	err := c.progress.retryWhileNew(ctx, func() error { return c.checkUpToDate(member.ID, "a voter that is down weakens the quorum") })
+	if err != nil {
+		return err
+	}
+	return c.checkAnswers(ctx, member.ID)
 }
 
 // checkUpToDate fails if a peer is down or behind. why explains the harm of it being down.

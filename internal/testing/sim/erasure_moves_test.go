@@ -181,7 +181,9 @@ func TestStripeMovesWhenAZoneIsLostAndReturns(t *testing.T) {
 			return d.repaired()
 		}
 		c.must(even())
-		zone := slices.DeleteFunc(c.others(), func(p *Peer) bool { return p.number%3 != 2 })
+		c.awaitVoters(5)
+		lost := c.others(c.voters()...)[0].number % 3 // a zone with a learner has at most two of the votes
+		zone := slices.DeleteFunc(c.others(), func(p *Peer) bool { return p.number%3 != lost })
 		crashAll(zone...)
 		d.within(time.Minute, d.repaired)
 		c.Start(zone...)
