@@ -2,6 +2,7 @@ package receiver
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ipfs/go-cid"
 
@@ -67,6 +68,7 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	if err != nil {
 		return result, err
 	}
+	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Draining })
 	form := like.Sharding.Target() // the new layout also replaces that of an unfinished conversion
 	if len(members) < form.Erasure.Width() {
 		form = like.Sharding

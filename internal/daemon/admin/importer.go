@@ -34,6 +34,9 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 	}
 	for _, member := range members {
 		out.Members = append(out.Members, member.ID)
+		if member.Draining {
+			out.Draining++
+		}
 	}
 	out.CommandVersion = i.Pinset.Version()
 	out.Supported = out.CommandVersion >= api.NamespacesSince

@@ -47,6 +47,7 @@ type TenantsResult struct {
 	CommandVersion uint32    // 0 from a peer of a release without records
 	NeverRan       bool      // the peer has never been started, so it has not revoked any token
 	Members        []peer.ID `json:",omitempty"` // empty from a peer of a release without erasure coding
+	Draining       int       `json:",omitempty"` // how many of them take no new shards
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

@@ -46,11 +46,15 @@ func (i *Importer) planStripes(current TenantsResult) error {
 		return api.Errorf(api.CodeUnsupported, "erasure codes need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.ErasureSince)
 	}
-	if peers := len(current.Members); peers < i.widest.Width() {
+	peers := len(current.Members)
+	if i.Snapshot { // its stripes are placed anew
+		peers -= current.Draining
+	}
+	if peers < i.widest.Width() {
 		effect := "such pins stay degraded or incomplete until the peers that held them join; " +
 			"if those are gone, add peers, unpin them, and import again"
 		if i.Snapshot {
-			effect = "such pins get replicated shards instead; add peers, and then use 'cluster-ctl pin convert'"
+			effect = "such pins get replicated shards instead; add peers (draining ones do not count), and then use 'cluster-ctl pin convert'"
 		}
 		fmt.Fprintf(i.Log, "warning: erasure code %s needs %d peers, but the cluster has %d; %s\n", i.widest, i.widest.Width(), peers, effect)
 	}
