@@ -69,7 +69,7 @@ func (r *run) reader(namespace string) *client.Client {
 }
 
 // recorder notes the writes that succeed, for the coverage. It has a request repeated that a peer without a leader
-// has answered with "not found" and a warning (INV-MINE).
+// has answered with a warning (INV-MINE), if it says "not found" or lists a trash.
 type recorder struct {
 	run       *run
 	next      http.RoundTripper
@@ -78,8 +78,9 @@ type recorder struct {
 
 func (t recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.next.RoundTrip(request)
-	if err == nil && response.StatusCode == http.StatusNotFound && strings.Contains(response.Header.Get("X-Cluster-Warning"), "may lack recent writes") {
-		return nil, errors.Join(errors.New("not found by a peer that warns of a stale pinset"), response.Body.Close())
+	stale := err == nil && strings.Contains(response.Header.Get("X-Cluster-Warning"), "may lack recent writes")
+	if stale && (response.StatusCode == http.StatusNotFound || strings.HasSuffix(request.URL.Path, "/trash")) {
+		return nil, errors.Join(errors.New("the peer warns of a stale pinset"), response.Body.Close())
 	}
 	if err == nil && request.Method != http.MethodGet && response.StatusCode < http.StatusMultipleChoices {
 		t.run.mu.Lock()

@@ -48,13 +48,13 @@ func (r *run) removeEverything() {
 	clear(r.sites.names)
 	clear(r.sites.followers)
 	r.offer()
-	for _, namespace := range ask(r, func(ctx context.Context) ([]api.Namespace, error) { return collect(r.admin("").Namespaces(ctx)) }) {
+	for _, namespace := range ask(r, func(ctx context.Context) ([]api.Namespace, error) { return collect(r.reader("").Namespaces(ctx)) }) {
 		if namespace.Name != api.DefaultNamespace {
 			r.removeNamespace(namespace.Name)
 		}
 	}
 	r.setTrash(Step{Namespace: api.DefaultNamespace})
-	for _, follow := range ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.admin("").Follows(ctx)) }) {
+	for _, follow := range ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.reader("").Follows(ctx)) }) {
 		r.insist(func(ctx context.Context) error { return absent(r.admin("").RemoveFollow(ctx, follow.Name, false)) })
 	}
 	for _, p := range r.live {
