@@ -108,7 +108,10 @@ func (r *run) revive(state savedState, overwrite bool) {
 		case !exists:
 		case live.doubt:
 			c = either(c, live)
-		case overwrite:
+		case live.direct && !c.direct && !c.doubt && state.complete[id.item]: // the content could not be restored otherwise
+			live.direct, live.source, live.spare = false, c.source, min(c.spare, live.survives)
+			c = either(c, live)
+		case overwrite, live.direct && (!c.direct || c.loose):
 			stays := c.successor == claimID{} && !managed
 			c.deepened = live.direct && !c.direct && c.source == nowhere
 			if c = either(c, live); stays || managed {
