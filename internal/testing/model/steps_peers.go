@@ -87,6 +87,14 @@ func (r *run) cancelDrain() {
 	r.draining = nil
 }
 
+// drainBreaksMinimum reports whether, after a loss, a drain leaves fewer peers than the minimum that a namespace has
+// asked for an item. No upload of it can be acknowledged then.
+func (r *run) drainBreaksMinimum(id claimID) bool {
+	return len(r.draining) > 0 && slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
+		return s.Namespace == id.namespace && s.Item == id.item && s.Min >= len(r.live)
+	})
+}
+
 // leave removes the draining peer once the cluster says that this is safe. It cancels a drain that cannot end.
 func (r *run) leave() {
 	r.heal()

@@ -97,7 +97,13 @@ func (r *run) record(req request) {
 
 // writeClaim is write for a request that makes a claim, which no denied item may get.
 func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
-	accepted := r.write(do, func() { r.record(*req) })
+	accepted := r.write(func(ctx context.Context) error {
+		err := do(ctx)
+		if err != nil && !r.isRefusal(err) && r.drainBreaksMinimum(req.claimID) {
+			r.cancelDrain()
+		}
+		return err
+	}, func() { r.record(*req) })
 	if accepted && r.denied[req.item] {
 		r.fail(Permitted, req.claimID, "%s is denied, and was pinned", req.item)
 	}
