@@ -124,6 +124,17 @@ func TestSilentLearnerIsNotPromoted(t *testing.T) {
 	}
 }
 
+func TestSilentLearnerDelaysNoOther(t *testing.T) {
+	for silent, other := range map[int]int{2: 3, 3: 2} {
+		w := newWorld(t, 4, nil)
+		w.members[silent].Voter, w.members[other].Voter = false, false
+		w.others[testPeer(silent)].err = errSilent
+		if w.cluster.leader.Balance(t.Context(), time.Now()); w.members[silent].Voter || !w.members[other].Voter {
+			t.Errorf("peer %d is silent, and the members are %v", silent, w.members)
+		}
+	}
+}
+
 // Of four voters one is demoted, but not while the other three would lack a quorum.
 func TestDemotionNeedsVotersThatAnswer(t *testing.T) {
 	w := newWorld(t, 4, nil)

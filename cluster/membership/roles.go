@@ -23,13 +23,13 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 		return
 	}
 	policy := votePolicy{Wanted: c.cfg.Voters, SettleTime: c.cfg.SettleTime, LostTime: c.cfg.LostTime, MaxLag: maxVoterLag}
-	change, ok := decideVote(c.memberStates(led), policy)
+	change, ok := c.confirmedChange(ctx, c.memberStates(led), policy)
 	if !ok {
 		return
 	}
-	step, done := c.demote, "demoted voter to learner"
+	step, done := c.deps.Raft.Demote, "demoted voter to learner"
 	if change.Voter {
-		step, done = c.promote, "promoted learner to voter"
+		step, done = c.deps.Raft.AddVoter, "promoted learner to voter"
 	}
 	if err := step(ctx, change.ID); err != nil {
 		worker.Report(ctx, fmt.Errorf("change the role of %s: %w", change.ID, err))
@@ -40,27 +40,21 @@ func (c *Seats) Balance(ctx context.Context, led time.Time) {
 	c.deps.Logger.Info(done, "peer", change.ID, "name", c.deps.Peers.NameOf(change.ID), "why", change.Why)
 }
 
-// promote gives a vote to a learner that answers now. One that has just died would enlarge the quorum for nothing.
-func (c *Seats) promote(ctx context.Context, id peer.ID) error {
-	if err := c.checkAnswers(ctx, id); err != nil {
-		return err
+// confirmedChange is decideVote, but calls the peers that the change relies on, because one that has just died is
+// still listed as up.
+func (c *Seats) confirmedChange(ctx context.Context, members []memberState, policy votePolicy) (voteChange, bool) {
+	for {
+		change, ok := decideVote(members, policy)
+		switch {
+		case !ok:
+			return change, false
+		case !change.Voter:
+			return change, c.confirmQuorumWithout(ctx, c.deps.Raft.Members(), api.RaftMember{ID: change.ID, Voter: true}) == nil
+		case c.answers(ctx, change.ID):
+			return change, true
+		}
+		members = slices.DeleteFunc(members, func(s memberState) bool { return s.ID == change.ID })
 	}
-	return c.deps.Raft.AddVoter(ctx, id)
-}
-
-func (c *Seats) checkAnswers(ctx context.Context, id peer.ID) error {
-	if !c.answers(ctx, id) {
-		return api.Errorf(api.CodeConflict, "%s does not answer, and a voter that is down weakens the quorum; start it first", id)
-	}
-	return nil
-}
-
-// demote takes a member's vote if most of the other voters answer now.
-func (c *Seats) demote(ctx context.Context, id peer.ID) error {
-	if err := c.confirmQuorumWithout(ctx, c.deps.Raft.Members(), api.RaftMember{ID: id, Voter: true}); err != nil {
-		return err
-	}
-	return c.deps.Raft.Demote(ctx, id)
 }
 
 // memberStates returns each member's role, health and lag, for choosing voters. Durations are
@@ -167,10 +161,11 @@ func (c *Seats) checkCanVote(ctx context.Context, member api.RaftMember) error {
 		return nil
 	}
 	err := c.progress.retryWhileNew(ctx, func() error { return c.checkUpToDate(member.ID, "a voter that is down weakens the quorum") })
-	if err != nil {
-		return err
+	if err == nil && !c.answers(ctx, member.ID) {
+		return api.Errorf(api.CodeConflict, "%s does not answer the leader, and a voter that is down weakens the quorum; "+
+			"check that it is running, and try again", member.ID)
 	}
-	return c.checkAnswers(ctx, member.ID)
+	return err
 }
 
 // checkUpToDate fails if a peer is down or behind. why explains the harm of it being down.
