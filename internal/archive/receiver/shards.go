@@ -68,7 +68,9 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	if err != nil {
 		return result, err
 	}
-	members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Draining })
+	if like.Revision == 0 { // an existing pin keeps its code, because the drain may be cancelled
+		members = slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool { return m.Draining })
+	}
 	form := like.Sharding.Target() // the new layout also replaces that of an unfinished conversion
 	if len(members) < form.Erasure.Width() {
 		form = like.Sharding
