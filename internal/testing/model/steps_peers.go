@@ -90,7 +90,7 @@ func (r *run) cancelDrain() {
 // drainBreaksMinimum reports whether, after a loss, a drain leaves fewer peers than the minimum that a namespace has
 // asked for an item. No upload of it can be acknowledged then.
 func (r *run) drainBreaksMinimum(id claimID) bool {
-	return len(r.draining) > 0 && slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
+	return len(r.draining) > 0 && r.exists(pinsOf(id.namespace, id.item)) && slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
 		return s.Namespace == id.namespace && s.Item == id.item && s.Min >= len(r.live)
 	})
 }

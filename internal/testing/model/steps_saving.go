@@ -110,6 +110,8 @@ func (r *run) revive(state savedState, overwrite bool) {
 			c = either(c, live)
 		case live.direct && !c.direct && !c.doubt && state.complete[id.item]: // the content could not be restored otherwise
 			live.direct, live.source, live.spare = false, c.source, min(c.spare, live.survives)
+			c.until = later(c.until, live.until)
+			live.until = c.until
 			c = either(c, live)
 		case overwrite, live.direct && (!c.direct || c.loose):
 			stays := c.successor == claimID{} && !managed
