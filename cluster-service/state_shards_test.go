@@ -67,6 +67,11 @@ func TestImportWithoutAllShardsBuildsNewOnes(t *testing.T) {
 	p.wantForms(0, 5, 0)
 }
 
+func TestImportNamesADroppedConversion(t *testing.T) {
+	root := strings.Replace(withLayout(plainLine(t, 1), "P", 1), `"shards":1`, `"shards":1,"next":{"layout":"N","shard_size":65536,"erasure":"2+2"}`, 1)
+	newStoppedPeer(t).mustImport(root+shardLine(t, 10, "P"), "during a conversion to 2+2, which is not imported")
+}
+
 func TestImportChecksShardsFirst(t *testing.T) {
 	p, root := newStoppedPeer(t), withLayout(plainLine(t, 1), "P", 2)
 	for want, text := range map[string]string{

@@ -18,6 +18,7 @@ type savedLayout struct {
 	needed uint64  // the highest Sharding.Shards of its pin
 	shards uint64  // distinct ones
 	kept   bool    // its pin was sent with it
+	warned bool    // that its conversion is dropped
 
 	code    api.Erasure      // of its stripes
 	holders map[peer.ID]bool // of the shards in its stripes
@@ -73,7 +74,13 @@ func (i *Importer) chooseForm(e *backup.Entry) {
 		}
 		return
 	}
-	switch layout := i.layout(saved.Layout); {
+	layout := i.layout(saved.Layout)
+	if saved.Next != nil && !i.Snapshot && !layout.warned {
+		layout.warned = true
+		fmt.Fprintf(i.Log, "warning: %s was exported during a conversion to %s, which is not imported; "+
+			"if the pin is new here, request that again with 'cluster-ctl pin convert'\n", e.Pin.Cid, cmp.Or(string(saved.Next.Erasure), "replicated shards"))
+	}
+	switch {
 	case i.Into == "" && layout.suits(saved.Erasure) && layout.shards >= max(layout.needed, 1) && (saved.Shards > 0 || !saved.Complete()):
 		layout.kept = true
 	case saved.State == api.ShardsJoining:

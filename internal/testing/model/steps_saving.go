@@ -1,6 +1,7 @@
 package model
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,8 +75,26 @@ func (r *run) state() map[claimID]claim {
 func (r *run) export(s Step) {
 	r.awaitLeader()
 	export := ask(r, func(ctx context.Context) ([]byte, error) { return r.driver.Export(ctx, oneOf(r.rng, r.live...)) })
-	r.saved.exports[s.Name] = savedState{claims: r.state(), export: export}
+	claims := r.state()
+	for id, c := range claims {
+		if code := formerCode(export, r.pool[id.item].cid()); code != "" { // an import drops the conversion
+			c.assured = min(c.assured, code.Parity())
+			claims[id] = c
+		}
+	}
+	r.saved.exports[s.Name] = savedState{claims: claims, export: export}
 	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// formerCode returns the erasure code from which a pin of an export was being converted to other shards, or "".
+func formerCode(export []byte, root api.Cid) api.Erasure {
+	for line := range bytes.Lines(export) {
+		var pin api.Pin
+		if pin.UnmarshalJSON(line) == nil && pin.Cid == root && pin.Sharding != nil && pin.Sharding.Next != nil {
+			return pin.Sharding.Erasure
+		}
+	}
+	return ""
 }
 
 func (r *run) importExport(s Step) {
