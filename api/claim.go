@@ -15,6 +15,10 @@ type Claim struct {
 	Created   time.Time  // unique; it changes only if a primary claim is pinned again
 	Creator   string     // see Caller.Principal
 
+	// Form is the form that the namespace has asked for. If it is empty, that is the one which the pin has. It needs
+	// PromisesSince.
+	Form Form `json:",omitempty" codec:",omitempty"`
+
 	Pending bool   // the size is not known yet, because no peer has all blocks
 	Bytes   uint64 // the size that counts toward the quota; provisional while Pending
 	Limit   uint64 // the largest size that the quota allows a pending claim; 0 means no limit

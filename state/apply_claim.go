@@ -214,7 +214,7 @@ func (t *tx) validateClaim(claim *statepb.Claim) error {
 			return fmt.Errorf("parse the CID of the claim that replaces it: %w", err)
 		}
 	}
-	return cmp.Or(validateTrashed(claim, t.version()), t.validatePin(claim.Options))
+	return cmp.Or(validateTrashed(claim, t.version()), t.validatePin(claim.Options), api.Form(claim.Form).Validate())
 }
 
 // writeClaims carries out a ClaimOp that has passed its checks.
@@ -366,7 +366,7 @@ func (t *tx) setSizes(op *statepb.SetSizesOp) error {
 			continue
 		}
 		next := &statepb.Claim{Namespace: old.Namespace, Key: old.Key, Options: old.Options, Creator: old.Creator,
-			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Fallback: old.Fallback, Measured: true}
+			Bytes: size.Bytes, Limit: old.Limit, ReplacedBy: old.ReplacedBy, Fallback: old.Fallback, Form: old.Form, Measured: true}
 		if namespace := t.namespaces.get(ref.Namespace); namespace != nil {
 			next.Bytes = min(next.Bytes, math.MaxUint64-(namespace.Bytes-layout.OwnCharge(old, t.version()))) // the counter must not wrap
 		}

@@ -140,6 +140,9 @@ type TrimAuditCommand struct {
 
 // Version returns the command version that introduced this command.
 func (c ClaimCommand) Version() uint32 {
+	if slices.ContainsFunc(c.Put, func(claim api.Claim) bool { return claim.Form != "" }) {
+		return api.PromisesSince
+	}
 	if c.Sharding != nil {
 		return shardingVersion(c.Sharding.toProto(), nil)
 	}

@@ -82,6 +82,9 @@ func usesErasure(s *statepb.Sharding) bool {
 func claimShardingVersion(op *statepb.ClaimOp) uint32 {
 	version := shardingVersion(op.GetSharding(), op.GetPin())
 	for _, claim := range op.GetPut() {
+		if len(claim.GetForm()) > 0 {
+			return api.PromisesSince
+		}
 		version = max(version, shardingVersion(nil, claim.GetOptions()))
 	}
 	return version

@@ -2073,6 +2073,7 @@ type PutNamespaceOp struct {
 	TrashSeconds   *uint64                `protobuf:"varint,16,opt,name=trash_seconds,json=trashSeconds,proto3,oneof" json:"trash_seconds,omitempty"`         // since version 14
 	Erasure        []byte                 `protobuf:"bytes,17,opt,name=erasure,proto3,oneof" json:"erasure,omitempty"`                                        // since version 17; empty for none
 	ErasureMinSize *uint64                `protobuf:"varint,18,opt,name=erasure_min_size,json=erasureMinSize,proto3,oneof" json:"erasure_min_size,omitempty"` // since version 17
+	ErasureAllowed []byte                 `protobuf:"bytes,19,opt,name=erasure_allowed,json=erasureAllowed,proto3,oneof" json:"erasure_allowed,omitempty"`    // since version 18
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2231,6 +2232,13 @@ func (x *PutNamespaceOp) GetErasureMinSize() uint64 {
 		return *x.ErasureMinSize
 	}
 	return 0
+}
+
+func (x *PutNamespaceOp) GetErasureAllowed() []byte {
+	if x != nil {
+		return x.ErasureAllowed
+	}
+	return nil
 }
 
 type RemoveNamespaceOp struct {
@@ -3485,6 +3493,7 @@ type Claim struct {
 	Measured      bool                   `protobuf:"varint,9,opt,name=measured,proto3" json:"measured,omitempty"`                      // values only; a SetSizesOp set bytes
 	Fallback      bool                   `protobuf:"varint,10,opt,name=fallback,proto3" json:"fallback,omitempty"`                     // since version 11; it stays if the claim in replaced_by is removed first
 	Trashed       *Trashed               `protobuf:"bytes,11,opt,name=trashed,proto3" json:"trashed,omitempty"`                        // since version 14; present if and only if the namespace is a trash
+	Form          []byte                 `protobuf:"bytes,12,opt,name=form,proto3" json:"form,omitempty"`                              // since version 18; whole, shards or a code; if empty, the form that the pin has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3596,6 +3605,13 @@ func (x *Claim) GetTrashed() *Trashed {
 	return nil
 }
 
+func (x *Claim) GetForm() []byte {
+	if x != nil {
+		return x.Form
+	}
+	return nil
+}
+
 // Trashed is what a claim in a trash was before.
 type Trashed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3681,6 +3697,7 @@ type Namespace struct {
 	TrashSeconds   uint64                 `protobuf:"varint,19,opt,name=trash_seconds,json=trashSeconds,proto3" json:"trash_seconds,omitempty"`         // since version 14; only in the record of a trash
 	Erasure        []byte                 `protobuf:"bytes,20,opt,name=erasure,proto3" json:"erasure,omitempty"`                                        // since version 17; the default namespace has this and the next in the record of its trash
 	ErasureMinSize uint64                 `protobuf:"varint,21,opt,name=erasure_min_size,json=erasureMinSize,proto3" json:"erasure_min_size,omitempty"` // since version 17; 0 for the default
+	ErasureAllowed []byte                 `protobuf:"bytes,22,opt,name=erasure_allowed,json=erasureAllowed,proto3" json:"erasure_allowed,omitempty"`    // since version 18; empty for any code
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -3860,6 +3877,13 @@ func (x *Namespace) GetErasureMinSize() uint64 {
 		return x.ErasureMinSize
 	}
 	return 0
+}
+
+func (x *Namespace) GetErasureAllowed() []byte {
+	if x != nil {
+		return x.ErasureAllowed
+	}
+	return nil
 }
 
 // UsageDays is the past usage of a namespace, oldest first. Days without usage are absent.
@@ -7025,7 +7049,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x03cid\x18\x02 \x01(\fR\x03cid\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12(\n" +
 	"\x04mode\x18\x04 \x01(\x0e2\x14.holdfast.state.ModeR\x04mode\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\x87\x06\n" +
+	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\"\xc9\x06\n" +
 	"\x0ePutNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x1d\n" +
 	"\n" +
@@ -7049,7 +7073,9 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\arequest\x18\x0f \x01(\fR\arequest\x12(\n" +
 	"\rtrash_seconds\x18\x10 \x01(\x04H\aR\ftrashSeconds\x88\x01\x01\x12\x1d\n" +
 	"\aerasure\x18\x11 \x01(\fH\bR\aerasure\x88\x01\x01\x12-\n" +
-	"\x10erasure_min_size\x18\x12 \x01(\x04H\tR\x0eerasureMinSize\x88\x01\x01B\f\n" +
+	"\x10erasure_min_size\x18\x12 \x01(\x04H\tR\x0eerasureMinSize\x88\x01\x01\x12,\n" +
+	"\x0ferasure_allowed\x18\x13 \x01(\fH\n" +
+	"R\x0eerasureAllowed\x88\x01\x01B\f\n" +
 	"\n" +
 	"_max_bytesB\v\n" +
 	"\t_max_pinsB\x0e\n" +
@@ -7062,7 +7088,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\x0e_trash_secondsB\n" +
 	"\n" +
 	"\b_erasureB\x13\n" +
-	"\x11_erasure_min_size\"x\n" +
+	"\x11_erasure_min_sizeB\x12\n" +
+	"\x10_erasure_allowed\"x\n" +
 	"\x11RemoveNamespaceOp\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x12R\x02at\x12%\n" +
@@ -7181,7 +7208,7 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\aproblem\x18\x06 \x01(\fR\aproblem\"R\n" +
 	"\x0eShardingChange\x12(\n" +
 	"\x02to\x18\x01 \x01(\v2\x18.holdfast.state.ShardingR\x02to\x12\x16\n" +
-	"\x06leased\x18\x02 \x01(\bR\x06leased\"\xd2\x02\n" +
+	"\x06leased\x18\x02 \x01(\bR\x06leased\"\xe6\x02\n" +
 	"\x05Claim\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\fR\tnamespace\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12-\n" +
@@ -7195,13 +7222,14 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\bmeasured\x18\t \x01(\bR\bmeasured\x12\x1a\n" +
 	"\bfallback\x18\n" +
 	" \x01(\bR\bfallback\x121\n" +
-	"\atrashed\x18\v \x01(\v2\x17.holdfast.state.TrashedR\atrashed\"p\n" +
+	"\atrashed\x18\v \x01(\v2\x17.holdfast.state.TrashedR\atrashed\x12\x12\n" +
+	"\x04form\x18\f \x01(\fR\x04form\"p\n" +
 	"\aTrashed\x12%\n" +
 	"\x0ecreated_micros\x18\x01 \x01(\x12R\rcreatedMicros\x12 \n" +
 	"\texpire_at\x18\x02 \x01(\x12H\x00R\bexpireAt\x88\x01\x01\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\fR\x02byB\f\n" +
 	"\n" +
-	"_expire_at\"\x9b\x05\n" +
+	"_expire_at\"\xc4\x05\n" +
 	"\tNamespace\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x12R\acreated\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x04R\bmaxBytes\x12\x19\n" +
@@ -7228,7 +7256,8 @@ const file_state_statepb_state_proto_rawDesc = "" +
 	"\fsuspended_at\x18\x12 \x01(\x12R\vsuspendedAt\x12#\n" +
 	"\rtrash_seconds\x18\x13 \x01(\x04R\ftrashSeconds\x12\x18\n" +
 	"\aerasure\x18\x14 \x01(\fR\aerasure\x12(\n" +
-	"\x10erasure_min_size\x18\x15 \x01(\x04R\x0eerasureMinSize\"9\n" +
+	"\x10erasure_min_size\x18\x15 \x01(\x04R\x0eerasureMinSize\x12'\n" +
+	"\x0ferasure_allowed\x18\x16 \x01(\fR\x0eerasureAllowed\"9\n" +
 	"\tUsageDays\x12,\n" +
 	"\x04days\x18\x01 \x03(\v2\x18.holdfast.state.UsageDayR\x04days\"B\n" +
 	"\bUsageDay\x12\x10\n" +

@@ -17,8 +17,8 @@ import (
 
 const reviewedList = "added-names.txt"
 
-// extensible are the packages that may gain exported names.
-var extensible = []string{"api", "client", path.Base(module)}
+// extensible are the packages that may gain exported names. Those of statepb are generated from the stored format.
+var extensible = []string{"api", "client", path.Base(module), "state/statepb"}
 
 func TestAddedNames(t *testing.T) {
 	dirs := releases(t)

@@ -21,7 +21,7 @@ func ClaimToProto(c api.Claim) *statepb.Claim {
 	out := &statepb.Claim{
 		Namespace: []byte(c.Namespace), Key: []byte(c.ID.Key), Creator: []byte(c.Creator),
 		Options: PinToProto(api.Pin{PinOptions: c.Options, Inherited: c.Inherited, Timestamp: c.Created}),
-		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit, Trashed: trashedToProto(c.Trashed),
+		Pending: c.Pending, Bytes: c.Bytes, Limit: c.Limit, Trashed: trashedToProto(c.Trashed), Form: []byte(c.Form),
 	}
 	if c.ReplacedBy.Defined() {
 		out.ReplacedBy = append(c.ReplacedBy.Cid.Bytes(), c.ReplacedBy.Key...)
@@ -38,7 +38,7 @@ func ClaimFromProto(c cid.Cid, in *statepb.Claim) (api.Claim, error) {
 	}
 	out := api.Claim{
 		Namespace: string(in.Namespace), ID: api.ClaimID{Cid: options.Cid, Key: string(in.Key)}, Creator: string(in.Creator),
-		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp,
+		Options: options.PinOptions, Inherited: options.Inherited, Created: options.Timestamp, Form: api.Form(in.Form),
 		Pending: in.Pending, Bytes: in.Bytes, Limit: in.Limit, Fallback: in.Fallback, Trashed: trashedFromProto(in.Trashed),
 	}
 	if len(in.ReplacedBy) > 0 {
