@@ -280,6 +280,9 @@ type StatusQuery struct {
 	// OmitRemote leaves the entries with StatusRemote out of each PeerMap, which may then be empty. It
 	// does not change which pins are selected, and has no effect with a Filter.
 	OmitRemote bool
+	// Holdings asks for what each holder of a sharded pin stores itself, which may be only the root, instead of the
+	// state of the content. It applies within a peer: neither REST nor RPC carries it.
+	Holdings bool `codec:"-" json:"-"`
 }
 
 // Shows reports whether a PeerMap in the result includes the entries that have status s.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
@@ -49,7 +50,7 @@ const stripesPerQuery = 128
 
 // yieldUnrebuildable yields the coded shards that cannot be rebuilt without the given peers.
 func (c *Statuses) yieldUnrebuildable(ctx context.Context, shards []api.Pin, of []peer.ID, yield func(api.Pin, error) bool) (more bool) {
-	rebuildable, err := siblings.Rebuildable(ctx, c.state, c, shards, of...)
+	rebuildable, err := siblings.Rebuildable(ctx, c.state, statusquery.Over(c), shards, of...)
 	if err != nil {
 		yield(api.Pin{}, err)
 		return false
@@ -84,7 +85,7 @@ func (c *Statuses) withoutLiveCopy(ctx context.Context, of []peer.ID) iter.Seq2[
 				}
 			}
 		}
-		for info, err := range c.StatusAll(copies.HoldersOnly(ctx), api.StatusQuery{Filter: unfinished}) {
+		for info, err := range c.StatusAll(ctx, api.StatusQuery{Filter: unfinished, Holdings: true}) {
 			var pin api.Pin
 			exists := false
 			if err == nil {

@@ -55,7 +55,7 @@ type source struct {
 }
 
 func (c *Statuses) newMerge(ctx context.Context, q api.StatusQuery) *merge {
-	m := &merge{c: c, query: q, members: c.peers.Members(), survey: shardSurvey{c: c}}
+	m := &merge{c: c, query: q, members: c.peers.Members(), survey: shardSurvey{c: c, skip: q.Holdings}}
 	if q.Local {
 		m.members = []peer.ID{c.cfg.Self}
 	}
@@ -191,7 +191,7 @@ func (m *merge) withShards(ctx context.Context, pin api.Pin, global api.GlobalPi
 	case isScoped(m.query.Pins.Namespace) && pin.Namespace != "": // it will not be listed
 		return global
 	case m.pins == nil: // the peers have filtered their reports
-		return m.c.StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{Local: m.query.Local})[0]
+		return m.c.StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{Local: m.query.Local, Holdings: m.query.Holdings})[0]
 	case m.query.Local:
 		return global
 	}

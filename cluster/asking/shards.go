@@ -26,6 +26,7 @@ const (
 // shardSurvey asks the holders of shards, for one request. It does not ask a peer again that has failed to answer.
 type shardSurvey struct {
 	c      *Statuses
+	skip   bool // the request is for holdings
 	failed map[peer.ID]error
 	ahead  map[shardVersion]api.GlobalPinInfo // see readAhead
 }
@@ -35,8 +36,8 @@ type shardVersion struct {
 	revision uint64
 }
 
-func needsShards(ctx context.Context, pin api.Pin) bool {
-	return pin.Sharding != nil && pin.Mode != api.ModeDirect && !copies.IsHoldersOnly(ctx)
+func (s *shardSurvey) needsShards(pin api.Pin) bool {
+	return pin.Sharding != nil && pin.Mode != api.ModeDirect && !s.skip
 }
 
 // readAhead asks in one round about the shards of as many of pins as fill a batch, so that small pins do not take a
@@ -44,7 +45,7 @@ func needsShards(ctx context.Context, pin api.Pin) bool {
 func (s *shardSurvey) readAhead(ctx context.Context, pins []api.Pin) (n int) {
 	var shards []api.Pin
 	for ; n < len(pins) && len(shards) < shardBatch; n++ {
-		if pin := pins[n]; len(pins) > 1 && needsShards(ctx, pin) && pin.Sharding.Shards > 0 && pin.Sharding.Shards < shardBatch {
+		if pin := pins[n]; len(pins) > 1 && s.needsShards(pin) && pin.Sharding.Shards > 0 && pin.Sharding.Shards < shardBatch {
 			// withShards reads them again, and reports an error.
 			_ = s.c.shardBatches(ctx, pin.Sharding.Layout, func(batch []api.Pin) { shards = append(shards, batch...) })
 		}
@@ -60,7 +61,7 @@ func (s *shardSurvey) readAhead(ctx context.Context, pins []api.Pin) (n int) {
 
 // withShards adds the state of a pin's shards to info, which must have the report of every holder.
 func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
-	if !needsShards(ctx, pin) {
+	if !s.needsShards(pin) {
 		return info
 	}
 	shards := copies.NewShards(*pin.Sharding, info)
@@ -204,7 +205,7 @@ func (c *Statuses) shardBatches(ctx context.Context, layout string, use func([]a
 
 // recoverShards makes the holders of a pin's shards retry or verify them. The pin's status shows those that do not answer.
 func (c *Statuses) recoverShards(ctx context.Context, id api.Cid, local bool) error {
-	if c.state.ShardCount() == 0 || copies.IsHoldersOnly(ctx) {
+	if c.state.ShardCount() == 0 {
 		return nil
 	}
 	pin, _, err := c.state.Get(id.Cid)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -128,7 +129,7 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 	}
 	wg.Wait()
 	peers.Mark(global, c.peers.Doubts())
-	survey := shardSurvey{c: c}
+	survey := shardSurvey{c: c, skip: q.Holdings}
 	return survey.withShards(ctx, pin, global), nil
 }
 
@@ -195,7 +196,7 @@ func (c *Statuses) localView(member peer.ID, status api.TrackerStatus, at time.T
 // Released reports whether this peer may drop its copy of a pin that moved away: enough other
 // holders have it pinned.
 func (c *Statuses) Released(ctx context.Context, pin api.Pin) bool {
-	status, err := c.Status(copies.HoldersOnly(ctx), pin.Cid, false)
+	status, err := statusquery.Over(c).HoldingsOf(ctx, pin)
 	if err != nil {
 		return false
 	}
@@ -240,7 +241,7 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 		remote[i], keys[i] = c.localView(member, api.StatusRemote, time.Time{}, ""), member.String()
 	}
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
-	survey, surveyed := shardSurvey{c: c}, 0
+	survey, surveyed := shardSurvey{c: c, skip: q.Holdings}, 0
 	for n, pin := range pins {
 		global, sharded := pin.GlobalInfo(), pin.Sharding != nil && !q.Local
 		for i, member := range members {
@@ -280,9 +281,9 @@ func (c *Statuses) answerOf(member peer.ID, pin api.Pin, reported map[string]api
 // fetchStatuses returns one peer's statuses for pins, keyed by Cid.KeyString. On error it also
 // returns those received so far.
 func (c *Statuses) fetchStatuses(ctx context.Context, member peer.ID, pins []api.Pin) (map[string]api.PinInfo, error) {
-	query := api.StatusQuery{SignedOnce: true}
+	q := api.StatusQuery{SignedOnce: true}
 	for _, pin := range pins {
-		query.Cids = append(query.Cids, pin.Cid)
+		q.Cids = append(q.Cids, pin.Cid)
 	}
 	out, identity := map[string]api.PinInfo{}, peerIdentity{}
 	collect := func(items iter.Seq2[api.PinInfo, error]) error {
@@ -296,9 +297,9 @@ func (c *Statuses) fetchStatuses(ctx context.Context, member peer.ID, pins []api
 		return nil
 	}
 	if member == c.cfg.Self {
-		return out, collect(c.local.LocalStatusAll(ctx, query))
+		return out, collect(c.local.LocalStatusAll(ctx, q))
 	}
-	err := c.peers.Ask(ctx, member, func() error { return collect(c.remote.StatusAll(ctx, member, query)) })
+	err := c.peers.Ask(ctx, member, func() error { return collect(c.remote.StatusAll(ctx, member, q)) })
 	return out, err
 }
 

@@ -134,8 +134,8 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 		at[member.String()] = len(out.Peers)
 		out.Peers = append(out.Peers, api.PeerUsage{Peer: member, PeerName: c.peers.NameOf(member)})
 	}
-	survey, pins := shardSurvey{c: c}, api.StatusQuery{Pins: filter, OmitRemote: true}
-	for info, err := range c.StatusAll(copies.HoldersOnly(ctx), pins) {
+	survey, pins := shardSurvey{c: c}, api.StatusQuery{Pins: filter, OmitRemote: true, Holdings: true}
+	for info, err := range c.StatusAll(ctx, pins) {
 		var pin api.Pin
 		if err == nil && c.state.ShardCount() > 0 {
 			pin, _, err = pinIn(c.state, filter.Namespace, info.Cid.Cid)

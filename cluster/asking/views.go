@@ -176,7 +176,7 @@ func (c *Statuses) statusOfViews(ctx context.Context, views []api.Pin, q api.Sta
 		views[i] = asPlaced(views[i])
 	}
 	// The namespace's size limits can change a status, so filter later.
-	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local, OmitRemote: !q.Shows(api.StatusRemote)})
+	infos := c.StatusOf(ctx, views, api.StatusQuery{Local: q.Local, OmitRemote: !q.Shows(api.StatusRemote), Holdings: q.Holdings})
 	for _, info := range infos {
 		if err := c.restrict(q.Pins.Namespace, info); err != nil {
 			return nil, err

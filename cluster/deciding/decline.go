@@ -111,7 +111,7 @@ func (c *Decider) recordFreeSpace(id api.Cid, before, now []peer.ID) {
 
 // unablePeers returns the peers that should not get a pin because they declined it, including the
 // peer that declines it now. Their estimated garbage is ignored, since it has proved insufficient.
-func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
+func (c *Decider) unablePeers(ctx context.Context, pin api.Pin, req *allocator.Request, now peer.ID, attempts map[peer.ID]attempt) map[peer.ID]bool {
 	out := map[peer.ID]bool{}
 	candidates, _ := c.Look(nil)
 	for _, candidate := range candidates {
@@ -128,7 +128,7 @@ func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now p
 	// An earlier decliner may have completed the pin and have the last copy. Exclude it only if it
 	// reports an error.
 	if slices.ContainsFunc(req.Have, func(id peer.ID) bool { return id != now && out[id] }) {
-		info, err := c.deps.Statuses.Status(ctx, api.NewCid(req.Cid), false)
+		info, err := c.ask().HoldingsOf(ctx, pin)
 		for _, id := range req.Have {
 			if id != now && (err != nil || copies.In(info).Holder(id).State() != copies.Failed) {
 				delete(out, id)
@@ -143,7 +143,6 @@ func (c *Decider) unablePeers(ctx context.Context, req *allocator.Request, now p
 // limit is removed instead. Errors: no_space if no other peer has enough free space;
 // not_enough_peers.
 func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
-	ctx = copies.HoldersOnly(ctx)
 	if pin, _, err := c.deps.State.Get(req.Cid.Cid); err != nil || pin.Exceeded(req.Bytes) {
 		return cmp.Or(err, c.dropMaxSize(ctx, pin))
 	} else if pin.RootOnly() {
@@ -162,7 +161,7 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 			return nil, agreement.ErrNothingToDo
 		}
 		request := c.requestFor(pin)
-		unable := c.unablePeers(ctx, &request, req.Peer, attempts)
+		unable := c.unablePeers(ctx, pin, &request, req.Peer, attempts)
 		cmd, err := c.reallocate(ctx, pin, unable)
 		if err == nil {
 			cmd, err = c.keepShallowHolders(pin, cmd)
@@ -192,7 +191,7 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 // it, or held it before losing blocks. This happens only if that peer was unreachable when the
 // limit was set. With the limit, no other peer could ever fetch a copy.
 func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
-	info, err := c.deps.Statuses.Status(ctx, pin.Cid, false)
+	info, err := c.ask().HoldingsOf(ctx, pin)
 	if err != nil {
 		return err
 	}

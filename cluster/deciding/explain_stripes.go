@@ -16,7 +16,7 @@ import (
 
 func (c *Decider) shardStatuses(ctx context.Context) func([]api.Pin) []api.GlobalPinInfo {
 	return func(shards []api.Pin) []api.GlobalPinInfo {
-		return c.deps.Statuses.StatusOf(ctx, shards, api.StatusQuery{})
+		return c.ask().Holdings(ctx, shards...)
 	}
 }
 

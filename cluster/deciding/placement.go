@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -130,9 +131,11 @@ type placer struct {
 	holders func(context.Context, api.Pin) api.GlobalPinInfo
 }
 
+func (c *Decider) ask() statusquery.Asker { return statusquery.Over(c.deps.Statuses) }
+
 // holderStatuses fetches the statuses of one pin from its holders.
 func (c *Decider) holderStatuses(ctx context.Context, pin api.Pin) api.GlobalPinInfo {
-	info, err := c.deps.Statuses.Status(copies.HoldersOnly(ctx), pin.Cid, false)
+	info, err := c.ask().HoldingsOf(ctx, pin)
 	if err != nil {
 		return api.GlobalPinInfo{} // no peer is known to have it
 	}
@@ -149,7 +152,7 @@ func (c *Decider) batchHolderStatuses(batch []api.Pin) func(context.Context, api
 			one := len(pin.Allocations) == 1
 			group := slices.DeleteFunc(slices.Clone(batch),
 				func(p api.Pin) bool { return p.Revision == 0 || one != (len(p.Allocations) == 1) })
-			for _, info := range c.deps.Statuses.StatusOf(copies.HoldersOnly(ctx), group, api.StatusQuery{}) {
+			for _, info := range c.ask().Holdings(ctx, group...) {
 				known[info.Cid.KeyString()] = info
 			}
 		}

@@ -74,11 +74,11 @@ func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req
 	}
 	// Query the holders only for an existing recursive pin: otherwise req.Have holds another pin's
 	// holders, or they have only part of the DAG.
-	if pin, exists, failed := c.deps.State.Get(req.Cid); failed != nil || !exists || pin.Mode != api.ModeRecursive {
+	pin, exists, failed := c.deps.State.Get(req.Cid)
+	if failed != nil || !exists || pin.Mode != api.ModeRecursive {
 		return decision, err
 	}
-	id := api.NewCid(req.Cid)
-	info, failed := c.deps.Statuses.Status(copies.HoldersOnly(ctx), id, false)
+	info, failed := c.ask().HoldingsOf(ctx, pin)
 	if failed != nil {
 		return decision, err
 	}
@@ -86,7 +86,7 @@ func (c *Decider) placeWithSize(ctx context.Context, peers *allocator.Peers, req
 	if !reported.improves(pinSize{req.Bytes, req.More}) {
 		return decision, err
 	}
-	c.sizes.update(id, reported)
+	c.sizes.update(pin.Cid, reported)
 	req.Bytes, req.More = reported.bytes, reported.partial
 	return peers.Place(req)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/repair"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -146,7 +147,7 @@ func New(cfg Config, deps Deps) *Duties {
 	if deps.Watcher == nil {
 		deps.Watcher = watcherOver(deps)
 	}
-	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Statuses: deps.Statuses, Wall: deps.Wall,
+	relocator := &relocate.Relocator{State: deps.State, Pins: deps.Pins, Ask: statusquery.Over(deps.Statuses), Wall: deps.Wall,
 		Watcher: deps.Watcher, NoteSize: noteSize(deps.Statuses), LimitBytes: cfg.RepairBytes > 0}
 	return &Duties{
 		cfg: cfg, deps: deps,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -54,8 +55,9 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	died := false // the peer died during the check
 	var noSpare error
 	check := func(pins []api.Pin) bool {
-		rebuildable, _ := siblings.Rebuildable(ctx, c.deps.State, c.deps.Statuses, pins, id) // none, if it fails
-		infos := c.deps.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{})
+		ask := statusquery.Over(c.deps.Statuses)
+		rebuildable, _ := siblings.Rebuildable(ctx, c.deps.State, ask, pins, id) // none, if it fails
+		infos := ask.Holdings(ctx, pins...)
 		if ctx.Err() != nil {
 			return false // the check timed out, so the statuses mean nothing
 		}
@@ -160,7 +162,7 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 	}
 	var cids []string
 	pins, suffix, counted := 0, "", owner.Set{}
-	for pin, err := range c.deps.Statuses.LastCopies(copies.HoldersOnly(ctx), []peer.ID{id}) {
+	for pin, err := range c.deps.Statuses.LastCopies(ctx, []peer.ID{id}) {
 		switch {
 		case err == nil:
 		case !errors.Is(context.Cause(ctx), context.DeadlineExceeded):

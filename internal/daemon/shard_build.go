@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/blocktransfer"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/peering"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/build"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node"
@@ -45,8 +46,8 @@ func (d *Daemon) shardBuilder() *build.Builder {
 			_, err := ops.ReportBuild.Call(caller.Self(ctx), d.cluster.Operations(), report)
 			return err
 		},
-		StatusOf: d.cluster.StatusOf,
-		Memory:   d.memory,
-		Logger:   d.loggerFor("shards"),
+		Ask:    statusquery.Over(d.cluster),
+		Memory: d.memory,
+		Logger: d.loggerFor("shards"),
 	}
 }

@@ -27,9 +27,8 @@ type Pins interface {
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 }
 
-// Statuses queries peers for the status of pins. See leading.Statuses.
+// Statuses lists the pins of one peer. See leading.Statuses.
 type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	StatusesAt(context.Context, peer.ID, api.StatusQuery) iter.Seq2[api.PinInfo, error]
 }
 

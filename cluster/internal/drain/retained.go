@@ -114,7 +114,7 @@ func (d *source) scanRetained(ctx context.Context, k *retained, all bool) error 
 // collectRetained adds the pins that their holders lack to the window, or counts them if it is
 // full. has holds the draining peer's statuses; if nil, they are queried.
 func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pin, has []api.PinInfoShort) {
-	infos := d.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{})
+	infos := d.Relocator.Ask.Holdings(ctx, pins...)
 	for i, pin := range pins {
 		verdict, why := relocate.InProgress, "" // this peer is shutting down and has no member list
 		if i < len(infos) {

@@ -117,7 +117,7 @@ func (d *source) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 				return
 			}
 			for batch := range slices.Chunk(page, relocate.BatchSize) {
-				for i, info := range d.Statuses.StatusOf(copies.HoldersOnly(ctx), batch, api.StatusQuery{}) {
+				for i, info := range d.Relocator.Ask.Holdings(ctx, batch...) {
 					reports := copies.In(info)
 					verdict, _ := d.compare(batch[i], reports, nil)
 					if verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: reports.Total()}, nil) {

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
@@ -25,16 +26,11 @@ type Pins interface {
 	Replace(ctx context.Context, pin api.Pin, lost map[peer.ID]bool, copied bool) (agreement.Command, error)
 }
 
-// Statuses queries peers for the status of pins. See leading.Statuses.
-type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
-}
-
 // Relocator holds the dependencies that all kinds of move share.
 type Relocator struct {
 	State      *state.Pinset
 	Pins       Pins
-	Statuses   Statuses
+	Ask        statusquery.Asker
 	Watcher    *watch.Watcher
 	NoteSize   func(watch.Update) // remembers the size of a pin for placement
 	Wall       func() time.Time
@@ -228,8 +224,12 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 		}
 	}
 	if added > 0 && size == 0 && r.LimitBytes {
-		for _, info := range r.Statuses.StatusOf(copies.HoldersOnly(ctx), []api.Pin{before}, api.StatusQuery{Filter: api.StatusPinned}) {
-			size = copies.In(info).Bytes
+		for _, info := range r.Ask.Holdings(ctx, before) {
+			for _, holder := range copies.In(info).Holders() {
+				if holder.Finished() {
+					size = max(size, holder.Bytes)
+				}
+			}
 		}
 	}
 	return added * size

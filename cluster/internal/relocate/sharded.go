@@ -15,7 +15,7 @@ func (r *Relocator) holdersStatus(ctx context.Context, u watch.Update) (api.Glob
 	if u.Pin.Sharding == nil {
 		return u.Status, nil
 	}
-	for _, info := range r.Statuses.StatusOf(copies.HoldersOnly(ctx), []api.Pin{u.Pin}, api.StatusQuery{}) {
+	for _, info := range r.Ask.Holdings(ctx, u.Pin) {
 		info.Sharding = &api.ShardStatus{Sharding: *u.Pin.Sharding} // for Account
 		return info, nil
 	}

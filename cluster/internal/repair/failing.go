@@ -79,7 +79,7 @@ func (s *unprovenSource) replaceFailing(ctx context.Context, task mover.Task, sp
 	if err != nil || !keepsFailing(summary) {
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
-	rebuildable, err := siblings.Rebuildable(ctx, s.State, s.Statuses, []api.Pin{pin})
+	rebuildable, err := siblings.Rebuildable(ctx, s.State, s.Relocator.Ask, []api.Pin{pin})
 	if !rebuildable[pin.Cid] {
 		s.retries.forget(pin.Cid)
 		return cmp.Or(err, agreement.ErrNothingToDo)

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -46,7 +45,7 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 	pins, examples, at := 0, []api.Cid(nil), map[peer.ID]bool{}
 	if len(of) > 0 {
 		counted := owner.Set{}
-		for pin, err := range r.Statuses.LastCopies(copies.HoldersOnly(ctx), of) {
+		for pin, err := range r.Statuses.LastCopies(ctx, of) {
 			if err != nil {
 				if ctx.Err() == nil {
 					r.Logger.Error("cannot count the pins whose last copy is on a lost peer", "err", err)

@@ -31,9 +31,8 @@ type Pins interface {
 	Spares() (pins []api.Cid, more bool)
 }
 
-// Statuses queries peers for the status of pins. See leading.Statuses.
+// Statuses finds the pins whose last copies are on lost peers. See leading.Statuses.
 type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 	LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error]
 }
 

@@ -365,7 +365,7 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 			pins, of = append(pins, tasks[i].Pin), append(of, &tasks[i])
 		}
 	}
-	for i, info := range r.Statuses.StatusOf(copies.HoldersOnly(ctx), pins, api.StatusQuery{}) {
+	for i, info := range r.Relocator.Ask.Holdings(ctx, pins...) {
 		reports := copies.In(info)
 		if !of[i].Pin.RootOnly() {
 			of[i].Bytes = reports.Bytes

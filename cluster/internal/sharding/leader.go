@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -28,18 +29,13 @@ type Pins interface {
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 }
 
-// Statuses queries peers for the status of pins.
-type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
-}
-
 // Leader manages shards while this peer leads. The caller sets all exported fields.
 type Leader struct {
 	Defaults  api.Policy
 	State     *state.Pinset
 	Agreement *agreement.Agreement
 	Pins      Pins
-	Statuses  Statuses
+	Ask       statusquery.Asker
 	Wall      func() time.Time
 	Logger    *slog.Logger
 
@@ -113,7 +109,7 @@ func (l *Leader) withSharding(pin api.Pin, to *api.Sharding) state.PinCommand {
 
 // statusOf asks the holders of a pin afresh.
 func (l *Leader) statusOf(ctx context.Context, pin api.Pin) copies.Summary {
-	for _, info := range l.Statuses.StatusOf(copies.HoldersOnly(ctx), []api.Pin{pin}, api.StatusQuery{}) {
+	for _, info := range l.Ask.Holdings(ctx, pin) {
 		return copies.Of(pin, info)
 	}
 	return copies.Summary{Pin: pin}

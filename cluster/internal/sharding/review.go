@@ -148,7 +148,7 @@ func (l *Leader) everyShard(ctx context.Context, layout string, ok func(copies.S
 			}
 		}
 		infos := map[api.Cid]api.GlobalPinInfo{}
-		for _, info := range l.Statuses.StatusOf(ctx, shards, api.StatusQuery{}) {
+		for _, info := range l.Ask.Holdings(ctx, shards...) {
 			infos[info.Cid] = info
 		}
 		if slices.ContainsFunc(shards, func(shard api.Pin) bool { return !ok(copies.Of(shard, infos[shard.Cid])) }) {

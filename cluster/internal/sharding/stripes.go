@@ -98,7 +98,7 @@ func (l *Leader) everyStripe(ctx context.Context, layout api.Sharding, ok func(c
 	for batch := range slices.Chunk(stripes, statusBatch/layout.Erasure.Width()) {
 		summaries, err := copies.OfStripes(batch, l.State.Get, func(shards []api.Pin) []api.GlobalPinInfo {
 			found += uint64(len(shards))
-			return l.Statuses.StatusOf(ctx, shards, api.StatusQuery{})
+			return l.Ask.Holdings(ctx, shards...)
 		})
 		if err != nil || slices.ContainsFunc(summaries, func(s copies.Stripe) bool { return !ok(s) }) {
 			return false, 0, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 const maxChecked = 10_000
@@ -36,7 +37,7 @@ func (r Receiver) check(ctx context.Context, body []byte) (states []api.RestoreS
 			pinned = append(pinned, pin)
 		}
 	}
-	for i, info := range r.Cluster.StatusOf(ctx, pinned, api.StatusQuery{}) { // without a filter, it returns one for each pin
+	for i, info := range statusquery.Over(r.Cluster).Durability(ctx, pinned...) {
 		summary := copies.Of(pinned[i], info)
 		holders := summary.Pin.Allocations
 		if pinned[i].RootOnly() { // its blocks do not go to them

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -25,7 +26,7 @@ const maxConcurrent = 64
 // Cluster acts for the caller in the context.
 type Cluster interface {
 	Barrier(context.Context) error
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+	statusquery.Source
 	Recover(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error)
 	PutWebhook(context.Context, api.StoredWebhook) error
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 )
@@ -382,11 +383,12 @@ func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies
 			infos[pin.Cid.Cid] = asComplete()
 		}
 	}
-	for _, query := range []api.StatusQuery{{Local: true}, {}} {
+	ask := statusquery.Over(g.deps.Cluster)
+	for i, holdings := range []func(context.Context, ...api.Pin) []api.GlobalPinInfo{ask.LocalHoldings, ask.Holdings} {
 		pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool {
-			return infos[pin.Cid.Cid].HasCopy() && (query.Local || !isNew(pin))
+			return infos[pin.Cid.Cid].HasCopy() && (i == 0 || !isNew(pin))
 		})
-		for _, info := range g.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), pins, query) {
+		for _, info := range holdings(ctx, pins...) {
 			infos[info.Cid.Cid] = copies.In(info)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 // Pinset is this peer's copy of the pinset.
@@ -38,7 +39,7 @@ type Tracker interface {
 type Cluster interface {
 	// Barrier returns once the pinset has every acknowledged write.
 	Barrier(context.Context) error
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
+	statusquery.Source
 }
 
 // Node is this peer's block store. It is called during the node's own GC.

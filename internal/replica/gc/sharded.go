@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 // inShards reports whether the shards of a pin are its only form.
@@ -23,7 +24,7 @@ func mayBeInShards(pin api.Pin) bool {
 func statusWithShards(ctx context.Context, cluster Cluster, pins []api.Pin, selected func(api.Pin) bool) map[cid.Cid]api.GlobalPinInfo {
 	infos := map[cid.Cid]api.GlobalPinInfo{}
 	if pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return !selected(pin) }); len(pins) > 0 {
-		for _, info := range cluster.StatusOf(ctx, pins, api.StatusQuery{}) {
+		for _, info := range statusquery.Over(cluster).Durability(ctx, pins...) {
 			infos[info.Cid.Cid] = info
 		}
 	}

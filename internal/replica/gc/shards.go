@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
@@ -22,7 +23,7 @@ func (g *Guard) isShardWithoutPin(pin api.Pin) bool {
 // and builds that wait only for the repair of such shards. After an error a pin stays as it is.
 func (g *Guard) addDecodable(ctx context.Context, pins []api.Pin, infos map[cid.Cid]copies.Reports) {
 	pins = slices.DeleteFunc(slices.Clone(pins), func(pin api.Pin) bool { return infos[pin.Cid.Cid].HasCopy() })
-	rebuildable, _ := siblings.Rebuildable(ctx, g.deps.Pinset, g.deps.Cluster, pins)
+	rebuildable, _ := siblings.Rebuildable(ctx, g.deps.Pinset, statusquery.Over(g.deps.Cluster), pins)
 	for _, pin := range pins {
 		if rebuildable[pin.Cid] || g.isDecodable(ctx, pin.Sharding) {
 			infos[pin.Cid.Cid] = asComplete()
@@ -36,7 +37,7 @@ func (g *Guard) isDecodable(ctx context.Context, layout *api.Sharding) bool {
 		return false
 	}
 	statusOf := func(shards []api.Pin) []api.GlobalPinInfo {
-		return g.deps.Cluster.StatusOf(ctx, shards, api.StatusQuery{})
+		return statusquery.Over(g.deps.Cluster).Holdings(ctx, shards...)
 	}
 	found, readable := uint64(0), true
 	err := copies.EachStripe(ctx, g.deps.Pinset, layout.Layout, statusOf, func(s copies.Stripe) {

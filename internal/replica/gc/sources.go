@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 // batchSize is the number of pins per query to the node or to other peers.
@@ -123,7 +124,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	}
 	pins = slices.CompactFunc(pins, func(a, b api.Pin) bool { return a.Cid == b.Cid })
 	infos := statusWithShards(ctx, s.deps.Cluster, pins, inShards)
-	for _, info := range s.deps.Cluster.StatusOf(copies.HoldersOnly(ctx), slices.DeleteFunc(pins, inShards), api.StatusQuery{}) {
+	for _, info := range statusquery.Over(s.deps.Cluster).Holdings(ctx, slices.DeleteFunc(pins, inShards)...) {
 		infos[info.Cid.Cid] = info
 	}
 	full, err := nearlyFull(ctx, s.deps.Node)

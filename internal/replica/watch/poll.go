@@ -58,8 +58,7 @@ type poll struct {
 	minimal bool            // it may ask only as many holders as the pin needs
 	done    chan<- struct{} // for Fresh; buffered
 
-	holdersOnly bool // see copies.HoldersOnly
-	sharded     bool // Status has yet to reflect the shards
+	sharded bool // Status has yet to reflect the shards
 }
 
 // begin reads the pins of polls and queues them for their holders. It skips those that it cannot read.

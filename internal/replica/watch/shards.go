@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 // A poll of a sharded pin has a second step: once its holders have answered, it waits in the queue of the
@@ -14,7 +13,7 @@ import (
 // needsShards reports whether a poll has that step. Scheduled polls skip it while the holders have whole copies.
 func (w *Watcher) needsShards(p *poll) bool {
 	sharding := p.Pin.Sharding
-	return sharding != nil && w.deps.WithShards != nil && !p.holdersOnly && (p.entry == nil || sharding.State != api.ShardsSplitting)
+	return sharding != nil && w.deps.WithShards != nil && (p.entry == nil || sharding.State != api.ShardsSplitting)
 }
 
 // enqueueForShards begins the second step. w.mu must be held.
@@ -28,7 +27,7 @@ func (w *Watcher) enqueueForShards(p *poll, at priority) {
 		// One waiting poll is enough, and the step may take longer than the pause between two.
 		q.polls = slices.DeleteFunc(q.polls, func(other *poll) bool { return other.entry == p.entry && other.number < p.number })
 	}
-	p.own, p.waiting, q.polls = p.Status.PeerMap, 1, append(q.polls, p)
+	p.waiting, q.polls = 1, append(q.polls, p)
 	signal(w.queued)
 }
 
@@ -48,14 +47,4 @@ func (w *Watcher) callShards(ctx context.Context, h *holder, at priority, batch 
 	if h.queues[at].calls--; len(h.queues[at].polls) > 0 {
 		signal(w.queued)
 	}
-}
-
-// forCaller restores the holders' own reports in updates, if ctx asks for those.
-func forCaller(ctx context.Context, updates []Update) []Update {
-	for i := range updates {
-		if u := &updates[i]; u.own != nil && copies.IsHoldersOnly(ctx) {
-			u.Status.PeerMap, u.Status.Sharding = u.own, nil
-		}
-	}
-	return updates
 }

@@ -166,7 +166,7 @@ func (s *Subscription) Take() []Update {
 func (s *Subscription) Next(ctx context.Context) ([]Update, error) {
 	for ctx.Err() == nil {
 		if updates := s.Take(); len(updates) > 0 {
-			return forCaller(ctx, updates), nil
+			return updates, nil
 		}
 		select {
 		case <-s.ready:

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -40,9 +39,8 @@ func (w *Watcher) FreshUntil(ctx context.Context, enough func(Update) bool, cids
 	defer w.loop.release()
 	polls, done := make([]*poll, len(cids)), make(chan struct{}, len(cids))
 	seen, now, at := w.deps.Pinset.Applied(), time.Now(), urgent
-	holdersOnly := copies.IsHoldersOnly(ctx)
 	for i, c := range cids {
-		polls[i] = &poll{Update: Update{Pin: api.Pin{Cid: c}, Seen: seen, Asked: now}, done: done, holdersOnly: holdersOnly}
+		polls[i] = &poll{Update: Update{Pin: api.Pin{Cid: c}, Seen: seen, Asked: now}, done: done}
 	}
 	if len(cids) >= bulkPins {
 		at = background

@@ -60,8 +60,7 @@ type Update struct {
 	// Partial means that some holders have not answered yet or were not asked. They appear as queued.
 	Partial bool
 
-	dormant bool                        // the pin has made no progress for dormantAfter
-	own     map[string]api.PinInfoShort // the holders' own reports, if Status reflects shards
+	dormant bool // the pin has made no progress for dormantAfter
 }
 
 // Copies summarizes the holders' answers.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
@@ -27,7 +28,7 @@ const StallTimeout = time.Minute
 var ErrUnpinned = errors.New("unpinned by another request")
 
 // Cluster reads and changes pins. If it also implements Allocator, Await replaces the peers that
-// fail to store a pin.
+// fail to store a pin. For a pin in shards, that also needs statusquery.Lister.
 type Cluster interface {
 	Pin(ctx context.Context, request api.PinRequest) (api.PinResult, error)
 	Allocation(ctx context.Context, c api.Cid) (api.Pin, error)
@@ -198,10 +199,11 @@ func (w *wait) status(ctx context.Context) (_ api.GlobalPinInfo, roots int, _ er
 		return info, 0, err
 	}
 	complete := copies.In(info).Complete
-	if complete == 0 || complete >= Wanted(w.Pin.PinOptions) {
+	lister, lists := w.cluster.(statusquery.Lister)
+	if !lists || complete == 0 || complete >= Wanted(w.Pin.PinOptions) {
 		return info, 0, nil
 	}
-	own, err := w.cluster.Status(copies.HoldersOnly(ctx), w.Pin.Cid, false)
+	own, err := statusquery.ListedHoldings(ctx, lister, w.Pin.Cid)
 	if roots = copies.In(own).Complete; roots <= complete {
 		info = own
 	}

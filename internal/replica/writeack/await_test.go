@@ -3,6 +3,7 @@ package writeack
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -218,11 +219,16 @@ type shardedCluster struct {
 	lack  api.TrackerStatus
 }
 
+func (s shardedCluster) StatusAll(ctx context.Context, q api.StatusQuery) iter.Seq2[api.GlobalPinInfo, error] {
+	status := s.Status
+	if q.Holdings {
+		status = s.fakeCluster.Status
+	}
+	return func(yield func(api.GlobalPinInfo, error) bool) { yield(status(ctx, q.Cids[0], false)) }
+}
+
 func (s shardedCluster) Status(ctx context.Context, id api.Cid, local bool) (api.GlobalPinInfo, error) {
 	info, err := s.fakeCluster.Status(ctx, id, local)
-	if copies.IsHoldersOnly(ctx) {
-		return info, err
-	}
 	info.Sharding = &api.ShardStatus{Sharding: api.Sharding{State: api.ShardsStored}, Survives: 1}
 	if time.Since(s.begun) < s.whole {
 		info.Sharding.Survives = 0

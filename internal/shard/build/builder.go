@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -50,11 +51,11 @@ type Builder struct {
 	Stream func(ctx context.Context, pin api.Pin, holders []peer.AddrInfo) contract.Reading
 	Store  func(ctx context.Context, pin api.Pin, source iter.Seq2[blocks.Block, error]) error
 	// Verify test-decodes the stored parity of a stripe, and fails with decode.ErrParity if it is wrong.
-	Verify   func(ctx context.Context, stripe api.Stripe, progress func()) error
-	Report   func(context.Context, ops.BuildReport) error
-	StatusOf func(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
-	Memory   *share.Pool
-	Logger   *slog.Logger
+	Verify func(ctx context.Context, stripe api.Stripe, progress func()) error
+	Report func(context.Context, ops.BuildReport) error
+	Ask    statusquery.Asker
+	Memory *share.Pool
+	Logger *slog.Logger
 }
 
 const (
@@ -114,7 +115,7 @@ func (b *Builder) Fetch(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 }
 
 func (b *Builder) reportOf(ctx context.Context, pin api.Pin, holder peer.ID) copies.Holder {
-	for _, info := range b.StatusOf(copies.HoldersOnly(ctx), []api.Pin{pin}, api.StatusQuery{}) {
+	for _, info := range b.Ask.Holdings(ctx, pin) {
 		return copies.In(info).Holder(holder)
 	}
 	return copies.Holder{}

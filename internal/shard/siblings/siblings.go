@@ -12,16 +12,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 // Pinset is this peer's copy of the pinset.
 type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
-}
-
-// Statuses asks the holders of pins.
-type Statuses interface {
-	StatusOf(context.Context, []api.Pin, api.StatusQuery) []api.GlobalPinInfo
 }
 
 // Of returns the other shards of the stripe, or nil if pin is in none. A shard that the pinset lacks, or that
@@ -96,7 +92,7 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, err
 
 // Rebuildable returns those of pins that are coded shards with enough complete siblings to rebuild them. Copies
 // on the peers in without do not count.
-func Rebuildable(ctx context.Context, pinset Pinset, statuses Statuses, pins []api.Pin, without ...peer.ID) (map[api.Cid]bool, error) {
+func Rebuildable(ctx context.Context, pinset Pinset, ask statusquery.Asker, pins []api.Pin, without ...peer.ID) (map[api.Cid]bool, error) {
 	var shards []api.Cid
 	var stripes []api.Stripe
 	for _, pin := range pins {
@@ -114,7 +110,7 @@ func Rebuildable(ctx context.Context, pinset Pinset, statuses Statuses, pins []a
 			again, seen[pin.Cid] = seen[pin.Cid], true
 			return again
 		})
-		return statuses.StatusOf(copies.HoldersOnly(ctx), all, api.StatusQuery{})
+		return ask.Holdings(ctx, all...)
 	})
 	if err != nil {
 		return nil, err

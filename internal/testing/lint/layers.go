@@ -15,7 +15,8 @@ type layer struct {
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation", "internal/shard/defaultcode", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
 	"api", "internal/pinset/cidform", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
-	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/observe/alerts", "internal/version/oldtext",
+	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
+	"internal/observe/alerts", "internal/version/oldtext",
 }
 
 // with returns base and more as a new list.
@@ -51,6 +52,7 @@ var layers = []layer{
 	{pkg: "internal/operation", may: []string{"internal/http/httpx/route"}, why: "the client imports the declarations"},
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "internal/replica/copies", why: "the summary is pure"},
+	{pkg: "internal/replica/statusquery", why: whySupport},
 	{pkg: "internal/shard/owner", why: whySupport},
 	{pkg: "internal/shard/defaultcode", why: whySupport},
 	{pkg: "internal/shard/siblings", why: whySupport},

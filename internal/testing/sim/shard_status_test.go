@@ -175,7 +175,7 @@ func TestShardStatusNamesAnUnavailableShard(t *testing.T) {
 			if pinned := everyItem(f.Cluster, f.users.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinned})); len(pinned) > 0 {
 				t.Errorf("listed as pinned: %+v", pinned)
 			}
-			own, err := f.via.Status(watch.Batched(copies.HoldersOnly(ctx)), f.pin.Cid, false)
+			own, err := query.ListedHoldings(ctx, f.users, f.pin.Cid)
 			if err != nil || copies.In(own).Complete < rootHolders || own.Sharding != nil {
 				t.Errorf("the holders' own reports: %+v, %v", own, err)
 			}
