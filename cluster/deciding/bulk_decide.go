@@ -198,64 +198,36 @@ func (d *bulkDecision) decide(ctx context.Context, i int, current api.Pin, now t
 		cmd, err = d.c.planUnpin(ctx, api.UnpinRequest{Cid: line.Cid, Claim: line.Claim, RequestID: line.RequestID, Force: line.Force,
 			Revision: line.Revision, Confirm: line.Confirm, By: d.by}, current, now, d.place, &d.counted[i])
 		return cmd, false, err
-	case isPlain(d.by, "", current) && (line.Import == nil || line.Import.Claim == nil):
-		if cmd, err = d.decidePlain(ctx, line, current, now); err != nil || !d.c.needsClaims(current, cmd) {
-			return cmd, current.Revision == 0, err
-		}
 	}
 	set, err := claims.Load(d.c.deps.State, line.Cid, current)
 	if err != nil {
 		return nil, false, err
 	}
-	cmd, err = d.decideClaim(ctx, line, set, now)
-	return cmd, len(set.Of(d.by.In())) == 0 && (line.Import == nil || line.Import.Claim == nil), err
+	if line.Import != nil {
+		cmd, err = d.c.planImport(ctx, line, d.by, set, now, d.place)
+	} else {
+		cmd, err = d.planPin(ctx, line, set, now)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	d.c.overReplicated.trackCommand(cmd)
+	return cmd, !set.Has(d.by.In()) && (line.Import == nil || line.Import.Claim == nil), nil
 }
 
 func (d *bulkDecision) request(line *api.BulkLine) api.PinRequest {
 	return api.PinRequest{Cid: line.Cid, Options: line.Options, RequestID: line.RequestID, Force: line.Force, By: d.by}
 }
 
-func (d *bulkDecision) decidePlain(ctx context.Context, line *api.BulkLine, current api.Pin, now time.Time) (_ agreement.Command, err error) {
-	var cmd state.PinCommand
-	if line.Import != nil {
-		cmd, err = d.c.planImport(ctx, line, d.by, current, now, d.place)
-	} else {
-		cmd, err = d.c.planPlain(ctx, d.request(line), current, now, d.place)
-	}
+func (d *bulkDecision) planPin(ctx context.Context, line *api.BulkLine, set claims.Set, now time.Time) (agreement.Command, error) {
+	cmd, err := d.c.planClaim(ctx, d.request(line), set, now, d.place)
 	if err != nil {
 		return nil, err
 	}
-	if current.Revision != 0 && cmd.Sharding == nil {
-		asStored := cmd.Pin
-		if line.Import == nil {
-			asStored.Timestamp = current.Timestamp
-		}
-		if samePin(asStored, current) {
-			return nil, agreement.ErrNothingToDo
-		}
-	}
-	d.c.overReplicated.track(cmd.Pin) // track before the commit, which may succeed without being acknowledged
-	return cmd, nil
-}
-
-func (d *bulkDecision) decideClaim(ctx context.Context, line *api.BulkLine, set claims.Set, now time.Time) (_ agreement.Command, err error) {
-	var cmd state.ClaimCommand
-	if line.Import != nil {
-		cmd, err = d.c.planClaimImport(ctx, line, d.by, set, now, d.place)
-	} else {
-		cmd, err = d.c.planClaim(ctx, d.request(line), set, now, d.place)
-	}
-	if err != nil {
-		return nil, err
-	}
-	claim := cmd.Put[len(cmd.Put)-1]
-	old, exists := set.Find(claim.Namespace, claim.ID.Key)
-	if exists && len(cmd.Put) == 1 && len(cmd.Delete) == 0 && sameClaim(old, claim) && (line.Import == nil || old.Created.Equal(claim.Created)) &&
-		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations) && cmd.Sharding == nil {
+	if changesNothing(&set, &cmd) {
 		return nil, agreement.ErrNothingToDo
 	}
-	d.c.overReplicated.track(*cmd.Pin)
-	return cmd, nil
+	return d.c.encode(&set, &cmd), nil
 }
 
 // propose commits commands and returns the lines that hit a revision conflict.

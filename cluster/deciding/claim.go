@@ -21,21 +21,6 @@ const (
 	actionReplace = "replace"
 )
 
-// isPlain reports whether a write needs only the pin and no separate claim record: it is in the
-// default namespace, names no claim key, and the pin has no claim records yet.
-func isPlain(by api.Caller, key string, current api.Pin) bool {
-	return !current.Claimed && key == "" && by.In() == api.DefaultNamespace
-}
-
-// auditable returns the action and caller for a command's audit record, or zero values while the
-// cluster's command version has no audit log.
-func (c *Decider) auditable(action string, by api.Caller) (string, api.Caller) {
-	if c.deps.State.Version() < api.NamespacesSince {
-		return "", api.Caller{}
-	}
-	return action, by
-}
-
 // planClaim returns the command that stores the caller's claim (its request to pin the CID), as its
 // last Put, and the pin that satisfies all claims on that CID.
 func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.ClaimCommand, error) {
@@ -64,8 +49,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	claims.CapReplication(&options, namespace.Quota)
 	prefer := options.UserAllocations
 	options.UserAllocations, open = nil, withNamedHolders(open, namespace, prefer)
+	version := c.deps.State.Version()
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
-		Inherited: storedInherited(api.NamespacesSince, open, &options), Created: c.creation.next(now), Creator: req.By.Principal()}
+		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
 	if exists && req.Claim != "" {
 		claim.Created, claim.Creator = old.Created, old.Creator
 	}
@@ -101,10 +87,10 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 // placeClaim chooses the holders of pin, which is derived from claim and the other claims in set.
 func (c *Decider) placeClaim(ctx context.Context, req api.PinRequest, set claims.Set, claim api.Claim, pin api.Pin,
 	have []peer.ID, by placer) ([]peer.ID, error) {
-	others := set.Change(nil, []api.Claim{claim}, by.members, time.Time{}).Pin
-	if others == nil {
+	if !set.HasBesides(&claim) {
 		return c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by)
 	}
+	others := set.Change(nil, []api.Claim{claim}, by.members, time.Time{}).Pin
 	if c.checkDepthSupport(&pin.PinOptions) != nil || c.harms(set.Pin, *others, pin) {
 		return nil, api.Errorf(api.CodeNotEnoughPeers, "%s cannot be placed with these options; "+
 			"use a replica count instead of every peer, or fewer require and avoid tags", req.Cid)
@@ -161,11 +147,16 @@ func appendMissing(ids, more []peer.ID) []peer.ID {
 	return ids
 }
 
-// reallocateClaimed returns the command that changes only the holders of a pin that has claim records.
-func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.PinCommand, error) {
+// planReallocation returns the command that changes the holders of a pin and none of its claims. A shard has no
+// claims, and gets the options of the request.
+func (c *Decider) planReallocation(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.PinCommand, error) {
 	pin := set.Pin
-	if pin.Revision != req.Revision || len(set.Of(req.By.In())) == 0 {
+	isShard := pin.IsShard() && req.By.In() == api.DefaultNamespace
+	if pin.Revision != req.Revision || !isShard && !set.Has(req.By.In()) {
 		return state.PinCommand{}, changedError(req.Cid)
+	}
+	if isShard {
+		pin.PinOptions, pin.Timestamp = req.Options, c.creation.next(now)
 	}
 	var err error
 	options := pin.PinOptions
@@ -179,7 +170,7 @@ func (c *Decider) reallocateClaimed(ctx context.Context, req api.PinRequest, set
 // viewOf returns pin with the options that one namespace gave it, or the zero Pin if that namespace
 // has not pinned the CID.
 func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
-	if isPlain(api.Caller{Namespace: namespace}, "", pin) || pin.Revision == 0 {
+	if !pin.Claimed && namespace == api.DefaultNamespace || pin.Revision == 0 {
 		return pin, nil
 	}
 	view, exists, err := c.deps.State.View(namespace, pin.Cid.Cid)
@@ -195,4 +186,14 @@ func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
 func sameClaim(a, b api.Claim) bool {
 	return a.Options.Same(b.Options) && a.Inherited == b.Inherited && a.Pending == b.Pending && a.Bytes == b.Bytes &&
 		a.ReplacedBy == b.ReplacedBy && a.Fallback == b.Fallback
+}
+
+// changesNothing reports whether cmd would store the claim that is its subject as it is in set, apart from its
+// creation time.
+func changesNothing(set *claims.Set, cmd *state.ClaimCommand) bool {
+	if set.Pin.Revision == 0 || len(cmd.Put) != 1 || len(cmd.Delete) > 0 || cmd.Sharding != nil {
+		return false
+	}
+	old, exists := set.Find(cmd.Put[0].Namespace, cmd.Put[0].ID.Key)
+	return exists && sameClaim(old, cmd.Put[0]) && slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations)
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 const (
@@ -209,11 +208,7 @@ func (c *Decider) dropMaxSize(ctx context.Context, pin api.Pin) error {
 		if current.Revision != pin.Revision {
 			return nil, agreement.ErrNothingToDo
 		}
-		if current.Claimed {
-			return c.dropClaimedMaxSize(current)
-		}
-		current.MaxSize = 0
-		return state.PinCommand{Pin: current, Expect: pin.Revision, RequestID: agreement.NewRequestID(), At: c.deps.Wall()}, nil
+		return c.dropClaimedMaxSize(current)
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return nil
@@ -244,7 +239,7 @@ func (c *Decider) dropClaimedMaxSize(pin api.Pin) (agreement.Command, error) {
 	}
 	cmd := set.Change(put, nil, c.members, c.deps.Wall())
 	cmd.NoQuota = true
-	return cmd, nil
+	return c.encode(&set, &cmd), nil
 }
 
 // reallocate moves a pin off the peers that cannot store it. If the pin's size is known, it accepts

@@ -7,7 +7,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // checkDenied refuses to pin a denied CID. A request with a revision only maintains an existing pin.
@@ -67,10 +66,8 @@ func (c *Decider) planTakedown(set claims.Set, batch []api.Claim, by api.Caller)
 		return nil, err
 	case current.Revision != set.Pin.Revision:
 		return nil, agreement.ErrNothingToDo
-	case !current.Claimed:
-		return state.UnpinCommand{Cid: set.Cid.Cid, Expect: current.Revision, At: c.deps.Wall(), Action: api.ActionTakedown, By: by}, nil
 	}
 	cmd := set.Change(nil, batch, c.members, c.deps.Wall())
 	cmd.Action, cmd.By = api.ActionTakedown, by
-	return cmd, nil
+	return c.encode(&set, &cmd), nil
 }

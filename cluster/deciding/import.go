@@ -15,30 +15,33 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// planImport returns the command that stores a line of a pinset export as a pin without claim records.
-func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api.Caller, current api.Pin, now time.Time,
-	by placer) (state.PinCommand, error) {
-	if err := checkImportedForm(line, caller, current); err != nil {
-		return state.PinCommand{}, err
+// planImport returns the command that stores a line of a pinset export, or agreement.ErrNothingToDo.
+func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
+	by placer) (agreement.Command, error) {
+	if err := checkImportedForm(line, caller, set.Pin); err != nil {
+		return nil, err
 	}
 	if line.Import.ShardOf != "" {
-		return c.planShardImport(ctx, line, current, now, by)
+		return c.planShardImport(ctx, line, set.Pin, now, by)
 	}
-	pin, err := c.importedPin(line, current, now)
-	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: line.RequestID, At: now}
-	if errors.Is(err, agreement.ErrNothingToDo) {
-		cmd.Pin = current
-		cmd.Sharding, err = c.restoredForm(line, &cmd.Pin)
-		return cmd, err
+	cmd, err := c.planImportedClaim(ctx, line, caller, set, now, by)
+	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.RootOnly() {
+		form := state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, RequestID: line.RequestID, At: now}
+		form.Sharding, err = c.restoredForm(line, &form.Pin)
+		return form, err
 	}
-	if err == nil {
-		cmd.Sharding, err = c.importedForm(line, current, &cmd.Pin)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil && !pin.IsEverywhere() {
-		cmd.Pin.Allocations, err = c.placeImport(ctx, cmd.Pin, line.Import.Allocations, current, by)
+	if changesNothing(&set, &cmd) {
+		if old, _ := set.Find(cmd.Put[0].Namespace, cmd.Put[0].ID.Key); old.Created.Equal(cmd.Put[0].Created) {
+			return nil, agreement.ErrNothingToDo
+		}
 	}
-	cmd.Action, cmd.By = c.auditable(actionImport, caller)
-	return cmd, err
+	if line.Import.Claim != nil { // a plain pin has no creator
+		return cmd, nil
+	}
+	return c.encode(&set, &cmd), nil
 }
 
 // importedPin returns the pin, without holders, for a line of an export. current is the pin or claim that it replaces.
@@ -69,22 +72,8 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 	return pin, nil
 }
 
-// planClaimImport returns the command that stores a line of a pinset export as a claim (pin
-// request): the one that the line carries, or else the keyless one of the caller's namespace,
-// within its quota.
-func (c *Decider) planClaimImport(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
-	by placer) (state.ClaimCommand, error) {
-	if err := checkImportedForm(line, caller, set.Pin); err != nil {
-		return state.ClaimCommand{}, err
-	}
-	cmd, err := c.planImportedClaim(ctx, line, caller, set, now, by)
-	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.RootOnly() {
-		cmd = state.ClaimCommand{Cid: line.Cid.Cid, Pin: new(set.Pin), Expect: set.Pin.Revision, Put: set.Claims[:1], At: now, NoQuota: true}
-		cmd.Sharding, err = c.restoredForm(line, cmd.Pin)
-	}
-	return cmd, err
-}
-
+// planImportedClaim returns the command that stores a line of a pinset export as a claim: the one that the line
+// carries, or else the primary one of the caller's namespace, within its quota.
 func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, caller api.Caller, set claims.Set, now time.Time,
 	by placer) (state.ClaimCommand, error) {
 	saved, claim := line.Import.Claim, api.Claim{Creator: caller.Principal()}
@@ -115,7 +104,7 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 		return state.ClaimCommand{}, err
 	}
 	claim.Namespace, claim.ID.Cid, claim.Options = namespace.Name, line.Cid, pin.PinOptions
-	claim.Inherited = storedInherited(api.NamespacesSince, unionInherited(claim.Inherited, pin.Inherited), &claim.Options)
+	claim.Inherited = storedInherited(c.deps.State.Version(), unionInherited(claim.Inherited, pin.Inherited), &claim.Options)
 	if claim.Created = truncateForVersion(api.NamespacesSince, claim.Created); claim.Created.IsZero() {
 		claim.Created = pin.Timestamp
 		if exists && line.Import.Timestamp.IsZero() {
@@ -222,10 +211,4 @@ func filterMembers(ids, members []peer.ID) (out []peer.ID) {
 		}
 	}
 	return out
-}
-
-// samePin reports whether two pins of one CID have the same options, type, creation time and holders.
-func samePin(a, b api.Pin) bool {
-	return a.Same(b.PinOptions) && a.Type == b.Type && a.Inherited == b.Inherited && a.Timestamp.Equal(b.Timestamp) &&
-		slices.Equal(a.Allocations, b.Allocations)
 }

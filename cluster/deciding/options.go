@@ -1,7 +1,6 @@
 package deciding
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -228,22 +227,6 @@ func (c *Decider) defaultFactors(options api.PinOptions) (lo, hi int) {
 		hi = max(c.cfg.DefaultMax, lo)
 	}
 	return lo, hi
-}
-
-// checkMaxSize rejects a max-size below the size of an existing copy. No other peer could ever
-// fetch that pin.
-func checkMaxSize(ctx context.Context, by placer, current api.Pin, options *api.PinOptions) error {
-	lower := options.MaxSize > 0 && (current.MaxSize == 0 || options.MaxSize < current.MaxSize)
-	if !lower || current.Revision == 0 || current.Mode != options.Mode {
-		return nil
-	}
-	for _, short := range copies.In(by.holders(ctx, current)).Holders() {
-		if pinnedLargerThan(short, options.MaxSize) {
-			return api.Errorf(api.CodeInvalid, "%s is already pinned with size %s, which exceeds max-size %s; "+
-				"unpin it first, or omit max-size", current.Cid, api.Bytes(short.Bytes), options.MaxSize)
-		}
-	}
-	return nil
 }
 
 // pinnedLargerThan reports whether a peer has finished a copy larger than size. An unproven one counts,

@@ -8,15 +8,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// Every planner that replaces the options of a pin or claim calls admitOverwrite, and then planOverwrite or, for a
-// plain pin, needsClaims.
+// A write that replaces a claim calls admitOverwrite and then planOverwrite.
 
 // admitOverwrite applies reduction.Admit to options. Factors that it keeps are not the cluster's defaults,
 // unless they were before.
@@ -65,7 +63,10 @@ func (c *Decider) planOverwrite(ctx context.Context, r removal, next api.Claim) 
 // command returns the command that stores put together with the changes to the trash. The entries come first,
 // because the last Put is the subject of a command.
 func (o overwrite) command(set claims.Set, put []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
-	cmd := set.Change(slices.Concat(o.put, put), o.remove, members, now)
+	if len(o.put) > 0 {
+		put = slices.Concat(o.put, put)
+	}
+	cmd := set.Change(put, o.remove, members, now)
 	cmd.NoQuota = o.noQuota
 	return cmd
 }
@@ -75,14 +76,4 @@ func (c *Decider) leavesEntry(old, next api.Claim, now time.Time) bool {
 	retention := c.retention(old.Namespace)
 	return retention > 0 && claims.Restorable(old, false) &&
 		!claims.Covers(next, trash.Hide(old, now, now.Add(retention).Truncate(time.Second), ""))
-}
-
-// needsClaims reports whether cmd, which was planned for the plain pin current, must be planned on claims instead,
-// because it leaves an entry in the trash.
-func (c *Decider) needsClaims(current api.Pin, cmd agreement.Command) bool {
-	if current.Revision == 0 || current.IsShard() {
-		return false
-	}
-	next, ok := cmd.(state.PinCommand)
-	return ok && c.leavesEntry(state.PlainClaim(current), state.PlainClaim(next.Pin), next.At)
 }

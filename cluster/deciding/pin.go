@@ -74,21 +74,19 @@ func (c *Decider) noteReceiver(id api.Cid, by api.Caller) {
 // planPin returns the command for a pin request, and whether the CID is new to the caller's namespace.
 func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time,
 	by placer) (_ agreement.Command, isNew bool, err error) {
-	if isPlain(req.By, req.Claim, current) {
-		if cmd, err := c.planPlain(ctx, req, current, now, by); err != nil || !c.needsClaims(current, cmd) {
-			return cmd, current.Revision == 0, err
-		}
-	}
 	set, err := claims.Load(c.deps.State, req.Cid, current)
 	if err != nil {
 		return nil, false, err
 	}
 	if req.Reallocate {
-		cmd, err := c.reallocateClaimed(ctx, req, set, now, by)
+		cmd, err := c.planReallocation(ctx, req, set, now, by)
 		return cmd, false, err
 	}
 	cmd, err := c.planClaim(ctx, req, set, now, by)
-	return cmd, len(set.Of(req.By.In())) == 0, err
+	if err != nil {
+		return nil, false, err
+	}
+	return c.encode(&set, &cmd), !set.Has(req.By.In()), nil
 }
 
 func changedError(id api.Cid) error {
@@ -145,36 +143,6 @@ func (c *Decider) decideLocked(ctx context.Context, id api.Cid,
 	}
 	return api.PinResult{}, nil, api.Errorf(api.CodeConflict, "%s conflicted with concurrent changes %d times; try again",
 		id, maxRedecisions)
-}
-
-// planPlain returns the command that stores a pin of the default namespace without claim records.
-func (c *Decider) planPlain(ctx context.Context, req api.PinRequest, current api.Pin, now time.Time, by placer) (state.PinCommand, error) {
-	if err := c.checkDenied(&req); err != nil {
-		return state.PinCommand{}, err
-	}
-	if req.Revision != 0 && current.Revision != req.Revision {
-		return state.PinCommand{}, changedError(req.Cid)
-	}
-	options, open, have, err := c.resolveOptions(req, current, now)
-	if err != nil {
-		return state.PinCommand{}, err
-	}
-	if err := checkMaxSize(ctx, by, current, &options); err != nil && req.Revision == 0 {
-		return state.PinCommand{}, err
-	}
-	pin := api.Pin{PinOptions: options, Cid: req.Cid, Type: api.TypeData, MaxDepth: options.Mode.MaxDepth(),
-		Timestamp: c.creation.created(c.deps.State.Version(), now), Inherited: storedInherited(c.deps.State.Version(), open, &options)}
-	pin.UserAllocations = nil
-	form, err := c.planForm(ctx, &req, &claims.Set{Pin: current}, &options, by)
-	if err != nil {
-		return state.PinCommand{}, err
-	}
-	pin.Allocations, err = c.chooseHolders(ctx, req, current, options, have, by)
-	cmd := state.PinCommand{Pin: pin, Expect: current.Revision, RequestID: req.RequestID, At: now, Sharding: form}
-	if !req.Reallocate {
-		cmd.Action, cmd.By = c.auditable(actionPin, req.By)
-	}
-	return cmd, err
 }
 
 // resolveOptions returns the options to store for a request, which of them are defaults, and the

@@ -144,14 +144,22 @@ func storedSize(ctx context.Context, by placer, set claims.Set, namespace string
 	return copies.In(by.holders(ctx, set.Pin)).Size
 }
 
-// checkClaimSize rejects a new or lowered max-size that is below the size of the stored content.
-// own is the caller's previous pin of the CID.
+// checkClaimSize rejects a new or lowered max-size that is below the size of an existing copy, because no other
+// peer could fetch the pin. own is the caller's previous pin of the CID.
 func checkClaimSize(ctx context.Context, by placer, set claims.Set, namespace string, own api.Pin, options api.PinOptions) error {
-	if options.MaxSize == 0 || own.MaxSize != 0 && options.MaxSize >= own.MaxSize {
+	if options.MaxSize == 0 || own.MaxSize != 0 && options.MaxSize >= own.MaxSize || set.Pin.Revision == 0 || set.Pin.Mode != options.Mode {
 		return nil
 	}
-	if size := api.Bytes(storedSize(ctx, by, set, namespace, options.Mode, true)); size > options.MaxSize {
-		return api.Errorf(api.CodeInvalid, "%s has size %s, which exceeds max-size %s; raise or omit max-size", set.Cid, size, options.MaxSize)
+	size := storedSize(ctx, by, set, namespace, options.Mode, false)
+	if size == 0 {
+		for _, holder := range copies.In(by.holders(ctx, set.Pin)).Holders() {
+			if pinnedLargerThan(holder, api.Bytes(size)) {
+				size = holder.Bytes
+			}
+		}
+	}
+	if api.Bytes(size) > options.MaxSize {
+		return api.Errorf(api.CodeInvalid, "%s has size %s, which exceeds max-size %s; raise or omit max-size", set.Cid, api.Bytes(size), options.MaxSize)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/tracing/span"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -43,9 +44,9 @@ func (c *Decider) Unpin(ctx context.Context, req api.UnpinRequest) (_ api.PinRes
 	return result, err
 }
 
-// planUnpin returns the command for an unpin. There is one even if nothing is pinned, because the
-// request may be a retry, whose result the log remembers. An unpin may be decided several times;
-// counted records whether the guard has already counted it.
+// planUnpin returns the command that removes the caller's claims on a CID or, with req.After, marks them for removal
+// once that replacement is pinned. There is one even if nothing is pinned, because the request may be a retry, whose
+// result the log remembers. An unpin may be decided several times; counted records whether the guard has counted it.
 func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current api.Pin, now time.Time, by placer,
 	counted *bool) (agreement.Command, error) {
 	if err := checkMFSScope(req.By, current); err != nil {
@@ -55,23 +56,6 @@ func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current a
 	if req.Claim != nil {
 		key = *req.Claim
 	}
-	if !isPlain(req.By, key, current) || req.After != nil || current.Revision != 0 && c.retention(api.DefaultNamespace) > 0 {
-		return c.planUnclaim(ctx, req, key, current, now, by, counted)
-	}
-	if current.Revision != 0 {
-		if err := c.admitUnpin(req, current.Revision, current.Protect, true, now, counted); err != nil {
-			return nil, err
-		}
-	}
-	cmd := state.UnpinCommand{Cid: req.Cid.Cid, Expect: current.Revision, RequestID: req.RequestID, At: now}
-	cmd.Action, cmd.By = c.auditable(actionUnpin, req.By)
-	return cmd, nil
-}
-
-// planUnclaim returns the command that removes the caller's claims on a CID or, with req.After,
-// marks them for removal once that replacement is pinned.
-func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key string, current api.Pin, now time.Time, by placer,
-	counted *bool) (agreement.Command, error) {
 	namespace, err := c.namespaceOf(req.By)
 	if err != nil {
 		return nil, err
@@ -81,7 +65,7 @@ func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key str
 		return nil, err
 	}
 	own := set.Of(namespace.Name)
-	selected := slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool {
+	selected := claims.Without(own, func(claim *api.Claim) bool {
 		return req.Claim != nil && claim.ID.Key != key || req.After != nil && claim.ID == *req.After
 	})
 	if req.Claim == nil {
@@ -113,21 +97,20 @@ func (c *Decider) planUnclaim(ctx context.Context, req api.UnpinRequest, key str
 		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, by: req.By, force: req.Force, now: now, holders: by.holders})
 	}
 	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
-	c.overReplicated.trackCommand(cmd)
-	return cmd, err
+	if cmd.Pin != nil {
+		c.overReplicated.track(*cmd.Pin)
+	}
+	return c.encode(&set, &cmd), err
 }
 
 // admitUnpin checks an unpin against the pin's revision, its protection and the mass-unpin guard.
 // last means that the CID leaves the namespace. An unpin that is part of replacing a pin bypasses the
 // guard.
 func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, last bool, now time.Time, counted *bool) (err error) {
-	switch {
-	case req.Revision != 0 && req.Revision != revision:
+	if req.Revision != 0 && req.Revision != revision {
 		return changedError(req.Cid)
-	case protected && !req.Force:
-		return api.Errorf(api.CodeProtected,
-			"%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", req.Cid)
-	case last && req.Revision == 0 && req.After == nil && !*counted:
+	}
+	if err = reduction.AdmitRemoval(req.Cid, req.Force, protected); err == nil && last && req.Revision == 0 && req.After == nil && !*counted {
 		*counted, err = c.Unpins.admit(req.By, req.Confirm, now)
 	}
 	return err

@@ -19,13 +19,13 @@ const (
 
 // WithoutNames returns the claims that are not those of IPNS names.
 func WithoutNames(all []api.Claim) []api.Claim {
-	return slices.DeleteFunc(slices.Clone(all), func(claim api.Claim) bool { return claim.ID.IsName() })
+	return Without(all, func(claim *api.Claim) bool { return claim.ID.IsName() })
 }
 
 // Removable returns those of a namespace's claims on a CID that an unpin of the CID removes. It leaves the claims
 // of IPNS names. Force removes them too, unless the name would pin the CID again: GC could run in between.
 func Removable(pinset *state.Pinset, own []api.Claim, force bool) []api.Claim {
-	return slices.DeleteFunc(slices.Clone(own), func(claim api.Claim) bool { return claim.ID.IsName() && (!force || inUse(pinset, claim)) })
+	return Without(own, func(claim *api.Claim) bool { return claim.ID.IsName() && (!force || inUse(pinset, *claim)) })
 }
 
 // inUse reports whether a name needs its claim. A restore brings claims back without their names.
@@ -40,7 +40,7 @@ func inUse(pinset *state.Pinset, claim api.Claim) bool {
 // Lasting returns the claims without those of names' earlier targets, which expire by themselves and so do not
 // make an unpin harmless.
 func Lasting(all []api.Claim) []api.Claim {
-	return slices.DeleteFunc(slices.Clone(all), func(claim api.Claim) bool { return claim.ID.IsName() && !claim.Options.ExpireAt.IsZero() })
+	return Without(all, func(claim *api.Claim) bool { return claim.ID.IsName() && !claim.Options.ExpireAt.IsZero() })
 }
 
 // KeptByName describes the longest of the claims of IPNS names on one CID. There must be one.

@@ -67,6 +67,31 @@ func (s Set) Find(namespace, key string) (api.Claim, bool) {
 // Of returns the claims of a namespace, in a new slice.
 func (s Set) Of(namespace string) []api.Claim { return inNamespace(s.Claims, namespace) }
 
+// Has reports whether a namespace has a claim.
+func (s Set) Has(namespace string) bool {
+	for i := range s.Claims {
+		if s.Claims[i].Namespace == namespace {
+			return true
+		}
+	}
+	return false
+}
+
+// HasBesides reports whether the set has a claim with another namespace or key than claim.
+func (s Set) HasBesides(claim *api.Claim) bool {
+	return len(s.Claims) > 1 || len(s.Claims) == 1 && refOf(s.Claims[0]) != refOf(*claim)
+}
+
+// Without returns the claims that do not match. It returns all itself if none does.
+func Without(all []api.Claim, match func(*api.Claim) bool) []api.Claim {
+	for i := range all {
+		if match(&all[i]) {
+			return slices.DeleteFunc(slices.Clone(all), func(claim api.Claim) bool { return match(&claim) })
+		}
+	}
+	return all
+}
+
 func inNamespace(all []api.Claim, namespace string) (out []api.Claim) {
 	for _, claim := range all {
 		if claim.Namespace == namespace {
@@ -106,11 +131,17 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	return cmd
 }
 
-// after returns the claims that remain after a change, oldest first. Claims are large, so it copies each once.
+// after returns the claims that remain after a change, oldest first. The result may be put. Claims are large, so
+// it copies each at most once.
 func (s Set) after(put, remove []api.Claim) []api.Claim {
+	if len(s.Claims) == 0 && len(put) == 1 {
+		return put
+	}
 	changed := map[state.ClaimRef]bool{}
-	for _, claim := range slices.Concat(put, remove) {
-		changed[refOf(claim)] = true
+	for _, list := range [][]api.Claim{put, remove} {
+		for i := range list {
+			changed[refOf(list[i])] = true
+		}
 	}
 	order := make([]*api.Claim, 0, len(s.Claims)+len(put))
 	for i := range s.Claims {
@@ -141,7 +172,7 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 	for _, claim := range claims { // a later claim must not cost an update its base
 		pin.PinUpdate = cmp.Or(claim.Options.PinUpdate, pin.PinUpdate)
 	}
-	if own := inNamespace(claims, api.DefaultNamespace); len(own) > 0 {
+	if own := Without(claims, func(claim *api.Claim) bool { return claim.Namespace != api.DefaultNamespace }); len(own) > 0 {
 		options, _ := api.MergeClaims(own)
 		pin.Name, pin.Metadata, pin.Protect, pin.Timestamp = options.Name, options.Metadata, options.Protect, own[len(own)-1].Created
 		return pin

@@ -34,6 +34,14 @@ func Admit(by api.Caller, force bool, current api.Pin, next *api.PinOptions) err
 	return nil
 }
 
+// AdmitRemoval applies the rule to an unpin. Each API checks the scope, because a replacement unpins too.
+func AdmitRemoval(id api.Cid, force, protected bool) error {
+	if protected && !force {
+		return api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", id)
+	}
+	return nil
+}
+
 func protectedExpiryError(current api.Pin) error {
 	stays := "indefinitely"
 	if !current.ExpireAt.IsZero() {
