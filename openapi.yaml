@@ -1401,6 +1401,7 @@ paths:
                       - trash
                       - erasure
                       - erasure-min-size
+                      - erasure-allowed
                     path: /namespaces/{name}
                   - method: PATCH
                     parameters:
@@ -1413,6 +1414,7 @@ paths:
                       - trash
                       - erasure
                       - erasure-min-size
+                      - erasure-allowed
                     path: /namespaces/{name}
                   - method: DELETE
                     parameters:
@@ -4331,6 +4333,7 @@ paths:
         - $ref: '#/components/parameters/namespace-trash'
         - $ref: '#/components/parameters/namespace-erasure'
         - $ref: '#/components/parameters/namespace-erasure-min-size'
+        - $ref: '#/components/parameters/namespace-erasure-allowed'
       responses:
         "200":
           content:
@@ -4407,6 +4410,7 @@ paths:
         - $ref: '#/components/parameters/namespace-trash'
         - $ref: '#/components/parameters/namespace-erasure'
         - $ref: '#/components/parameters/namespace-erasure-min-size'
+        - $ref: '#/components/parameters/namespace-erasure-allowed'
       responses:
         "200":
           content:
@@ -10768,9 +10772,15 @@ components:
       schema:
         type: string
     namespace-erasure:
-      description: erasure code for large new pins, such as `4+2`, or `off`. `default` has only this, `erasure-min-size` and `trash`
+      description: erasure code for large new pins, such as `4+2`, or `off`. `default` has only the erasure settings and `trash`
       in: query
       name: erasure
+      schema:
+        type: string
+    namespace-erasure-allowed:
+      description: other codes that tokens without the scope `admin` may ask for, such as `4+2,8+3`, or `none` or `any`
+      in: query
+      name: erasure-allowed
       schema:
         type: string
     namespace-erasure-min-size:
@@ -12491,6 +12501,9 @@ components:
           type: string
         erasure:
           description: the code in which new pins of at least ErasureMinSize bytes are stored, unless they ask for a form, replication or holders; absent if there is none
+          type: string
+        erasure_allowed:
+          description: has the other codes that tokens without the scope admin may ask for, such as "4+2,8+3", or is "none"; absent if they may ask for any
           type: string
         erasure_min_size:
           description: absent for the default of 64 MiB

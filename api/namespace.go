@@ -44,6 +44,9 @@ type Namespace struct {
 	// replication or holders; absent if there is none.
 	Erasure        Erasure `json:"erasure,omitempty" codec:",omitempty"`
 	ErasureMinSize uint64  `json:"erasure_min_size,omitempty" codec:",omitempty"` // absent for the default of 64 MiB
+	// ErasureAllowed has the other codes that tokens without the scope admin may ask for, such as "4+2,8+3", or is "none";
+	// absent if they may ask for any.
+	ErasureAllowed string `json:"erasure_allowed,omitempty" codec:",omitempty"`
 }
 
 // DefaultErasureMinSize is the size from which a namespace's erasure code applies, unless it sets another.
@@ -87,10 +90,18 @@ type NamespaceChange struct {
 	// Erasure is the code for large new pins, such as 4+2; "off" removes it.
 	Erasure        *Erasure `json:"erasure,omitempty" codec:",omitempty"`
 	ErasureMinSize *uint64  `json:"erasure_min_size,omitempty" codec:",omitempty"` // bytes from which the code applies; 0 means 64 MiB
+	// ErasureAllowed has the codes that tokens without the scope admin may ask for, such as "4+2,8+3", or is "none" or "any".
+	ErasureAllowed *string `json:"erasure_allowed,omitempty" codec:",omitempty"`
 }
 
 // ErasureOff, like the empty string, removes the erasure code in a NamespaceChange.
 const ErasureOff Erasure = "off"
+
+// Values of ErasureAllowed that are no list of codes.
+const (
+	AnyErasure = "any" // only in a NamespaceChange, where the empty string means the same
+	NoErasure  = "none"
+)
 
 // UsageReport is the current and past usage of a namespace.
 type UsageReport struct {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster-ctl/show"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
 const namespaceVariable = "CLUSTER_NAMESPACE"
@@ -85,7 +86,7 @@ func namespaceCreateCommand(p *program) *cli.Command {
 func namespaceUpdateCommand(p *program) *cli.Command {
 	return &cli.Command{
 		Name:      "update",
-		Usage:     "Change the quota, the trash, the erasure code or the unpin guard of a namespace",
+		Usage:     "Change the quota, the trash, the erasure codes or the unpin guard of a namespace",
 		ArgsUsage: "NAME",
 		Description: "Settings without a flag stay as they are. A limit below the current usage removes no pins; it only refuses new " +
 			"ones. The namespace default has only --trash and the erasure flags.\n\nExamples:\n  cluster-ctl namespace update acme --max-bytes 1TiB\n" +
@@ -212,6 +213,8 @@ func namespaceSettingFlags() []cli.Flag {
 		&cli.StringFlag{Name: "erasure", Usage: "store large new pins in erasure code `K+M`, such as 4+2, unless they ask for a form, " +
 			"replication or holders (off: in whole copies)"},
 		&cli.StringFlag{Name: "erasure-min-size", DefaultText: "64MiB", Usage: "the `SIZE` from which --erasure applies"},
+		&cli.StringFlag{Name: "erasure-allowed", DefaultText: "any", Usage: "the erasure `CODES` that tokens without the scope admin may ask " +
+			"for besides that of --erasure, such as 4+2,8+3, or none or any; existing pins keep their code"},
 	}
 }
 
@@ -224,6 +227,13 @@ func parseNamespaceChange(c *cli.Context) (name string, change api.NamespaceChan
 		if change.Erasure, err = ops.ParseDefaultErasure(c.String("erasure")); err != nil {
 			return "", change, usagef("--erasure: %v, or off", err)
 		}
+	}
+	if c.IsSet("erasure-allowed") {
+		codes, err := defaultcode.ParseAllowed(c.String("erasure-allowed"))
+		if err != nil {
+			return "", change, usagef("--erasure-allowed: %v", err)
+		}
+		change.ErasureAllowed = &codes
 	}
 	if c.IsSet("trash") {
 		seconds, err := ops.ParseTrashRetention(c.String("trash"))

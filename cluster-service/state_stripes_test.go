@@ -56,6 +56,22 @@ func TestImportedStripesWaitForTheirHolders(t *testing.T) {
 	mustRun(t, "state", "check", "--dir", p.dir)
 }
 
+func TestImportNeverWidensTheAllowedCodesSilently(t *testing.T) {
+	p := newStoppedPeer(t)
+	line := func(codes string) string { return withFields(namespaceLine("a"), `"erasure_allowed":"`+codes+`"`) }
+	want := func(codes string, n int) {
+		t.Helper()
+		if export := p.export(); strings.Count(export, `"erasure_allowed":"`+codes+`"`) != n {
+			t.Errorf("want %d namespaces with the codes %s in:\n%s", n, codes, export)
+		}
+	}
+	p.mustImport(line("none")+`{"type":"namespace","namespace":"default","erasure_allowed":"none"}`+"\n", "created 1 namespaces", "--part")
+	p.mustImport(withFields(namespaceLine("a"), `"erasure":"2+1"`), "restored the settings", "--part")
+	want("none", 2)
+	p.mustImport(line("8+3,4+2"), "become 4+2,8+3 instead of none", "--part")
+	want("4+2,8+3", 1)
+}
+
 func TestImportKeepsCodesWithoutStripes(t *testing.T) {
 	p := newStoppedPeer(t)
 	text, _ := codedPin(t)

@@ -38,22 +38,28 @@ func (c *Cluster) allowsSettings(ctx context.Context, change api.NamespaceChange
 
 // ImportNamespace creates or updates a namespace from a backup. Its usage counters are ignored,
 // because they are computed from its pins. It may suspend the namespace, but never resumes it,
-// and never turns its trash or erasure code off. Of the default namespace it takes only these. Errors: invalid, forbidden.
+// never turns its trash or erasure code off, and never removes its limit on codes. Of the default namespace it takes only
+// these. Errors: invalid, forbidden.
 func (c *Cluster) ImportNamespace(ctx context.Context, namespace api.Namespace, days []api.DailyUsage) error {
 	quota := &namespace.Quota
 	req := ops.NamespaceRequest{Name: namespace.Name, Created: namespace.Created, Days: days,
 		Change: api.NamespaceChange{MaxBytes: &quota.MaxBytes, MaxPins: &quota.MaxPins, MaxPending: &quota.MaxPending,
 			MaxRate: &quota.MaxRate, MaxReplication: &quota.MaxReplication, UnpinGuard: &namespace.UnpinGuard}}
-	if namespace.Name == api.DefaultNamespace && (namespace.Trash != api.Trash{} || namespace.Erasure != "" || namespace.ErasureMinSize > 0) {
-		if req = (ops.NamespaceRequest{Name: namespace.Name}); namespace.Trash.RetentionSeconds == 0 && namespace.Erasure == "" {
-			return nil
-		}
+	if namespace.Name == api.DefaultNamespace && (namespace.Trash != api.Trash{} || namespace.Erasure != "" || namespace.ErasureMinSize > 0 ||
+		namespace.ErasureAllowed != "") {
+		req = ops.NamespaceRequest{Name: namespace.Name}
 	}
 	if namespace.Trash.RetentionSeconds > 0 {
 		req.Change.TrashSeconds = &namespace.Trash.RetentionSeconds
 	}
 	if namespace.Erasure != "" {
 		req.Change.Erasure, req.Change.ErasureMinSize = &namespace.Erasure, &namespace.ErasureMinSize
+	}
+	if namespace.ErasureAllowed != "" {
+		req.Change.ErasureAllowed = &namespace.ErasureAllowed
+	}
+	if req.Change == (api.NamespaceChange{}) {
+		return nil
 	}
 	err := c.allowsSettings(ctx, req.Change)
 	if err == nil {

@@ -30,6 +30,13 @@ func (l Leader) putNamespace(mode state.PutMode) operation.Handler[ops.Namespace
 		if err := cmp.Or(checkSettings(req, mode), l.checkErasure(req.Change, mode)); err != nil {
 			return api.Namespace{}, err
 		}
+		if codes := req.Change.ErasureAllowed; codes != nil {
+			stored, err := defaultcode.ParseAllowed(cmp.Or(*codes, api.AnyErasure))
+			if err != nil {
+				return api.Namespace{}, err
+			}
+			req.Change.ErasureAllowed = &stored
+		}
 		cmd := state.PutNamespaceCommand{Mode: mode, Name: req.Name, Change: req.Change,
 			By: caller.Of(ctx), RequestID: operation.RequestID(ctx), At: l.deps.Wall()}
 		if mode == state.PutImport {
@@ -50,9 +57,10 @@ func (l Leader) removeNamespace(ctx context.Context, req ops.NamespaceRemoval) e
 	return l.commit(ctx, state.RemoveNamespaceCommand{Name: req.Name, By: caller.Of(ctx), RequestID: operation.RequestID(ctx), At: l.deps.Wall()})
 }
 
-// checkSettings refuses the settings that a namespace cannot have. The default one has only a trash and an erasure code.
+// checkSettings refuses the settings that a namespace cannot have. The default one has only a trash and the erasure settings.
 func checkSettings(req ops.NamespaceRequest, mode state.PutMode) error {
-	ofDefault := api.NamespaceChange{TrashSeconds: req.Change.TrashSeconds, Erasure: req.Change.Erasure, ErasureMinSize: req.Change.ErasureMinSize}
+	ofDefault := api.NamespaceChange{TrashSeconds: req.Change.TrashSeconds, Erasure: req.Change.Erasure,
+		ErasureMinSize: req.Change.ErasureMinSize, ErasureAllowed: req.Change.ErasureAllowed}
 	switch seconds := req.Change.TrashSeconds; {
 	case seconds != nil && *seconds > api.MaxTrashSeconds:
 		return api.Errorf(api.CodeInvalid, "a trash cannot keep pins for %d seconds; the limit is ten years", *seconds)

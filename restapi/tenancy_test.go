@@ -54,7 +54,7 @@ func TestInvalidTenancyRequestsChangeNothing(t *testing.T) {
 		{"DELETE /namespaces/*?force=true", "", "invalid namespace name"},
 		{"DELETE /namespaces/acme?force=true&dry-run=true", "", "unknown parameter"},
 		{"POST /namespaces/acme", `{"max_bytes":1}`, "takes no body"},
-		{"POST /namespaces/acme?max-byte=1", "", "the parameters are erasure, erasure-min-size, max-bytes,"},
+		{"POST /namespaces/acme?max-byte=1", "", "the parameters are erasure, erasure-allowed, erasure-min-size, max-bytes,"},
 		{"POST /namespaces/acme?max_bytes=1", "", "did you mean max-bytes"},
 		{"POST /namespaces/acme?max-bytes=", "", "max-bytes is empty"},
 		{"POST /namespaces/acme?max-bytes=1&max-bytes=2", "", "given 2 times"},

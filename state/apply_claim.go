@@ -18,16 +18,16 @@ import (
 // claimChange is a claim before and after a command. nil means that it does not exist.
 type claimChange struct {
 	old, next *statepb.Claim
-	// The layout.NameExcess of the claim's namespace before and after this change.
+	// The layout.NameExcess of the namespace that pays for the claim, before and after this change.
 	oldExcess, nextExcess uint64
 	moves                 bool // it is one half of a move into or out of the trash
 }
 
 // applyTo makes the change to the claims on its CID, in place, and returns it with its effect on the excess.
 func (c claimChange) applyTo(claims []*statepb.Claim, version uint32) (claimChange, []*statepb.Claim) {
-	namespace := c.claim().Namespace
-	c.oldExcess = layout.NameExcess(claims, namespace, version)
-	switch i := findClaim(claims, namespace, c.claim().Key); {
+	payer := layout.PayerOf(c.claim())
+	c.oldExcess = layout.NameExcess(claims, payer, version)
+	switch i := findClaim(claims, c.claim().Namespace, c.claim().Key); {
 	case i < 0:
 		claims = append(claims, c.next)
 	case c.next == nil:
@@ -35,7 +35,7 @@ func (c claimChange) applyTo(claims []*statepb.Claim, version uint32) (claimChan
 	default:
 		claims[i] = c.next
 	}
-	c.nextExcess = layout.NameExcess(claims, namespace, version)
+	c.nextExcess = layout.NameExcess(claims, payer, version)
 	return c, claims
 }
 

@@ -66,8 +66,9 @@ func (t *tx) raiseVersion(op *statepb.RaiseVersionOp) (Result, error) {
 	}
 	recorded, before := t.recordsEvents(), t.version()
 	t.meta.CommandVersion = max(t.meta.CommandVersion, op.Version)
-	if before < layout.NameChargeSince && t.version() >= layout.NameChargeSince {
-		if err := t.discountNames(); err != nil {
+	passes := func(version uint32) bool { return before < version && version <= t.version() }
+	if passes(layout.NameChargeSince) || passes(layout.TrashPaysSince) {
+		if err := t.discountNames(before); err != nil {
 			return Result{}, err
 		}
 	}

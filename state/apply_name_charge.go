@@ -7,13 +7,18 @@ import (
 
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
-// sharesCIDs reports whether a namespace, which may be nil, has several claims on some CID.
-func sharesCIDs(namespace *statepb.Namespace) bool {
-	return namespace.GetClaims() > namespace.GetCids()
+// sharesCIDs reports whether a metered namespace may pay for several claims on some CID.
+func (t *tx) sharesCIDs(name string) bool {
+	namespace := t.namespaces.get(name)
+	if namespace == nil || trash.Is(name) {
+		return false
+	}
+	return namespace.Claims > namespace.Cids || t.namespaces.get(trash.Of(name)).GetClaims() > 0
 }
 
 // currentClaims returns the claim records on c as earlier commands of the entry left them.
@@ -29,7 +34,7 @@ func (t *tx) currentClaims(c cid.Cid) ([]*statepb.Claim, error) {
 // resize returns the change of a stored claim on c to next, which has another size.
 func (t *tx) resize(c cid.Cid, old, next *statepb.Claim) (_ claimChange, err error) {
 	claims := []*statepb.Claim{old}
-	if t.version() >= layout.NameChargeSince && sharesCIDs(t.namespaces.get(string(old.Namespace))) {
+	if t.version() >= layout.NameChargeSince && t.sharesCIDs(string(old.Namespace)) {
 		if claims, err = t.currentClaims(c); err != nil {
 			return claimChange{}, err
 		}
@@ -38,16 +43,16 @@ func (t *tx) resize(c cid.Cid, old, next *statepb.Claim) (_ claimChange, err err
 	return change, nil
 }
 
-// discountNames converts the namespaces' byte counters to layout.NameChargeSince. The time since a
-// namespace's last change is billed at the lower figure.
-func (t *tx) discountNames() error {
+// discountNames converts the namespaces' byte counters from an earlier command version to the present one. The time
+// since a namespace's last change is billed at the lower figure.
+func (t *tx) discountNames(earlier uint32) error {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(t.namespaces.stored)), maps.Keys(t.namespaces.changed))
 	slices.Sort(names) // the order of the events
 	for _, name := range slices.Compact(names) {
-		if !sharesCIDs(t.namespaces.get(name)) {
+		if !t.sharesCIDs(name) {
 			continue
 		}
-		discount, err := t.discountOf(name)
+		discount, err := t.discountOf(name, earlier)
 		if err != nil {
 			return err
 		}
@@ -61,8 +66,8 @@ func (t *tx) discountNames() error {
 	return nil
 }
 
-// discountOf returns how much less layout.NameChargeSince charges a namespace than earlier versions.
-func (t *tx) discountOf(namespace string) (discount uint64, err error) {
+// discountOf returns how much less the present command version charges a namespace than an earlier one.
+func (t *tx) discountOf(namespace string, earlier uint32) (discount uint64, err error) {
 	targets, err := t.nameTargets(namespace)
 	if err != nil {
 		return 0, err
@@ -72,10 +77,7 @@ func (t *tx) discountOf(namespace string) (discount uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		for _, claim := range claimsIn(claims, []byte(namespace)) {
-			discount += claim.Bytes - layout.OwnCharge(claim, layout.NameChargeSince)
-		}
-		discount -= layout.NameExcess(claims, []byte(namespace), layout.NameChargeSince)
+		discount += layout.Charge(claims, namespace, earlier) - layout.Charge(claims, namespace, t.version())
 	}
 	return discount, nil
 }

@@ -148,7 +148,7 @@ func (t *tx) putNamespace(op *statepb.PutNamespaceOp) (Result, error) {
 }
 
 func setsErasure(op *statepb.PutNamespaceOp) bool {
-	return op.Erasure != nil || op.ErasureMinSize != nil
+	return op.Erasure != nil || op.ErasureMinSize != nil || op.ErasureAllowed != nil
 }
 
 // erasureRecord names the record with a namespace's erasure settings. The only record of the default namespace
@@ -171,6 +171,9 @@ func (t *tx) putErasure(op *statepb.PutNamespaceOp) {
 	}
 	if op.Erasure != nil {
 		record.Erasure = bytes.Clone(op.Erasure) // op aliases the log entry
+	}
+	if op.ErasureAllowed != nil {
+		record.ErasureAllowed = bytes.Clone(op.ErasureAllowed)
 	}
 	setIfPresent(&record.ErasureMinSize, op.ErasureMinSize)
 }

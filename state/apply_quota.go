@@ -85,7 +85,7 @@ func (t *tx) countClaim(name string, change claimChange, at int64) error {
 	inTrash, name := trash.Is(name), trash.Owner(name)
 	before := t.quotasOf(name)
 	if inTrash {
-		t.countTrashed(name, removed, added)
+		t.countTrashed(name, change)
 		removed.Pins, added.Pins = 0, 0
 	}
 	namespace := t.namespaces.edit(name)

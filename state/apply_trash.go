@@ -30,6 +30,7 @@ func describe(name string, stored func(string) *statepb.Namespace) api.Namespace
 	}
 	settings := stored(erasureRecord(name))
 	out.Erasure, out.ErasureMinSize = api.Erasure(settings.GetErasure()), settings.GetErasureMinSize()
+	out.ErasureAllowed = string(settings.GetErasureAllowed())
 	out.Trash = layout.TrashFromProto(stored(trash.Of(name)))
 	return out
 }
@@ -71,7 +72,9 @@ func movesClaims(op *statepb.ClaimOp, changes []claimChange) bool {
 }
 
 // countTrashed updates the counters of a trash for a changed entry. Its owner also counts its bytes, and whether it is pending.
-func (t *tx) countTrashed(owner string, removed, added api.NamespaceUsage) {
+// The excess of names is counted by the owner alone.
+func (t *tx) countTrashed(owner string, change claimChange) {
+	removed, added := usageOf(change.old, 0, t.version()), usageOf(change.next, 0, t.version())
 	record := t.namespaces.editTrash(owner)
 	record.Claims += added.Pins - removed.Pins
 	record.Pending += added.Pending - removed.Pending
@@ -91,7 +94,9 @@ func (t *tx) checkTrashQuota(name string, changes []claimChange) *api.Error {
 		pins, bytes := added.Pins-removed.Pins, added.Bytes-removed.Bytes
 		switch string(change.claim().Namespace) {
 		case name:
-			nextLive.Pins, nextLive.Bytes = nextLive.Pins+pins, nextLive.Bytes+bytes
+			// The target of a name is no part of live while an entry pays for it, so more may go than was counted.
+			freed := removed.Bytes - min(removed.Bytes, added.Bytes)
+			nextLive.Pins, nextLive.Bytes = nextLive.Pins+pins, max(nextLive.Bytes, freed)+bytes
 			fallthrough
 		case trash.Of(name):
 			nextTotal.Pins, nextTotal.Bytes = nextTotal.Pins+pins, nextTotal.Bytes+bytes

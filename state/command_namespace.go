@@ -184,6 +184,8 @@ func (c PutNamespaceCommand) Version() uint32 {
 func namespaceRequiredVersion(op *statepb.PutNamespaceOp) uint32 {
 	switch {
 	case op == nil:
+	case op.ErasureAllowed != nil:
+		return api.PromisesSince
 	case setsErasure(op):
 		return api.ErasureSince
 	case op.TrashSeconds != nil:
@@ -267,6 +269,11 @@ func (c PutNamespaceCommand) op() *statepb.PutNamespaceOp {
 	} else if code != nil {
 		op.Erasure = []byte(*code)
 	}
+	if codes := change.ErasureAllowed; codes != nil && *codes == api.AnyErasure {
+		op.ErasureAllowed = []byte{}
+	} else if codes != nil {
+		op.ErasureAllowed = []byte(*codes)
+	}
 	switch c.Mode {
 	case PutCreate:
 		op.By = actor("namespace_create", c.By)
@@ -285,10 +292,11 @@ func (c PutNamespaceCommand) op() *statepb.PutNamespaceOp {
 func describeChange(c api.NamespaceChange) string {
 	return strings.TrimSpace(setting("max_bytes", c.MaxBytes) + setting("max_pins", c.MaxPins) + setting("max_pending", c.MaxPending) +
 		setting("max_rate", c.MaxRate) + setting("max_replication", c.MaxReplication) + setting("unpin_guard", c.UnpinGuard) +
-		setting("trash_seconds", c.TrashSeconds) + setting("erasure", c.Erasure) + setting("erasure_min_size", c.ErasureMinSize))
+		setting("trash_seconds", c.TrashSeconds) + setting("erasure", c.Erasure) + setting("erasure_min_size", c.ErasureMinSize) +
+		setting("erasure_allowed", c.ErasureAllowed))
 }
 
-func setting[T uint64 | uint32 | bool | api.Erasure](name string, value *T) string {
+func setting[T uint64 | uint32 | bool | string | api.Erasure](name string, value *T) string {
 	if value == nil {
 		return ""
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -48,6 +49,31 @@ func goldenNameChargeCommands() []goldenCommand {
 	}
 }
 
+func goldenTrashChargeCommands() []goldenCommand {
+	founder := testMember(1)
+	founder.CommandVersion = 18
+	first, second := sizedClaim("a", 1, "", 600), sizedClaim("a", 2, "", 300)
+	allow := func(name, codes string) command {
+		return state.PutNamespaceCommand{Name: name, Change: api.NamespaceChange{ErasureAllowed: &codes}, At: epoch}
+	}
+	return []goldenCommand{
+		{"init-cluster", state.InitClusterCommand{ClusterID: "a cluster", Member: founder}},
+		{"raise-to-17", state.RaiseVersionCommand{Version: 17}},
+		{"create-namespace", createNamespace("a")},
+		{"upload", putClaim(first, 0)},
+		{"publish", putClaim(sizedClaim("a", 1, nameKey, 600), 4)},
+		{"unpin", moveClaim(first, hidden(first), 5)},
+		{"raise-to-18", state.RaiseVersionCommand{Version: 18}},
+		{"upload-second", putClaim(second, 0)},
+		{"unpin-second", moveClaim(second, hidden(second), 8)},
+		{"publish-unknown-size", putClaim(sizedClaim("a", 2, nameKey, 0), 9)},
+		{"measure", setSize("a", 2, nameKey, 300)},
+		{"allow-codes", allow("a", "2+1,4+2")},
+		{"allow-none-in-default", allow(api.DefaultNamespace, "none")},
+		{"allow-any", allow("a", "any")},
+	}
+}
+
 func wantCharge(t *testing.T, p *state.Pinset, namespace string, want uint64) {
 	t.Helper()
 	if n, _ := p.Namespace(namespace); n.Usage.Bytes != want {
@@ -69,48 +95,90 @@ func TestPublishingAnUploadNeedsNoFurtherQuota(t *testing.T) {
 	wantCharge(t, p, "a", 600)
 }
 
+func TestTrashPaysForTheTargetOfAName(t *testing.T) {
+	p := withNamespaces(t, vfs.NewMem())
+	quota := func(bytes uint64) {
+		accept(t, p, state.PutNamespaceCommand{Name: "a", Change: api.NamespaceChange{MaxBytes: &bytes}, At: epoch})
+	}
+	upload, name, revision := sizedClaim("a", 1, "", 600), sizedClaim("a", 1, nameKey, 600), uint64(0)
+	step := func(c state.ClaimCommand, trashed uint64) {
+		t.Helper()
+		c.Expect = revision
+		revision = accept(t, p, c)[0].Pin.Revision
+		wantCharge(t, p, "a", 600)
+		n, _ := p.Namespace("a")
+		same(t, "bytes in the trash", n.Trash.Bytes, trashed)
+	}
+	quota(600)
+	step(putClaim(upload, 0), 0)
+	step(moveClaim(upload, hidden(upload), 0), 600)
+	step(putClaim(name, 0), 600)
+	refuse(t, p, putClaim(sizedClaim("a", 1, "0123456789abcdef", 600), revision), api.CodeOverQuota, "needs 600 more")
+	quota(599) // the name keeps the content anyway, so a restore needs no more
+	step(moveClaim(hidden(upload), upload, 0), 0)
+	step(moveClaim(upload, hidden(upload), 0), 600)
+	step(deleteClaim("a", 1, nameKey, 0, false), 600)
+	refuse(t, p, moveClaim(hidden(upload), upload, revision), api.CodeOverQuota, "needs 600 more")
+	step(putClaim(name, 0), 600)
+	step(deleteClaim(trash.Of("a"), 1, "", 0, false), 0)
+}
+
 // INV-USAGE, with the version raised at a random place in an entry.
 func TestChargesOfNamesMatchARecount(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(36) {
 		rng, p := rand.New(rand.NewPCG(seed, 0)), open(t, vfs.NewMem(), "pinset")
-		start := goldenNameChargeCommands()
-		accept(t, p, start[0].command, start[1].command, createNamespace("a"), createNamespace("b"))
-		raised := false
+		versions := [][2]uint32{{12, 13}, {12, 18}, {17, 18}, {17, 18}}[seed%4]
+		version := versions[0]
+		accept(t, p, goldenTrashChargeCommands()[0].command, state.RaiseVersionCommand{Version: version}, createNamespace("a"), createNamespace("b"))
 		for range 25 {
 			var commands []command
 			for _, n := range rng.Perm(3) {
-				commands = append(commands, randomClaimChange(rng, p, n), setSize("a", n, nameKey, 400), setSize("b", rng.IntN(3), "", 200))
+				commands = append(commands, randomClaimChange(rng, p, n, version), setSize("a", n, nameKey, 400), setSize("b", rng.IntN(3), "", 200))
 			}
 			if rng.IntN(8) == 0 {
-				commands, raised = slices.Insert(commands, rng.IntN(len(commands)), command(state.RaiseVersionCommand{Version: 13})), true
+				version = versions[1]
+				commands = slices.Insert(commands, rng.IntN(len(commands)), command(state.RaiseVersionCommand{Version: version}))
 			}
 			accept(t, p, commands...)
 			for _, namespace := range []string{"a", "b"} {
-				wantCharge(t, p, namespace, recountCharge(p, namespace, raised))
+				wantCharge(t, p, namespace, recountCharge(p, namespace, version))
 			}
 		}
 		p.Close()
 	}
 }
 
-func randomClaimChange(rng *rand.Rand, p *state.Pinset, n int) command {
+func randomClaimChange(rng *rand.Rand, p *state.Pinset, n int, version uint32) command {
 	pin, _, _ := p.Get(testCid(n))
-	if claims := must(p.ClaimsOn(testCid(n))); len(claims) > 0 && rng.IntN(3) == 0 {
-		gone := claims[rng.IntN(len(claims))]
-		return deleteClaim(gone.Namespace, n, gone.ID.Key, pin.Revision, len(claims) == 1)
+	if claims := must(p.ClaimsOn(testCid(n))); len(claims) > 0 && rng.IntN(2) == 0 {
+		switch claim := claims[rng.IntN(len(claims))]; {
+		case version < api.PendingTrashSince || claim.ID.IsName() || rng.IntN(4) == 0:
+			return deleteClaim(claim.Namespace, n, claim.ID.Key, pin.Revision, len(claims) == 1)
+		case claim.Trashed == nil:
+			return moveClaim(claim, hidden(claim), pin.Revision)
+		default:
+			return moveClaim(claim, trash.Original(claim), pin.Revision)
+		}
 	}
 	key := []string{"", "k", nameKey, otherNameKey}[rng.IntN(4)]
 	return putClaim(sizedClaim([]string{"a", "b"}[rng.IntN(2)], n, key, 300*rng.Uint64N(3)), pin.Revision)
 }
 
-func recountCharge(p *state.Pinset, namespace string, once bool) (total uint64) {
+func recountCharge(p *state.Pinset, namespace string, version uint32) (total uint64) {
 	for n := range 3 {
 		var others, named uint64
 		for _, claim := range must(p.ClaimsOf(namespace, testCid(n))) {
-			if once && claim.ID.IsName() {
+			if version >= 13 && claim.ID.IsName() {
 				named = max(named, claim.Bytes)
 			} else {
 				others += claim.Bytes
+			}
+		}
+		for _, entry := range must(p.ClaimsOf(trash.Of(namespace), testCid(n))) {
+			if version >= 18 {
+				others += entry.Bytes
+			} else {
+				total += entry.Bytes
 			}
 		}
 		total += max(others, named)

@@ -14,7 +14,8 @@ import (
 
 // Namespace writes one line with the usage and settings of a namespace.
 func Namespace(w io.Writer, n api.Namespace) {
-	settings := labelled(" | Trash: ", trashState(n.Trash)) + labelled(" | Erasure: ", defaultCode(n))
+	settings := labelled(" | Trash: ", trashState(n.Trash)) + labelled(" | Erasure: ", defaultCode(n)) +
+		labelled(" | Allowed codes: ", Name(n.ErasureAllowed))
 	if n.Name == api.DefaultNamespace {
 		fmt.Fprintf(w, "%s | no quota; see 'cluster-ctl usage'%s\n", n.Name, settings)
 		return

@@ -35,7 +35,8 @@ func NamespaceListing() Listing[api.Namespace] {
 
 func namespaceNotes(n api.Namespace) []string {
 	if n.Name == api.DefaultNamespace {
-		return []string{"no quota; see 'cluster-ctl usage'" + labelled(", trash ", trashState(n.Trash)) + labelled(", erasure ", defaultCode(n))}
+		return []string{"no quota; see 'cluster-ctl usage'" + labelled(", trash ", trashState(n.Trash)) + labelled(", erasure ", defaultCode(n)) +
+			labelled(", allowed codes ", Name(n.ErasureAllowed))}
 	}
 	guard := ""
 	if n.UnpinGuard {
@@ -44,7 +45,7 @@ func namespaceNotes(n api.Namespace) []string {
 	suspension := labelled("suspended since "+utc(n.Suspension.Since)+": ", Name(n.Suspension.Reason))
 	return []string{joinSet(", ", labelled("max requests per second ", limit(uint64(n.Quota.MaxRate))),
 		labelled("max replication ", limit(uint64(n.Quota.MaxReplication))), guard, labelled("trash ", trashState(n.Trash)),
-		labelled("erasure ", defaultCode(n)), suspension)}
+		labelled("erasure ", defaultCode(n)), labelled("allowed codes ", Name(n.ErasureAllowed)), suspension)}
 }
 
 func namespaceFields() []Field[api.Namespace] {
@@ -73,6 +74,7 @@ func namespaceFields() []Field[api.Namespace] {
 		{"trash_bytes", func(n api.Namespace) string { return Number(n.Trash.Bytes) }},
 		{"erasure", func(n api.Namespace) string { return string(n.Erasure) }},
 		{"erasure_min_size", func(n api.Namespace) string { return limit(n.ErasureMinSize) }},
+		{"erasure_allowed", func(n api.Namespace) string { return n.ErasureAllowed }},
 	}
 }
 

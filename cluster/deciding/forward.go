@@ -145,7 +145,7 @@ func (c *Pins) Allocate(ctx context.Context, options api.PinOptions) (api.Placem
 	if err := c.agreement.AllowsOptions(ctx, options); err != nil {
 		return api.Placement{}, err
 	}
-	if by := api.CallerOf(ctx); by.In() != api.DefaultNamespace {
+	if by := api.CallerOf(ctx); by.In() != api.DefaultNamespace || options.Erasure != "" {
 		var err error
 		if options, err = c.namespaceOptions(ctx, by, options); err != nil {
 			return api.Placement{}, err

@@ -27,6 +27,9 @@ func (c *Decider) namespaceOf(by api.Caller) (api.Namespace, error) {
 // is false if the options were copied from a stored pin, whose replication is capped instead.
 func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit bool) (api.Namespace, error) {
 	namespace, err := c.namespaceOf(by)
+	if err == nil && explicit && !by.May(api.ScopeAdmin) {
+		err = sharding.CheckCode(namespace, options.Erasure)
+	}
 	if err != nil || namespace.Name == api.DefaultNamespace {
 		return namespace, err
 	}
@@ -43,7 +46,7 @@ func (c *Decider) admitOptions(by api.Caller, options api.PinOptions, explicit b
 		}
 	}
 	if explicit && !by.May(api.ScopeAdmin) {
-		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options), sharding.CheckCode(namespace, options.Erasure))
+		return namespace, cmp.Or(c.checkSharedOptions(options), sharding.CheckSize(by, options))
 	}
 	return namespace, nil
 }

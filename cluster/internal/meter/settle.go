@@ -86,6 +86,8 @@ func (m *Meter) plan(b *batch, o *observation) error {
 				claim.Limit, complete = limit, false
 				put = append(put, claim)
 			}
+		case claim.ID.IsName() && m.paidByTrash(set, claim.Namespace, size):
+			put = append(put, claims.Completed(claim, size))
 		case m.isOversized(b, o, set, claim, size), exceedsOwnMaxSize(set, claim, size):
 			// It stays pending and uncharged, as if its fetch had stopped (INV-ISOLATED).
 		case claim.ID.IsName() && slices.ContainsFunc(claims.WithoutNames(set.Of(claim.Namespace)), isRecursive):
@@ -128,6 +130,12 @@ func (m *Meter) defaultForm(namespace api.Namespace, set claims.Set, size uint64
 }
 
 func isRecursive(claim api.Claim) bool { return claim.Options.Mode == api.ModeRecursive }
+
+// paidByTrash reports whether a name's target of a size costs a namespace nothing, because its trash has that content.
+func (m *Meter) paidByTrash(set claims.Set, namespace string, size uint64) bool {
+	return m.State.Version() >= api.PromisesSince &&
+		slices.ContainsFunc(set.Of(trash.Of(namespace)), func(entry api.Claim) bool { return entry.Bytes >= size })
+}
 
 // isOversized reports whether a claim got past its limits only because another namespace's claim let the
 // fetch go on. The holders drop such content when that claim goes. Content that was fetched for the

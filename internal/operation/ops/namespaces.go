@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/route"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/param"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
 // NamespaceRequest creates or changes a namespace.
@@ -39,9 +40,11 @@ var namespaceParams = param.List[NamespaceRequest]{
 		param.Query("trash", trashRetention, func(r *NamespaceRequest) **uint64 { return &r.Change.TrashSeconds },
 			"keep unpinned pins in the [trash](../guides/trash.md) for this long, such as `7d`; 0: no trash"),
 		param.Query("erasure", defaultErasure, func(r *NamespaceRequest) **api.Erasure { return &r.Change.Erasure },
-			"erasure code for large new pins, such as `4+2`, or `off`. `default` has only this, `erasure-min-size` and `trash`"),
+			"erasure code for large new pins, such as `4+2`, or `off`. `default` has only the erasure settings and `trash`"),
 		param.Query("erasure-min-size", param.Optional(param.Size), func(r *NamespaceRequest) **uint64 { return &r.Change.ErasureMinSize },
 			"size from which `erasure` applies; 0: `64MiB`"),
+		param.Query("erasure-allowed", allowedErasure, func(r *NamespaceRequest) **string { return &r.Change.ErasureAllowed },
+			"other codes that tokens without the scope `admin` may ask for, such as `4+2,8+3`, or `none` or `any`"),
 	),
 }
 
@@ -60,6 +63,18 @@ func ParseDefaultErasure(text string) (*api.Erasure, error) {
 	code, err := api.ParseErasure(text)
 	return &code, err
 }
+
+var allowedErasure = param.Type[*string]{Kind: param.Text.Kind,
+	Parse: func(text string) (*string, error) {
+		codes, err := defaultcode.ParseAllowed(text)
+		return &codes, err
+	},
+	Format: func(codes *string) string {
+		if codes == nil {
+			return ""
+		}
+		return cmp.Or(*codes, api.AnyErasure)
+	}}
 
 // limit is one limit of a quota.
 func limit[T uint32 | uint64]() param.Type[*T] {

@@ -50,6 +50,7 @@ type namespaceLine struct {
 
 	Erasure        api.Erasure `json:"erasure,omitempty"`
 	ErasureMinSize uint64      `json:"erasure_min_size,omitempty"`
+	ErasureAllowed string      `json:"erasure_allowed,omitempty"`
 }
 
 type suspensionFields struct {
@@ -65,7 +66,7 @@ func newNamespaceLine(n *Namespace) namespaceLine {
 	return namespaceLine{
 		lineHead: lineHead{Type: pinlist.TypeNamespace, Namespace: n.Name, Reference: notAPin, Created: jsonTime{n.Created}},
 		Quota:    n.Quota, UnpinGuard: n.UnpinGuard, Usage: n.Usage, Days: n.Days, Suspension: suspension, Trash: n.Trash,
-		Erasure: n.Erasure, ErasureMinSize: n.ErasureMinSize,
+		Erasure: n.Erasure, ErasureMinSize: n.ErasureMinSize, ErasureAllowed: n.ErasureAllowed,
 	}
 }
 
@@ -80,6 +81,12 @@ func parseNamespace(text []byte) (*Namespace, error) {
 	if err := cmp.Or(line.checkTrash(), defaultcode.Check(line.Erasure, line.ErasureMinSize)); err != nil {
 		return nil, err
 	}
+	if line.ErasureAllowed != "" {
+		var err error
+		if line.ErasureAllowed, err = defaultcode.ParseAllowed(line.ErasureAllowed); err != nil {
+			return nil, fmt.Errorf(`the "erasure_allowed" of namespace %s: %w`, line.Namespace, err)
+		}
+	}
 	for _, usage := range line.Days {
 		if day, err := time.Parse(time.DateOnly, usage.Day); err != nil || day.Unix() < 0 {
 			return nil, fmt.Errorf("namespace %s has usage on the invalid day %.20q; a day looks like 2030-01-31", line.Namespace, usage.Day)
@@ -93,7 +100,7 @@ func parseNamespace(text []byte) (*Namespace, error) {
 		suspension = api.Suspension{Since: saved.Since.Time, Reason: saved.Reason}
 	}
 	return &Namespace{Days: line.Days, Namespace: api.Namespace{Suspension: suspension, Trash: line.Trash,
-		Erasure: line.Erasure, ErasureMinSize: line.ErasureMinSize,
+		Erasure: line.Erasure, ErasureMinSize: line.ErasureMinSize, ErasureAllowed: line.ErasureAllowed,
 		Name: line.Namespace, Created: line.Created.Time, Quota: line.Quota, UnpinGuard: line.UnpinGuard, Usage: line.Usage}}, nil
 }
 

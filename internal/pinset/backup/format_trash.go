@@ -37,13 +37,13 @@ func (f *trashedFields) join(claim api.Claim) (api.Claim, error) {
 	return trash.Hide(claim, f.At.Time, f.Until.Time, f.By), nil
 }
 
-// checkTrash validates the trash of a namespace's line. The default namespace has only that and an erasure code.
+// checkTrash validates the trash of a namespace's line. The default namespace has only that and the erasure settings.
 func (l namespaceLine) checkTrash() error {
 	switch {
 	case l.Trash.RetentionSeconds > api.MaxTrashSeconds:
 		return fmt.Errorf(`the "retention_seconds" of namespace %s exceed ten years`, l.Namespace)
 	case l.Namespace != api.DefaultNamespace:
-	case l.Trash == api.Trash{} && l.Erasure == "" && l.ErasureMinSize == 0:
+	case l.Trash == api.Trash{} && l.Erasure == "" && l.ErasureMinSize == 0 && l.ErasureAllowed == "":
 		return errors.New("the default namespace has no settings; remove this line")
 	case l.Quota != api.Quota{} || len(l.Days) > 0 || l.Suspension != nil || !l.Created.IsZero():
 		return errors.New(`the default namespace has no settings but "trash" and "erasure"; remove the others`)

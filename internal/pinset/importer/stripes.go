@@ -39,12 +39,22 @@ func changesErasure(now, saved backup.Namespace) bool {
 	return saved.Erasure != "" && (saved.Erasure != now.Erasure || saved.ErasureMinSize != now.ErasureMinSize)
 }
 
+// changesAllowed reports whether an import changes the codes that a namespace may ask for. A line without them leaves them.
+func changesAllowed(now, saved backup.Namespace) bool {
+	return saved.ErasureAllowed != "" && saved.ErasureAllowed != cmp.Or(now.ErasureAllowed, api.AnyErasure)
+}
+
 // planStripes checks that the cluster knows erasure codes, and warns if it lacks peers for them.
 func (i *Importer) planStripes(current TenantsResult) error {
 	hasCode := func(n backup.Namespace) bool { return n.Erasure != "" }
 	if current.CommandVersion < api.ErasureSince && (i.widest != "" || slices.ContainsFunc(i.tenants.Namespaces, hasCode)) {
 		return api.Errorf(api.CodeUnsupported, "erasure codes need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.ErasureSince)
+	}
+	limitsCodes := func(n backup.Namespace) bool { return n.ErasureAllowed != "" }
+	if current.CommandVersion < api.PromisesSince && slices.ContainsFunc(i.tenants.Namespaces, limitsCodes) {
+		return api.Errorf(api.CodeUnsupported, "the setting erasure-allowed of a namespace needs command version %d; "+
+			"upgrade all peers and turn off cluster.hold_version", api.PromisesSince)
 	}
 	peers := len(current.Members)
 	if i.Snapshot { // its stripes are placed anew

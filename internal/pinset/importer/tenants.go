@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -92,7 +93,7 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 		case i.Only != nil:
 			return true
 		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
-			saved.Suspended() && !now.Suspended(), changesErasure(now, saved),
+			saved.Suspended() && !now.Suspended(), changesErasure(now, saved), changesAllowed(now, saved),
 			saved.Trash.RetentionSeconds > 0 && saved.Trash.RetentionSeconds != now.Trash.RetentionSeconds:
 			i.updated = append(i.updated, saved.Name)
 			i.warnOfChange(now, saved)
@@ -118,6 +119,10 @@ func (i *Importer) warnOfChange(now, saved backup.Namespace) {
 	}
 	if changesErasure(now, saved) {
 		fmt.Fprintf(i.Log, "namespace %s: new pins from %s get erasure code %s\n", saved.Name, api.Bytes(saved.ErasureFrom()), saved.Erasure)
+	}
+	if changesAllowed(now, saved) {
+		fmt.Fprintf(i.Log, "namespace %s: the allowed erasure codes become %s instead of %s\n",
+			saved.Name, saved.ErasureAllowed, cmp.Or(now.ErasureAllowed, api.AnyErasure))
 	}
 	if from, to := now.Trash.RetentionSeconds, saved.Trash.RetentionSeconds; to > 0 && to != from {
 		fmt.Fprintf(i.Log, "namespace %s: the trash keeps pins for %d seconds instead of %d\n", saved.Name, to, from)

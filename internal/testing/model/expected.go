@@ -28,7 +28,6 @@ func knownFaults() []knownFault {
 			}))
 			return f.Violation == Unavailable && f.claim.item != "" && (f.code > f.peers || needsMore)
 		}},
-		{"name-and-trash-are-both-billed", func(f *Failure, _ []Step) bool { return f.Violation == Misbilled && f.billedTwice }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")
 		}},

@@ -29,12 +29,12 @@ type Failure struct {
 	During string // the kind of step
 	Text   string
 
-	claim                claimID // as far as it is known
-	about                claim
-	code                 int  // the widest erasure code that the item may have, or 0
-	billedTwice, revived bool // the namespace has a target of a name in its trash; it follows a name beside versions that it has kept
-	readable             bool // the cluster says that it has the content
-	peers                int  // that are running
+	claim    claimID // as far as it is known
+	about    claim
+	code     int  // the widest erasure code that the item may have, or 0
+	revived  bool // the namespace follows a name beside versions that it has kept
+	readable bool // the cluster says that it has the content
+	peers    int  // that are running
 
 	grace time.Duration // for which the manual lets the cluster wait before it repairs this
 }
@@ -47,7 +47,6 @@ func (r *run) failure(v Violation, id claimID, format string, args ...any) *Fail
 	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, about: r.claims[id], peers: len(r.live)}
 	for other, c := range r.claims {
 		if other.namespace == id.namespace {
-			f.billedTwice = f.billedTwice || other.is(byName) && r.exists(entriesOf(other.namespace, other.item))
 			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]
 		}
 		if other.item == id.item {

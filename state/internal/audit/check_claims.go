@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/internal/layout"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
@@ -83,7 +84,8 @@ func (k *checker) eachClaim(verbose bool, fn func(c cid.Cid, claim *statepb.Clai
 func (k *checker) readClaims() error {
 	var lastCid cid.Cid
 	var last *statepb.Namespace
-	var onCid []*statepb.Claim // the claims of last on lastCid so far
+	var onCid []*statepb.Claim // the claims of last on lastCid so far, and the entries of its trash once a name is among them
+	var named bool
 	version := layout.EnabledVersion(k.meta)
 	err := k.eachClaim(true, func(c cid.Cid, claim *statepb.Claim, hash uint64) error {
 		if _, err := layout.ClaimFromProto(c, claim); err != nil {
@@ -109,11 +111,17 @@ func (k *checker) readClaims() error {
 		}
 		if usage != last || c != lastCid {
 			usage.Cids++
-			onCid = onCid[:0]
+			onCid, named = onCid[:0], false
 		}
-		usage.Bytes -= layout.NameExcess(onCid, claim.Namespace, version)
-		onCid = append(onCid, claim)
-		usage.Bytes += layout.OwnCharge(claim, version) + layout.NameExcess(onCid, claim.Namespace, version)
+		usage.Bytes -= layout.NameExcess(onCid, name, version)
+		if onCid = append(onCid, claim); !named && layout.IsNameKey(claim.Key) {
+			entries, err := k.trashEntries(name, c)
+			if err != nil {
+				return err
+			}
+			onCid, named = append(onCid, entries...), true
+		}
+		usage.Bytes += layout.OwnCharge(claim, version) + layout.NameExcess(onCid, name, version)
 		last, lastCid = usage, c
 		return nil
 	})
@@ -121,6 +129,18 @@ func (k *checker) readClaims() error {
 		return err
 	}
 	return k.eachClaim(false, k.reportUnpinned)
+}
+
+// trashEntries returns the entries for c in the trash of a namespace, except corrupt ones.
+func (k *checker) trashEntries(namespace string, c cid.Cid) (entries []*statepb.Claim, _ error) {
+	err := layout.Scan(k.r, layout.ClaimKey(c.Bytes(), layout.ClaimRef{Namespace: trash.Of(namespace)}), func(key, _ []byte) error {
+		entry, _, err := k.claimOf(key)
+		if entry != nil {
+			entries = append(entries, entry)
+		}
+		return err
+	})
+	return entries, err
 }
 
 // reportUnpinned reports a claim whose CID has no pin, or a pin not marked as claimed (INV-CLAIM).

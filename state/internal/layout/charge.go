@@ -3,11 +3,15 @@ package layout
 import (
 	"bytes"
 
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state/statepb"
 )
 
 // NameChargeSince is the command version from which the claims of IPNS names are charged by NameExcess.
 const NameChargeSince = 13
+
+// TrashPaysSince is the command version from which an entry of a trash also pays for the target of its owner's names.
+const TrashPaysSince = 18
 
 // IsNameKey repeats api.ClaimID.IsName, so that a change there cannot alter the effect of old log entries.
 func IsNameKey(key []byte) bool { return len(key) == 28 && bytes.HasPrefix(key, []byte("name")) }
@@ -21,20 +25,34 @@ func OwnCharge(claim *statepb.Claim, version uint32) uint64 {
 }
 
 // NameExcess returns what a namespace is charged for one CID besides the OwnCharge of its claims: the size of
-// the target of its names, as far as its other claims do not pay for that. claims are on that CID.
-func NameExcess(claims []*statepb.Claim, namespace []byte, version uint32) (excess uint64) {
+// the target of its names, as far as its other claims and its trash do not pay for that. claims are on that CID.
+func NameExcess(claims []*statepb.Claim, namespace string, version uint32) (excess uint64) {
 	if version < NameChargeSince {
 		return 0
 	}
 	for _, claim := range claims {
-		if IsNameKey(claim.Key) && bytes.Equal(claim.Namespace, namespace) {
+		if IsNameKey(claim.Key) && string(claim.Namespace) == namespace {
 			excess = max(excess, claim.Bytes)
 		}
 	}
 	for _, claim := range claims {
-		if excess > 0 && bytes.Equal(claim.Namespace, namespace) {
+		if excess > 0 && PayerOf(claim) == namespace && (version >= TrashPaysSince || !InTrash(claim)) {
 			excess -= min(excess, OwnCharge(claim, version))
 		}
 	}
 	return excess
+}
+
+// PayerOf returns the namespace that is charged for a claim: its own, or the owner of the trash that it is in.
+func PayerOf(claim *statepb.Claim) string { return trash.Owner(string(claim.Namespace)) }
+
+// Charge returns what a namespace, with its trash, is charged for the CID that claims are on.
+func Charge(claims []*statepb.Claim, namespace string, version uint32) uint64 {
+	total := NameExcess(claims, namespace, version)
+	for _, claim := range claims {
+		if PayerOf(claim) == namespace {
+			total += OwnCharge(claim, version)
+		}
+	}
+	return total
 }
