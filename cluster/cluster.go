@@ -328,7 +328,7 @@ func (c *Cluster) buildLeader(cfg Config, others *peers.Peers, clock *peers.Cloc
 			Watcher: c.Watcher(), Claims: decider, Log: deps.Log})
 	c.leader = Leader{Decider: decider, Seats: seats, duties: c.duties, agreement: c.agreement, deps: deps, operations: c.operations}
 	c.shards = &sharding.Leader{Defaults: defaults, State: deps.State, Agreement: c.agreement, Pins: decider, Ask: statusquery.Over(c.Statuses),
-		Wall: deps.Wall, Logger: deps.Logger}
+		Watcher: c.Watcher(), Wall: deps.Wall, Logger: deps.Logger}
 	c.tokenUses = new(tokenUses)
 	c.registerOperations()
 	c.registerCustomerOperations()

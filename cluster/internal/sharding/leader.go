@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -36,6 +37,7 @@ type Leader struct {
 	Agreement *agreement.Agreement
 	Pins      Pins
 	Ask       statusquery.Asker
+	Watcher   *watch.Watcher
 	Wall      func() time.Time
 	Logger    *slog.Logger
 
@@ -69,11 +71,12 @@ const (
 // Run works until ctx is cancelled, which must happen when leadership ends.
 func (l *Leader) Run(ctx context.Context) {
 	l.renewals.keepOnly(nil)
-	l.unreadable, l.onlyForm, l.holderDown = map[string]time.Time{}, map[string]time.Time{}, map[string]time.Time{}
-	aligned := map[string]uint64{}
-	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx), l.reviewPins(ctx, aligned)) })
+	r, leases := l.newReviewer(l.State), leaseList{}
+	defer r.polls.Close()
+	inRounds(ctx, func(ctx context.Context) error { return errors.Join(l.expireLeases(ctx, &leases), r.reviewPins(ctx)) })
 }
 
+// inRounds repeats round, which must read nothing while the cluster is idle.
 func inRounds(ctx context.Context, round func(context.Context) error) {
 	for pause := roundInterval; backoff.Sleep(ctx, pause); {
 		start := time.Now()

@@ -3,6 +3,7 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -70,15 +71,23 @@ func (l *Leader) lease(ctx context.Context, req ops.LeaseRequest) error {
 	return err
 }
 
-func (l *Leader) expireLeases(ctx context.Context) (failed error) {
-	var layouts []string
-	for record, err := range l.State.Records(state.ShardLeaseKind, "") {
-		if err != nil {
-			return err
+// leaseList has the layouts that had a lease at a log index.
+type leaseList struct {
+	applied uint64
+	layouts []string
+}
+
+func (l *Leader) expireLeases(ctx context.Context, leases *leaseList) (failed error) {
+	if now := (leaseList{applied: l.State.Applied()}); now.applied != leases.applied {
+		for record, err := range l.State.Records(state.ShardLeaseKind, "") {
+			if err != nil {
+				return err
+			}
+			now.layouts = append(now.layouts, record.Name)
 		}
-		layouts = append(layouts, record.Name)
+		*leases = now
 	}
-	for _, layout := range l.renewals.keepOnly(layouts) {
+	for _, layout := range l.renewals.keepOnly(leases.layouts) {
 		l.Logger.Warn("removing the shards of an add whose peer has stopped", "layout", layout)
 		failed = cmp.Or(failed, l.lease(ctx, ops.LeaseRequest{Layout: layout, End: true}))
 	}
@@ -105,15 +114,35 @@ func (l *Leader) userOf(layout string) (root api.Cid, used bool, _ error) {
 // Sweep removes the shards that nothing needs until ctx is cancelled, which must happen when leadership ends. It is
 // apart from Run, because the first search for pending pins reads the entire pinset.
 func (l *Leader) Sweep(ctx context.Context, guard Guard) {
-	s := sweeper{Leader: l, guard: guard}
-	inRounds(ctx, s.sweep)
+	inRounds(ctx, l.newSweeper(l.State, guard).sweep)
 }
 
 // sweeper has what the sweeps of one term have seen.
 type sweeper struct {
 	*Leader
 	guard   Guard // may be nil
-	layouts map[string]layoutUse
+	feed    *pinFeed
+	layouts map[string]layoutUse // those that may have shards and no pin
+}
+
+func (l *Leader) newSweeper(source feedSource, guard Guard) *sweeper {
+	s := &sweeper{Leader: l, guard: guard, layouts: map[string]layoutUse{}}
+	s.feed = newPinFeed(source, s.pinChanged, s.layoutChanged)
+	return s
+}
+
+func (s *sweeper) pinChanged(id api.Cid, before knownPin) {
+	for _, layout := range before.layouts {
+		if layout != "" && !s.feed.owned(layout) {
+			s.layouts[layout] = layoutUse{root: id}
+		}
+	}
+}
+
+func (s *sweeper) layoutChanged(layout string) {
+	if _, known := s.layouts[layout]; !known && !s.feed.owned(layout) {
+		s.layouts[layout] = layoutUse{}
+	}
 }
 
 // sweep removes the shards of the layouts that are not in use, unless a pending pin may need them.
@@ -123,44 +152,57 @@ func (s *sweeper) sweep(ctx context.Context) error {
 		return failed
 	}
 	horizon := sync.OnceValues(func() (uint64, error) { return s.guard.StripeHorizon(ctx) })
-	for _, layout := range unused {
+	unused = slices.DeleteFunc(unused, func(layout string) bool {
 		needed, err := s.mayBeNeeded(ctx, layout, horizon)
-		if err == nil && !needed {
-			err = s.eachShard(ctx, layout, s.removeUnused)
-		}
 		failed = cmp.Or(failed, err)
+		return needed || err != nil
+	})
+	if len(unused) == 0 {
+		return failed
+	}
+	// The log entry that ended the use of a layout may have made it a base, and be readable before the feed has it.
+	if err := cmp.Or(s.Agreement.Barrier(ctx), s.feed.follow()); err != nil {
+		return err
+	}
+	for _, layout := range s.withoutBases(unused) {
+		failed = cmp.Or(failed, s.eachShard(ctx, layout, s.removeUnused))
 	}
 	return failed
 }
 
 // unused updates layouts, and returns those that are not in use.
 func (s *sweeper) unused() (unused []string, _ error) {
-	layouts := map[string]layoutUse{}
-	for layout, err := range s.State.ShardLayouts() {
+	if err := s.feed.follow(); err != nil {
+		return nil, err
+	}
+	for _, layout := range s.withoutBases(slices.Sorted(maps.Keys(s.layouts))) {
+		some, err := s.hasShards(layout)
 		if err != nil {
 			return nil, err
 		}
-		if root, used, err := s.userOf(layout); err != nil {
+		switch root, used, err := s.userOf(layout); {
+		case err != nil:
 			return nil, err
-		} else if used {
-			layouts[layout] = layoutUse{root: root, adding: !root.Defined()}
-		} else {
-			layouts[layout], unused = s.layouts[layout], append(unused, layout)
-		}
-	}
-	if s.layouts = layouts; len(unused) == 0 {
-		return nil, nil
-	}
-	for pin, err := range s.State.ShardedPins() { // GC cannot find the base of an unfinished update from its root
-		if err != nil {
-			return nil, err
-		}
-		if base := pin.Sharding.Base; slices.Contains(unused, base) {
-			layouts[base] = layoutUse{root: pin.Cid}
-			unused = slices.DeleteFunc(unused, func(layout string) bool { return layout == base })
+		case !some || s.feed.owned(layout):
+			delete(s.layouts, layout)
+		case used:
+			s.layouts[layout] = layoutUse{root: root, adding: !root.Defined()}
+		default:
+			unused = append(unused, layout)
 		}
 	}
 	return unused, nil
+}
+
+// withoutBases removes from layouts those that an unfinished build keeps, since GC cannot find them from its root.
+func (s *sweeper) withoutBases(layouts []string) []string {
+	bases := map[string]bool{}
+	for id, base := range s.feed.bases {
+		if _, known := s.layouts[base]; known {
+			s.layouts[base], bases[base] = layoutUse{root: id}, true
+		}
+	}
+	return slices.DeleteFunc(layouts, func(layout string) bool { return bases[layout] })
 }
 
 func (l *Leader) removeUnused(ctx context.Context, id api.Cid) error {

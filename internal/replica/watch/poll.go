@@ -58,7 +58,8 @@ type poll struct {
 	minimal bool            // it may ask only as many holders as the pin needs
 	done    chan<- struct{} // for Fresh; buffered
 
-	sharded bool // Status has yet to reflect the shards
+	skipShards bool // see Options.SkipShards
+	sharded    bool // Status has yet to reflect the shards
 }
 
 // begin reads the pins of polls and queues them for their holders. It skips those that it cannot read.
@@ -110,6 +111,9 @@ func (w *Watcher) enqueueForHolders(p *poll, members []peer.ID, at priority) {
 		}
 	}
 	for _, id := range members {
+		if p.Pin.Sharding != nil && p.entry != nil && p.entry.span != nil { // any member may hold a shard
+			p.entry.span.holders |= w.holder(id).bit
+		}
 		if !p.Pin.AllocatedTo(id) {
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 // needsShards reports whether a poll has that step. Scheduled polls skip it while the holders have whole copies.
 func (w *Watcher) needsShards(p *poll) bool {
 	sharding := p.Pin.Sharding
-	return sharding != nil && w.deps.WithShards != nil && (p.entry == nil || sharding.State != api.ShardsSplitting)
+	return sharding != nil && w.deps.WithShards != nil && !p.skipShards && (p.entry == nil || sharding.State != api.ShardsSplitting)
 }
 
 // enqueueForShards begins the second step. w.mu must be held.

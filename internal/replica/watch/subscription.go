@@ -19,6 +19,9 @@ type Options struct {
 	Partial bool
 	// Lazy means that the pins are not expected to finish soon, so adding one does not restart its backoff.
 	Lazy bool
+	// SkipShards means that the subscriber does not read what updates say about shards. Unless another one does, the
+	// holders of shards are not asked, and only their health reports make a pin due.
+	SkipShards bool
 }
 
 // Subscription delivers every poll of its pins, including those for other subscribers. It is safe for concurrent use.
@@ -192,6 +195,10 @@ func (s *Subscription) Close() {
 
 func (e *entry) acceptsPartial() bool {
 	return !slices.ContainsFunc(e.subscribers, func(s subscriber) bool { return !s.options.Partial })
+}
+
+func (e *entry) skipsShards() bool {
+	return !slices.ContainsFunc(e.subscribers, func(s subscriber) bool { return !s.options.SkipShards })
 }
 
 // deliver passes the result of a poll to the pin's subscribers. u must not change afterwards. w.mu must be held.

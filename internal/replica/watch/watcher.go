@@ -175,7 +175,7 @@ func (w *Watcher) round(now time.Time) bool {
 	var polls []*poll
 	for _, e := range w.schedule.pick(now) {
 		w.polls++
-		polls = append(polls, &poll{entry: e, number: w.polls, minimal: !e.asked && e.acceptsPartial(),
+		polls = append(polls, &poll{entry: e, number: w.polls, minimal: !e.asked && e.acceptsPartial(), skipShards: e.skipsShards(),
 			Update: Update{Pin: api.Pin{Cid: e.cid}, Seen: seen, Asked: now, dormant: e.span.dormant(now)}})
 		if e.seen = seen; !e.asked {
 			e.asked = true
