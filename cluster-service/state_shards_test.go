@@ -67,9 +67,13 @@ func TestImportWithoutAllShardsBuildsNewOnes(t *testing.T) {
 	p.wantForms(0, 5, 0)
 }
 
-func TestImportNamesADroppedConversion(t *testing.T) {
+func TestImportKeepsAnUnfinishedConversion(t *testing.T) {
 	root := strings.Replace(withLayout(plainLine(t, 1), "P", 1), `"shards":1`, `"shards":1,"next":{"layout":"N","shard_size":65536,"erasure":"2+2"}`, 1)
-	newStoppedPeer(t).mustImport(root+shardLine(t, 10, "P"), "during a conversion to 2+2, which is not imported")
+	p := newStoppedPeer(t)
+	p.mustImport(root+shardLine(t, 10, "P"), "1 stored")
+	if exported := p.export(); !strings.Contains(exported, `"form":"2+2"`) {
+		t.Errorf("no claim asks for the code: %s", exported)
+	}
 }
 
 func TestImportChecksShardsFirst(t *testing.T) {

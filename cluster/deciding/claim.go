@@ -60,6 +60,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 			return state.ClaimCommand{}, err
 		}
 	}
+	form := set.FormOf(namespace.Name)
 	trashed, set, err := c.planOverwrite(ctx, removal{set: set, by: req.By, force: req.Force, now: now, holders: by.holders}, claim)
 	if err != nil {
 		return state.ClaimCommand{}, err
@@ -70,18 +71,37 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
-	cmd := trashed.command(set, withAdopters(set, claim, &req), by.members, now)
-	cmd.Action, cmd.By, cmd.RequestID = actionPin, req.By, req.RequestID
-	if req.Annotate && req.Revision != 0 {
-		cmd.Action = ""
-	}
-	merged := *cmd.Pin
-	merged.UserAllocations = prefer
-	if cmd.Sharding, err = c.planForm(ctx, &req, &set, &merged.PinOptions, by); err != nil {
+	w := claimWrite{req: &req, set: &set, claim: &claim, had: form, trashed: trashed, by: by, now: now}
+	cmd, err := c.planForm(ctx, &w)
+	if err != nil {
 		return state.ClaimCommand{}, err
 	}
+	merged := placedAs(&set, &cmd)
+	merged.UserAllocations = prefer
 	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, set, claim, merged, have, by)
 	return cmd, err
+}
+
+// claimWrite is a pin request whose claim has passed every check.
+type claimWrite struct {
+	req     *api.PinRequest
+	set     *claims.Set
+	claim   *api.Claim
+	had     api.Form // the form that its namespace has asked for so far, or ""
+	trashed overwrite
+	by      placer
+	now     time.Time
+}
+
+// command returns the command that stores the claim, and gives form to all claims of its namespace.
+func (w *claimWrite) command(form api.Form) state.ClaimCommand {
+	w.claim.Form = form
+	cmd := w.trashed.command(*w.set, withAdopters(*w.set, *w.claim, w.req), w.by.members, w.now)
+	cmd.Action, cmd.By, cmd.RequestID = actionPin, w.req.By, w.req.RequestID
+	if w.req.Annotate && w.req.Revision != 0 {
+		cmd.Action = ""
+	}
+	return cmd
 }
 
 // placeClaim chooses the holders of pin, which is derived from claim and the other claims in set.
@@ -182,7 +202,7 @@ func (c *Decider) viewOf(namespace string, pin api.Pin) (api.Pin, error) {
 }
 
 // sameClaim reports whether two versions of a claim have the same options, size and state. It
-// ignores their creator, creation time and quota limit.
+// ignores their creator, creation time, form and quota limit.
 func sameClaim(a, b api.Claim) bool {
 	return a.Options.Same(b.Options) && a.Inherited == b.Inherited && a.Pending == b.Pending && a.Bytes == b.Bytes &&
 		a.ReplacedBy == b.ReplacedBy && a.Fallback == b.Fallback
@@ -195,5 +215,6 @@ func changesNothing(set *claims.Set, cmd *state.ClaimCommand) bool {
 		return false
 	}
 	old, exists := set.Find(cmd.Put[0].Namespace, cmd.Put[0].ID.Key)
-	return exists && sameClaim(old, cmd.Put[0]) && slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations)
+	return exists && sameClaim(old, cmd.Put[0]) && (cmd.Put[0].Form == "" || cmd.Put[0].Form == old.Form) &&
+		slices.Equal(cmd.Pin.Allocations, set.Pin.Allocations)
 }

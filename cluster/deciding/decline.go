@@ -172,6 +172,9 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 			c.overReplicated.trackCommand(cmd)
 		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
+			if sharded := c.shardsInstead(ctx, pin); sharded != nil {
+				return sharded, nil
+			}
 			err = cmp.Or(c.noSpaceError(pin, unable), err)
 		}
 		return cmd, err

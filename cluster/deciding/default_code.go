@@ -1,32 +1,32 @@
 package deciding
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// defaultForm returns the conversion to the namespace's erasure code that an add of whole copies starts, or nil.
-// next has the options of the pin. The meter does the same for a pin by CID.
-func (c *Decider) defaultForm(req *api.PinRequest, set *claims.Set, next *api.PinOptions, by placer) *state.ShardingChange {
-	if req.Size == 0 || req.Revision != 0 || set.Pin.Revision != 0 && !set.Pin.Claimed {
-		return nil
+// defaultForm returns the namespace's erasure code if an add of whole copies gets it, or "". The meter does the same
+// for a pin by CID.
+func (c *Decider) defaultForm(w *claimWrite) api.Form {
+	if w.req.Size == 0 {
+		return ""
 	}
-	namespace, _ := c.deps.State.Namespace(req.By.In())
-	if namespace.Erasure == "" {
-		return nil
+	namespace, _ := c.deps.State.Namespace(w.claim.Namespace)
+	if namespace.Erasure == "" || cmp.Or(w.had, api.FormWhole) != api.FormWhole {
+		return ""
 	}
-	added := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Key: req.Claim}, Options: req.Options, Pending: true}
-	to := defaultcode.Form(namespace, api.Pin{PinOptions: *next}, append(slices.Clip(set.Claims), added), req.Size, len(by.members()))
-	if to == nil {
-		return nil
+	own := w.set.Of(namespace.Name)
+	options, _ := api.MergeClaims(append(slices.Clip(own), *w.claim))
+	added := api.Claim{Namespace: namespace.Name, ID: w.claim.ID, Options: w.req.Options, Pending: true}
+	if defaultcode.Form(namespace, api.Pin{PinOptions: options}, append(own, added), w.req.Size, len(w.by.members())) == nil {
+		return ""
 	}
-	return &state.ShardingChange{To: to}
+	return api.Form(namespace.Erasure)
 }
 
 // withNamedHolders makes the replication of a claim that names holders its own. The names are not stored, so the

@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -17,7 +18,7 @@ func (c *Decider) encode(set *claims.Set, cmd *state.ClaimCommand) agreement.Com
 		unpin := state.UnpinCommand{Cid: cmd.Cid, Expect: cmd.Expect, RequestID: cmd.RequestID, At: cmd.At}
 		unpin.Action, unpin.By = c.auditable(cmd.Action, cmd.By)
 		return unpin
-	case len(cmd.Put) == 1 && fitsPlainPin(&cmd.Put[0]):
+	case len(cmd.Put) == 1 && fitsPlainPin(&cmd.Put[0], shardingAfter(set, cmd)):
 		pin := state.PinCommand{Pin: *cmd.Pin, Expect: cmd.Expect, RequestID: cmd.RequestID, At: cmd.At, Sharding: cmd.Sharding}
 		pin.Action, pin.By = c.auditable(cmd.Action, cmd.By)
 		pin.Pin.Claimed = false
@@ -26,8 +27,10 @@ func (c *Decider) encode(set *claims.Set, cmd *state.ClaimCommand) agreement.Com
 	return *cmd
 }
 
-func fitsPlainPin(claim *api.Claim) bool {
-	return claim.Namespace == api.DefaultNamespace && claim.ID.Key == "" && !claim.Pending && !claim.ReplacedBy.Defined()
+// fitsPlainPin reports whether a pin with the given Sharding stands for claim.
+func fitsPlainPin(claim *api.Claim, sharding *api.Sharding) bool {
+	return claim.Namespace == api.DefaultNamespace && claim.ID.Key == "" && !claim.Pending && !claim.ReplacedBy.Defined() &&
+		(claim.Form == "" || claim.Form == promise.FormOf(sharding))
 }
 
 // auditable returns the action and caller for a command's audit record, or zero values while the

@@ -104,6 +104,7 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 		return state.ClaimCommand{}, err
 	}
 	claim.Namespace, claim.ID.Cid, claim.Options = namespace.Name, line.Cid, pin.PinOptions
+	claim.Form = importedClaimForm(line, &set, namespace.Name)
 	claim.Inherited = storedInherited(c.deps.State.Version(), unionInherited(claim.Inherited, pin.Inherited), &claim.Options)
 	if claim.Created = truncateForVersion(api.NamespacesSince, claim.Created); claim.Created.IsZero() {
 		claim.Created = pin.Timestamp
@@ -127,7 +128,7 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 	}
 	cmd := trashed.command(set, []api.Claim{claim}, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, cmd.NoQuota || saved != nil
-	return c.placeImported(ctx, cmd, line, set, by)
+	return c.placeImported(ctx, cmd, line, set, claim.Form, by)
 }
 
 // checkSavedClaim checks that caller may import the claim that line carries.
@@ -151,6 +152,7 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 		return state.ClaimCommand{}, agreement.ErrNothingToDo
 	}
 	entry.ID.Cid, entry.Options, entry.Created = line.Cid, line.Options, truncateForVersion(api.TrashSince, entry.Created)
+	entry.Form = importedClaimForm(line, &set, caller.Namespace)
 	if err := c.applyDefaults(&entry.Options, api.Pin{PinOptions: entry.Options}, now); err != nil {
 		return state.ClaimCommand{}, err
 	}
@@ -161,12 +163,19 @@ func (c *Decider) planTrashImport(ctx context.Context, line *api.BulkLine, calle
 	}
 	cmd := set.Change([]api.Claim{set.Merged(entry)}, nil, by.members, now)
 	cmd.Action, cmd.By, cmd.RequestID, cmd.NoQuota = actionImport, caller, line.RequestID, true
-	return c.placeImported(ctx, cmd, line, set, by)
+	return c.placeImported(ctx, cmd, line, set, entry.Form, by)
 }
 
-// placeImported returns cmd, which stores the claim of line, with the form and holders of its pin.
-func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, line *api.BulkLine, set claims.Set, by placer) (_ state.ClaimCommand, err error) {
-	if cmd.Sharding, err = c.importedForm(line, set.Pin, cmd.Pin); err == nil && !cmd.Pin.IsEverywhere() {
+// placeImported returns cmd, which stores the claim of line in a form, with the form and holders of its pin.
+func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, line *api.BulkLine, set claims.Set, form api.Form,
+	by placer) (state.ClaimCommand, error) {
+	change, err := c.importedForm(line, set.Pin, cmd.Pin)
+	if change != nil {
+		if cmd.Sharding = change; set.RecordsForms { // even whole copies, which the saved pin did not have yet
+			cmd.Put[len(cmd.Put)-1].Form = form
+		}
+	}
+	if err == nil && !cmd.Pin.IsEverywhere() {
 		cmd.Pin.Allocations, err = c.placeImport(ctx, *cmd.Pin, line.Import.Allocations, set.Pin, by)
 	}
 	return cmd, err

@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -55,8 +57,23 @@ func (c *Decider) placeInStripe(ctx context.Context, shard api.Pin, named []peer
 	return decision.Allocations, err
 }
 
+// importedClaimForm returns the form of the claim that line stores in a namespace. One that already needs the entire
+// DAG keeps its form.
+func importedClaimForm(line *api.BulkLine, set *claims.Set, namespace string) api.Form {
+	own := set.FormOf(namespace)
+	switch saved := line.Import.Claim; {
+	case own != "":
+		return own
+	case !set.RecordsForms && set.Shared(namespace):
+		return promise.FormOf(set.Pin.Sharding)
+	case set.RecordsForms && saved != nil && saved.Form != "":
+		return saved.Form
+	}
+	return promise.FormOf(line.Import.Sharding)
+}
+
 // importedForm sets the Sharding of next, which replaces current, and returns the change or nil. A pin of the
-// entire DAG keeps its form. A conversion to a next layout is not imported.
+// entire DAG keeps its form. A next layout is not imported; the leader builds another if the claims ask for it.
 //
 // A layout with a lease has just been written from a content backup. If that had every block, it replaces other
 // shards. It is stored as unfinished, so that a holder checks and measures it.

@@ -27,15 +27,9 @@ func admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.Pin
 	return err
 }
 
-// mayRecode reports whether the erasure code of a request, if any, has as many copies as the pin in set, or the
-// caller may make the pin keep less.
+// mayRecode reports whether the caller of a request may give the claims of its namespace the code that it names, if any.
 func mayRecode(req *api.PinRequest, set *claims.Set) bool {
-	has := set.Pin.ReplicationFactorMax
-	if target := set.Pin.Sharding.Target(); target != nil && target.Erasure != "" && target.State != api.ShardsJoining {
-		has = target.Erasure.Copies()
-	}
-	return req.Options.Erasure == "" || has != api.Everywhere && req.Options.Erasure.Copies() >= has ||
-		reduction.Permitted(req.By, req.Force, set.Pin.Protect || slices.ContainsFunc(set.Of(req.By.In()), isProtected))
+	return req.Options.Erasure == "" || reduction.AdmitCode(req.By, req.Force, set.Recursive(req.By.In()), req.Options.Erasure) == nil
 }
 
 // overwrite is what storing a claim changes in the trash of its namespace.
@@ -61,12 +55,13 @@ func (c *Decider) planOverwrite(ctx context.Context, r removal, next api.Claim) 
 }
 
 // command returns the command that stores put together with the changes to the trash. The entries come first,
-// because the last Put is the subject of a command.
+// because the last Put is the subject of a command. All claims of its namespace get its form.
 func (o overwrite) command(set claims.Set, put []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
 	if len(o.put) > 0 {
 		put = slices.Concat(o.put, put)
 	}
-	cmd := set.Change(put, o.remove, members, now)
+	subject := &put[len(put)-1]
+	cmd := set.Change(set.InForm(subject.Namespace, subject.Form, put, o.remove), o.remove, members, now)
 	cmd.NoQuota = o.noQuota
 	return cmd
 }

@@ -90,6 +90,10 @@ func (c *Decider) keptCopiesWarning(req *api.PinRequest, result *api.PinResult) 
 // pinWarning names the requested options that the resulting pin of the caller's namespace does not have,
 // with the cause and the remedy. It returns "" if there is none.
 func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
+	if result.Claim != nil && result.Claim.Form == api.FormWhole && !asked.InShards() { // its shards are another namespace's
+		whole := *result
+		whole.Pin.Sharding, result = nil, &whole
+	}
 	if asked.Erasure != "" || result.Pin.Sharding.RootHolders() > 0 { // the code sets the factors
 		if warning := shardWarning(asked, &result.Pin); warning != "" {
 			return warning

@@ -4,74 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
-	"github.com/holdfast-ipfs/holdfast/state"
 )
-
-// planForm returns how a request changes the form of the pin in set, or nil. next has the options that the pin
-// will be placed by, in which planForm sets Shard if its holders will store only the root block.
-func (c *Decider) planForm(ctx context.Context, req *api.PinRequest, set *claims.Set, next *api.PinOptions, by placer) (*state.ShardingChange, error) {
-	if set.Pin.IsShard() && !req.Reallocate {
-		return nil, api.Errorf(api.CodeInvalid, "%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
-	}
-	if set.Pin.Sharding == nil && !req.Options.InShards() && !req.Options.PinUpdate.Defined() && req.Shards == nil {
-		return c.defaultForm(req, set, next, by), nil
-	}
-	byDefault := req.Shards != nil && !req.Options.InShards() // the add took its namespace's code, which converts no existing pin
-	asked, current, baseLayout := req.Options, set.Pin, ""
-	if asked.PinUpdate.Defined() && current.Revision == 0 && len(req.Allocations) == 0 && req.Shards == nil { // a new version is about as large
-		base, _, err := c.updateBase(req.By.In(), asked.PinUpdate)
-		if err != nil {
-			return nil, err
-		}
-		if asked = base.Sharding.Request(asked); base.Sharding != nil {
-			baseLayout = base.Sharding.Layout
-		}
-	}
-	minimum := cmp.Or(req.Options.ReplicationFactorMin, next.ReplicationFactorMin)
-	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:    !byDefault && sharding.Owns(req.By, set.Claims) && mayRecode(req, set) && next.ReplicationFactorMin != api.Everywhere,
-		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return by.holders(ctx, current) }),
-		Replaces: func() bool { return c.replacesLayout(ctx, req, current, minimum) }}
-	var change *state.ShardingChange
-	after := api.Pin{PinOptions: *next, Sharding: current.Sharding}
-	if (asked.InShards() || byDefault) && req.Revision == 0 && next.Mode.MaxDepth() < 0 {
-		if change = r.Change(); change != nil {
-			change.To.Base = cmp.Or(baseLayout, change.To.Base)
-			after.Sharding = change.To
-		}
-	} else if c.addsOnlyCompleteCopies(ctx, req, current, minimum) {
-		next.Shard = false
-		return &state.ShardingChange{To: sharding.FromWholeCopies(*current.Sharding)}, nil
-	}
-	if next.Shard = after.RootOnly(); next.ReplicationFactorMax > 0 {
-		next.ReplicationFactorMax = max(next.ReplicationFactorMax, after.Sharding.RootHolders())
-	}
-	if target := after.Sharding.Target(); change != nil && target.Erasure != "" && target.Shards == 0 {
-		decision, err := by.place(ctx, sharding.StripeRequest(req.Cid, *next, target.Erasure))
-		return change, sharding.CheckStripe(target.Erasure, decision, err)
-	}
-	return change, nil
-}
-
-// addsOnlyCompleteCopies reports whether an add has written whole copies of a pin whose shards cannot supply every
-// block, or whose code is too weak for the add. A lost shard cannot be repaired from those copies, because its manifest
-// is lost too.
-func (c *Decider) addsOnlyCompleteCopies(ctx context.Context, req *api.PinRequest, current api.Pin, minimum int) bool {
-	if !current.RootOnly() || req.Revision != 0 || len(req.Allocations) == 0 || req.Written == 0 || req.Options.Mode.MaxDepth() >= 0 {
-		return false
-	}
-	if exceedsCode(minimum, current) {
-		return true
-	}
-	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
-	return err == nil && info.Sharding != nil && info.Sharding.Survives < 0
-}
 
 // exceedsCode reports whether a minimum of copies is more than the erasure code of a pin in shards equals (INV-COPIES).
 func exceedsCode(minimum int, current api.Pin) bool {

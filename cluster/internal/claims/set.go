@@ -20,6 +20,10 @@ type Set struct {
 
 	// ShallowCopies reports that every peer completes shallower claims first, without the pin's size limit.
 	ShallowCopies bool
+	// RecordsForms reports that the cluster stores the Form of a claim. Load fills it in where it is not stored.
+	RecordsForms bool
+
+	unrecorded []state.ClaimRef // the claims whose Form would change with that of the pin
 }
 
 // Read returns the current claims on a CID.
@@ -33,7 +37,8 @@ func Read(pinset *state.Pinset, id api.Cid) (Set, error) {
 
 // Load is Read for a caller that has read the pin already. The result has a newer pin if that has changed.
 func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
-	shallow := pinset.Version() >= api.IsolationSince
+	version := pinset.Version()
+	s := Set{Cid: id, ShallowCopies: version >= api.IsolationSince, RecordsForms: version >= api.PromisesSince}
 	for pin.Claimed {
 		all, err := pinset.ClaimsOn(id.Cid)
 		if err != nil {
@@ -41,17 +46,19 @@ func Load(pinset *state.Pinset, id api.Cid, pin api.Pin) (Set, error) {
 		}
 		after, _, err := pinset.Get(id.Cid)
 		if err != nil || after.Revision == pin.Revision {
-			return Set{Cid: id, Pin: pin, Claims: all, ShallowCopies: shallow}, err
+			s.Pin, s.Claims = pin, all
+			s.fillForms()
+			return s, err
 		}
 		pin = after
 	}
-	if pin.Revision == 0 {
-		return Set{Cid: id}, nil
+	if pin.Revision != 0 {
+		if s.Pin = pin; !pin.IsShard() {
+			s.Claims = []api.Claim{state.PlainClaim(pin)}
+			s.fillForms()
+		}
 	}
-	if pin.IsShard() {
-		return Set{Cid: id, Pin: pin, ShallowCopies: shallow}, nil
-	}
-	return Set{Cid: id, Pin: pin, Claims: []api.Claim{state.PlainClaim(pin)}, ShallowCopies: shallow}, nil
+	return s, nil
 }
 
 // Find returns a namespace's claim with the given key.
@@ -109,9 +116,10 @@ func (s Set) AsPin(claim api.Claim) api.Pin {
 
 // Change returns the command that stores put and deletes remove. Its pin keeps every holder, so the
 // command needs no peer to be up and drops no copy (INV-CLAIM); the leader trims excess replicas later. A
-// pin that is no longer on every peer is allocated to all members.
+// pin that is no longer on every peer is allocated to all members. A pin in whole copies that no claim needs
+// any more starts its conversion.
 func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.Time) state.ClaimCommand {
-	cmd := state.ClaimCommand{Cid: s.Cid.Cid, Expect: s.Pin.Revision, Put: put, At: now}
+	cmd := state.ClaimCommand{Cid: s.Cid.Cid, Expect: s.Pin.Revision, Put: s.asStored(put, remove), At: now}
 	for _, claim := range remove {
 		cmd.Delete = append(cmd.Delete, refOf(claim))
 	}
@@ -119,7 +127,17 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	if len(next) == 0 {
 		return cmd
 	}
+	rest := s
+	rest.Claims = next
 	pin := s.derive(next)
+	if !pin.IsEverywhere() {
+		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, rest.promisedCopies())
+	}
+	if s.Pin.Sharding == nil {
+		if to := rest.Conversion(); to != nil {
+			cmd.Sharding = &state.ShardingChange{To: to}
+		}
+	}
 	switch {
 	case pin.IsEverywhere():
 	case s.Pin.IsEverywhere():

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
@@ -121,24 +122,13 @@ func (d *Drainer) noEverywherePinSince(index uint64) bool {
 
 // checkPlacement returns an error if the other peers cannot give every pin of id its minimum replicas.
 func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
-	var usable, live []peer.ID // other peers that can take new replicas, and those that can serve their current ones
-	candidates, _ := d.Pins.Look(nil)
-	for _, candidate := range candidates {
-		if candidate.ID == id || candidate.Leaving {
-			continue
-		}
-		if candidate.Usable {
-			usable = append(usable, candidate.ID)
-		}
-		if candidate.Live {
-			live = append(live, candidate.ID)
-		}
-	}
+	staying, usable, live := d.othersThan(id)
+	givesWay := func(pin api.Pin) bool { return claims.GivesWay(d.State, pin, staying) }
 	if len(usable) == 0 {
 		return api.Errorf(api.CodeConflict,
 			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
 	}
-	if problem, err := siblings.NoSpareForUnbuilt(d.State.ShardedPins(), len(usable)); err != nil {
+	if problem, err := siblings.NoSpareForUnbuilt(except(d.State.ShardedPins(), givesWay), len(usable)); err != nil {
 		return err
 	} else if problem != "" {
 		return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, problem)
@@ -149,7 +139,7 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		if err != nil {
 			return err
 		}
-		if pin.Stripe != nil && !siblings.Fit(d.State, pin, usable, live) {
+		if pin.Stripe != nil && !siblings.Fit(d.State, pin, usable, live) && !givesWay(pin) {
 			return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, siblings.NoSpare(pin, owner.Of(d.State, pin).Cid))
 		}
 		if pin.IsEverywhere() || pin.ReplicationFactorMin <= len(usable) {
@@ -177,6 +167,35 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, "+
 		"because only %d other peers can take them: %s%s. Add peers, or pin these again with a lower --replication-min",
 		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
+}
+
+// othersThan counts the other peers that are not draining. Of those, usable can take new replicas, and live can serve
+// their current ones.
+func (d *Drainer) othersThan(id peer.ID) (staying int, usable, live []peer.ID) {
+	candidates, _ := d.Pins.Look(nil)
+	for _, candidate := range candidates {
+		if candidate.ID == id || candidate.Leaving {
+			continue
+		}
+		if staying++; candidate.Usable {
+			usable = append(usable, candidate.ID)
+		}
+		if candidate.Live {
+			live = append(live, candidate.ID)
+		}
+	}
+	return staying, usable, live
+}
+
+// except yields the pins that do not match, and the errors.
+func except(pins iter.Seq2[api.Pin, error], match func(api.Pin) bool) iter.Seq2[api.Pin, error] {
+	return func(yield func(api.Pin, error) bool) {
+		for pin, err := range pins {
+			if (err != nil || !match(pin)) && !yield(pin, err) {
+				return
+			}
+		}
+	}
 }
 
 // neverComplete reports whether only tenants claim all of a pin, and no copy has been measured for them. If

@@ -3,17 +3,19 @@ package sharding
 import (
 	"cmp"
 	"context"
-	"sync"
+	"fmt"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // convert starts a conversion, and returns the pin as the caller's namespace sees it.
@@ -27,10 +29,8 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (ops.Conve
 			return nil, err
 		case len(set.Of(by.In())) == 0 || pin.IsShard():
 			return nil, missing
-		case req.To == ops.ToWhole:
-			return l.toWhole(ctx, set.Pin, Owns(by, set.Claims))
 		}
-		return l.toShards(ctx, set.Pin, Owns(by, set.Claims), req.ShardSize, req.Erasure)
+		return l.planConversion(ctx, set, req)
 	})
 	if err != nil {
 		return ops.ConvertResult{}, err
@@ -40,65 +40,108 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (ops.Conve
 		err = missing
 	}
 	view.Allocations = append([]peer.ID{}, view.Allocations...) // never null in JSON
-	return ops.ConvertResult{Pin: view, Warning: SpreadWarning(l.State, l.Pins, l.Defaults.SpreadBy, view)}, err
-}
-
-func errShared(id api.Cid) error {
-	return api.Errorf(api.CodeForbidden, "only an administrator can change the form in which %s is stored", id)
-}
-
-func isWhole(pin api.Pin) bool { return pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining }
-
-func (l *Leader) toShards(ctx context.Context, pin api.Pin, owner bool, size uint64, code api.Erasure) (agreement.Command, error) {
-	options := pin.PinOptions
-	options.Shard, options.ShardSize = true, size
-	if err := cmp.Or(options.Validate(), CheckSize(caller.Of(ctx), options)); err != nil {
-		return nil, err
+	warning := SpreadWarning(l.State, l.Pins, l.Defaults.SpreadBy, view)
+	if view.Mode.MaxDepth() < 0 && promise.FormOf(view.Sharding) != formOf(req) {
+		warning = fmt.Sprintf("%s is also pinned in another form. It gets one that is as safe as both, which may differ from the requested one.", req.Cid)
 	}
-	switch unsafe := l.checkSafety(pin, code); {
-	case owner && unsafe != nil:
-		return nil, unsafe
-	case pin.IsFiles():
-		return nil, api.Errorf(api.CodeInvalid, "%s is the MFS tree of a peer, whose versions share their blocks, so it cannot be sharded", pin.Cid)
-	case pin.Sharding != nil && code != pin.Sharding.Target().Erasure, pin.Sharding == nil && code != "":
-		if !owner {
-			return nil, errShared(pin.Cid)
-		}
-		if err := l.checkCode(ctx, pin, code); err != nil {
+	return ops.ConvertResult{Pin: view, Warning: warning}, err
+}
+
+func formOf(req ops.ConvertRequest) api.Form {
+	if req.To == ops.ToWhole {
+		return api.FormWhole
+	}
+	return promise.Sharded(req.Erasure)
+}
+
+// planConversion returns the command that gives the caller's claims another form, and the pin too if the other
+// claims allow it. It returns nil if nothing changes.
+func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.ConvertRequest) (cmd agreement.Command, _ error) {
+	by, form := caller.Of(ctx), formOf(req)
+	if form != api.FormWhole {
+		if err := checkShards(by, set.Pin, req); err != nil {
 			return nil, err
 		}
-		if pin.Sharding != nil {
-			return l.toCode(pin, *newLayout(cmp.Or(size, max(pin.Sharding.ShardSize, MinSize(caller.Of(ctx)))), code))
-		}
-	case pin.Sharding != nil && size != 0 && size != pin.Sharding.Target().ShardSize:
-		return nil, api.Errorf(api.CodeConflict, "%s already has shards of %s; for another size, convert it to whole copies first",
-			pin.Cid, api.Bytes(pin.Sharding.Target().ShardSize))
 	}
-	status := sync.OnceValue(func() api.GlobalPinInfo { return l.statusOf(ctx, pin).Info() })
-	if owner && code != "" && pin.Sharding.Complete() && isWhole(pin) && copies.In(status()).Possible() == 0 {
-		if cmd, err := l.keepStripes(ctx, pin); cmd != nil || err != nil {
-			return cmd, err
-		}
+	put, err := l.convertedClaims(by, set, form)
+	if err == nil && promise.FormOf(set.Pin.Sharding) != form {
+		err = l.checkCode(ctx, set.Pin, req.Erasure)
 	}
-	if change := (Request{Current: pin, Holders: status, Owner: owner, ShardSize: options.ShardLimit(), Erasure: code}).Change(); change != nil {
-		return l.withSharding(pin, change.To), nil
-	}
-	if isWhole(pin) {
-		return nil, errShared(pin.Cid)
-	}
-	return nil, nil
-}
-
-// keepStripes cancels a conversion that has made no whole copy yet, even if the stripes are degraded. It returns nil
-// if they are unreadable.
-func (l *Leader) keepStripes(ctx context.Context, pin api.Pin) (agreement.Command, error) {
-	readable, _, err := l.everyStripe(ctx, *pin.Sharding, func(s copies.Stripe) bool { return s.Survives() >= 0 })
-	if !readable {
+	if err != nil {
 		return nil, err
 	}
-	to := inState(*pin.Sharding, api.ShardsStored)
-	pin, err = l.withRootHolders(pin, to.RootHolders())
-	return l.withSharding(pin, to), err
+	next := set.With(put...)
+	if !set.Pin.Claimed {
+		next.Pin.PinOptions, next.Pin.Inherited = next.Claims[0].Options, next.Claims[0].Inherited
+	}
+	if decides := Decides(by, next, form); form != api.FormWhole {
+		cmd, err = l.toShards(ctx, next, decides, req.ShardSize, req.Erasure)
+	} else if decides {
+		cmd, err = l.toWhole(ctx, next)
+	}
+	move, moves := cmd.(state.PinCommand)
+	switch {
+	case err != nil:
+		return nil, err
+	case !set.RecordsForms && !moves && promise.FormOf(set.Pin.Sharding) != form:
+		return nil, api.Errorf(api.CodeForbidden, "only an administrator can change the form in which %s is stored", req.Cid)
+	case !set.Pin.Claimed || len(put) == 0:
+		return cmd, nil
+	}
+	change := set.Change(put, nil, nil, l.Wall()) // the members are needed only if the replication changes from every peer
+	if change.NoQuota = true; moves {
+		change.Pin.Allocations, change.Sharding = move.Pin.Allocations, move.Sharding
+	}
+	return change, nil
+}
+
+// convertedClaims returns the claims that a conversion changes. A caller that may not make them keep less keeps
+// their copies. An administrator's choice of shards also replaces the forms of other namespaces that would prevent it.
+func (l *Leader) convertedClaims(by api.Caller, set claims.Set, form api.Form) (put []api.Claim, _ error) {
+	own, code := set.Recursive(by.In()), form.Code()
+	if code != "" {
+		if err := reduction.AdmitCode(by, false, own, code); err != nil && set.FormOf(by.In()) != form {
+			return nil, err
+		}
+	}
+	mayLower := reduction.Permitted(by, false, reduction.Protects(own))
+	for _, claim := range set.Claims {
+		had, isOwn := promise.Of(&claim), trash.Owner(claim.Namespace) == by.In()
+		needed := had.Copies
+		switch {
+		case claim.Options.Mode.MaxDepth() >= 0 || claim.Form == form:
+			continue
+		case isOwn:
+			needed = claim.Options.ReplicationFactorMin
+		case !by.May(api.ScopeAdmin) || had.And(promise.Of(&api.Claim{Form: form})).Form == form:
+			continue
+		}
+		if code != "" && needed > code.Copies() {
+			return nil, api.Errorf(api.CodeConflict, "erasure code %s is as safe as %d replicas, but %s is pinned with %d; "+
+				"lower its replication first, or use more parity shards", code, code.Copies(), set.Cid, needed)
+		}
+		if o := &claim.Options; isOwn && !mayLower && code == "" && had.Form.Code() != "" && o.ReplicationFactorMax > 0 {
+			o.ReplicationFactorMax, claim.Inherited.Replication = max(o.ReplicationFactorMax, had.Copies), false
+			namespace, _ := l.State.Namespace(by.In())
+			claims.CapReplication(o, namespace.Quota)
+		}
+		claim.Form = form
+		put = append(put, claim)
+	}
+	return put, nil
+}
+
+// checkShards refuses a conversion to shards that a pin cannot have.
+func checkShards(by api.Caller, pin api.Pin, req ops.ConvertRequest) error {
+	options := pin.PinOptions
+	options.Shard, options.ShardSize = true, req.ShardSize
+	if err := cmp.Or(options.Validate(), CheckSize(by, options)); err != nil {
+		return err
+	}
+	if pin.IsFiles() {
+		return api.Errorf(api.CodeInvalid, "%s is the MFS tree of a peer, whose versions share their blocks, so it cannot be sharded", pin.Cid)
+	}
+	return nil
 }
 
 // checkCode refuses the conversion of a pin to a code that it cannot have.
@@ -113,52 +156,4 @@ func (l *Leader) checkCode(ctx context.Context, pin api.Pin, code api.Erasure) e
 		}
 	}
 	return l.checkPeers(ctx, pin, code)
-}
-
-// checkSafety refuses a code that saferForm would replace.
-func (l *Leader) checkSafety(pin api.Pin, code api.Erasure) error {
-	needed, err := l.neededCopies(pin)
-	if err == nil && code != "" && needed > code.Copies() {
-		err = api.Errorf(api.CodeConflict, "erasure code %s is as safe as %d replicas, but %s is pinned with %d; "+
-			"lower its replication first, or use more parity shards", code, code.Copies(), pin.Cid, needed)
-	}
-	return err
-}
-
-func (l *Leader) toCode(pin api.Pin, layout api.Sharding) (agreement.Command, error) {
-	to := recode(*pin.Sharding, layout)
-	if to == nil {
-		return nil, api.Errorf(api.CodeConflict, "%s is still %s; wait until that has ended, and convert it then", pin.Cid, copies.DescribeSharding(pin.Sharding))
-	}
-	return l.withSharding(pin, to), nil
-}
-
-func (l *Leader) toWhole(ctx context.Context, pin api.Pin, owner bool) (_ agreement.Command, err error) {
-	if pin.ReplicationFactorMax, err = l.ownMaximum(pin); err != nil {
-		return nil, err
-	}
-	switch {
-	case isWhole(pin):
-		return nil, nil
-	case !owner:
-		return nil, errShared(pin.Cid)
-	case pin.Sharding.Shards == 0:
-		needsBase := pin.Sharding.Base != "" && (pin.RootOnly() || !l.statusOf(ctx, pin).MinimumReached())
-		if some, err := l.hasShards(pin.Sharding.Layout); err != nil || needsBase || pin.RootOnly() && some {
-			return nil, cmp.Or[error](err, api.Errorf(api.CodeConflict,
-				"the shards of %s are still being built, and may have the only copy of their blocks; wait until it is pinned, or unpin it", pin.Cid))
-		}
-		return l.withSharding(pin, nil), nil
-	case pin.RootOnly() && !pin.IsEverywhere(): // its holders were not chosen for their space
-		candidates, _ := l.Pins.Look(nil)
-		request := requestFor(pin.Cid.Cid, pin.PinOptions)
-		request.Bytes, request.Affinity = pin.Sharding.Bytes, pin.Allocations
-		request.Min = max(request.Min, min(request.Max, len(pin.Allocations))) // with fewer, the shards would stay for ever
-		decision, err := allocator.NewPeers(candidates, l.Defaults.SpreadBy).Place(request)
-		if err != nil {
-			return nil, api.Errorf(api.CodeOf(err), "the pin stays sharded, because its whole copies cannot be placed: %w", err)
-		}
-		pin.Allocations = decision.Allocations
-	}
-	return l.withSharding(pin, inState(*pin.Sharding, api.ShardsJoining)), nil
 }

@@ -108,8 +108,13 @@ func (d Domains) ofPin(pin api.Pin) (Crowding, bool) {
 	if target.Shards > 0 {
 		return Crowding{}, false
 	}
-	next, _ := d.peers.Place(StripeRequest(pin.Cid, pin.PinOptions, target.Erasure)) // the build reports an error
-	return d.crowding(pin, target.Erasure, slices.Collect(slices.Chunk(next.Allocations, 1)))
+	return d.ofNextStripe(pin, target.Erasure)
+}
+
+// ofNextStripe is OfStripe for a stripe that is written now.
+func (d Domains) ofNextStripe(pin api.Pin, code api.Erasure) (Crowding, bool) {
+	next, _ := d.peers.Place(StripeRequest(pin.Cid, pin.PinOptions, code)) // the build reports an error
+	return d.crowding(pin, code, slices.Collect(slices.Chunk(next.Allocations, 1)))
 }
 
 // SpreadWarning says that a pin would not survive the loss of a failure domain because of its code, or returns "".

@@ -6,20 +6,18 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
-
-// minTenantShardSize keeps a tenant from multiplying the entries of the pinset, which no quota counts.
-const minTenantShardSize = 16 << 20
 
 // MinSize returns the smallest shard size that a caller may choose.
 func MinSize(by api.Caller) uint64 {
 	if by.In() == api.DefaultNamespace || by.May(api.ScopeAdmin) {
 		return api.MinShardSize
 	}
-	return minTenantShardSize
+	return claims.MinTenantShardSize
 }
 
 // CheckSize refuses a shard size that the caller may not choose.
@@ -30,17 +28,19 @@ func CheckSize(by api.Caller, options api.PinOptions) error {
 	return nil
 }
 
-// Owns reports whether a caller decides the form of a pin with the given claims. Otherwise one tenant could
-// force another's content onto single peers.
-func Owns(by api.Caller, claims []api.Claim) bool {
-	return by.May(api.ScopeAdmin) || !slices.ContainsFunc(claims, func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != by.In() })
+// Decides reports whether a pin gets the form that a caller asks for. set has the caller's claims in that form.
+func Decides(by api.Caller, set claims.Set, form api.Form) bool {
+	if !set.RecordsForms { // the other namespaces could not get their form back
+		return by.May(api.ScopeAdmin) || !slices.ContainsFunc(set.Claims, func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != by.In() })
+	}
+	return !set.Shared(by.In()) || cmp.Or(set.Wanted().Form, form) == form
 }
 
 // Request is a write that asks for shards.
 type Request struct {
 	Current api.Pin                  // its Revision is 0 if the pin is new
 	Holders func() api.GlobalPinInfo // the reports of its own holders
-	Owner   bool                     // see Owns
+	Owner   bool                     // see Decides
 
 	ShardSize uint64
 	Erasure   api.Erasure   // empty asks for replicated shards, but leaves a coded pin as it is
@@ -119,6 +119,9 @@ func inState(s api.Sharding, state api.ShardingState) *api.Sharding {
 	s.State, s.Problem, s.Next = state, "", nil
 	return &s
 }
+
+// Joining returns the form in which complete shards stay until the holders have whole copies.
+func Joining(now api.Sharding) *api.Sharding { return inState(now, api.ShardsJoining) }
 
 // FromWholeCopies returns the form in which the holders keep whole copies until new shards are built from them. The
 // old shards may only be out of reach, so they stay until then.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
@@ -60,19 +61,38 @@ func (l *Leader) reportBuild(ctx context.Context, report ops.BuildReport) error 
 
 // advance gives a pin its next form, if it is ready for that and has not changed meanwhile.
 func (l *Leader) advance(ctx context.Context, pin api.Pin) error {
-	to, ready, err := l.nextForm(ctx, pin)
-	if err != nil || !ready {
+	set, err := claims.Load(l.State, pin.Cid, pin)
+	if err != nil || set.Pin.Revision != pin.Revision {
+		return err
+	}
+	cmd, err := l.towardPromises(ctx, set)
+	if cmd == nil && err == nil {
+		cmd, err = l.nextStep(ctx, set)
+	}
+	if cmd == nil || err != nil {
 		return err
 	}
 	return l.update(ctx, pin.Cid, func(current api.Pin) (agreement.Command, error) {
 		if current.Revision != pin.Revision {
 			return nil, nil
 		}
-		if to != nil && to.RootHolders() != pin.Sharding.RootHolders() && !pin.IsEverywhere() {
-			pin, err = l.withRootHolders(current, to.RootHolders())
-		}
-		return l.withSharding(pin, to), err
+		return cmd, nil
 	})
+}
+
+// nextStep returns the command that continues the build or the conversion of a pin, or nil.
+func (l *Leader) nextStep(ctx context.Context, set claims.Set) (agreement.Command, error) {
+	pin := set.Pin
+	to, ready, err := l.nextForm(ctx, pin)
+	switch {
+	case err != nil || !ready:
+		return nil, err
+	case to == nil: // the claim that needed whole copies may have left
+		to = set.Conversion()
+	case to.RootHolders() != pin.Sharding.RootHolders() && !pin.IsEverywhere():
+		pin = l.withRootHolders(set, to)
+	}
+	return l.withSharding(pin, to), nil
 }
 
 // nextForm lets one form replace the other as a version of a pin replaces an earlier one: once it has as many
@@ -97,8 +117,8 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 		return inState(*newLayout(now.ShardSize, now.Erasure), api.ShardsBuilding), refused, err
 	}
 	target := *now.Target()
-	if to, err := l.saferForm(pin); err != nil || to != nil || target.Complete() {
-		return to, to != nil, err
+	if target.Complete() {
+		return nil, false, nil
 	}
 	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {
 		target.Base = ""

@@ -126,7 +126,7 @@ func (r *reviewer) reviewPin(ctx context.Context, id api.Cid, p *openPin) (again
 			err = nil
 		}
 	}
-	again = p.unaligned || !p.watched && (r.mayHavePendingClaim(pin) || mayLackParity(pin))
+	again = p.unaligned || !p.watched && (r.mayHavePendingClaim(pin) || r.needsOtherForm(pin))
 	return again, cmp.Or(err, r.advance(ctx, pin))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/pinlist"
 	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
@@ -167,6 +168,7 @@ type claimFields struct {
 	Inherited   inheritedFields `json:"inherited,omitzero"`
 	Options     *claimOptions   `json:"options,omitempty"` // nil if they equal the pin options on the same line
 	Trashed     *trashedFields  `json:"trashed,omitempty"`
+	Form        api.Form        `json:"form,omitempty"` // absent if the pin on the same line has it
 }
 
 // claimOptions are options that are read in the same formats as those of a pin.
@@ -186,9 +188,12 @@ type inheritedFields struct {
 	Avoid       bool `json:"avoid,omitempty"`
 }
 
-func newClaimFields(c api.Claim) claimFields {
+func newClaimFields(c api.Claim, sharding *api.Sharding) claimFields {
 	out := claimFields{Key: c.ID.Key, Created: jsonTime{c.Created}, Creator: c.Creator, Bytes: c.Bytes, Pending: c.Pending, Limit: c.Limit,
 		Inherited: inheritedFields(c.Inherited)}
+	if c.Form != promise.FormOf(sharding) {
+		out.Form = c.Form
+	}
 	if c.ReplacedBy.Defined() && c.Fallback {
 		out.FallbackFor = c.ReplacedBy.String()
 	} else if c.ReplacedBy.Defined() {
@@ -201,7 +206,8 @@ func newClaimFields(c api.Claim) claimFields {
 // contains f, and validates it.
 func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, err error) {
 	claim = api.Claim{Namespace: namespace, ID: api.ClaimID{Cid: line.Cid, Key: f.Key}, Options: line.PinOptions,
-		Inherited: api.Inherited(f.Inherited), Created: f.Created.Time, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit}
+		Inherited: api.Inherited(f.Inherited), Created: f.Created.Time, Creator: f.Creator, Pending: f.Pending, Bytes: f.Bytes, Limit: f.Limit,
+		Form: f.Form}
 	if _, err := api.ParseClaimID(claim.ID.String()); err != nil {
 		return claim, err
 	}
@@ -221,7 +227,7 @@ func (f claimFields) claimOn(line api.Pin, namespace string) (claim api.Claim, e
 	if f.Options != nil {
 		claim.Options = api.PinOptions(*f.Options)
 	}
-	if err := claim.Options.Validate(); err != nil {
+	if err := cmp.Or(claim.Options.Validate(), claim.Form.Validate()); err != nil {
 		return claim, err
 	}
 	return f.Trashed.join(claim)

@@ -73,7 +73,7 @@ func (w *Writer) WriteRecord(record Record) error {
 	}
 	for _, stored := range separate {
 		claim, trashed := splitTrashed(stored)
-		fields := newClaimFields(claim)
+		fields := newClaimFields(claim, record.Pin.Sharding)
 		fields.Trashed = trashed
 		line := pinLine{Pin: claimPin(claim, record.Pin), Claim: &fields}
 		line.Type, line.Namespace = pinlist.TypeClaim, claim.Namespace
@@ -98,7 +98,7 @@ func defaultLine(claims []api.Claim, placed api.Pin) (line pinLine, err error) {
 	merged.Options, _ = api.MergeClaims(claims)
 	list := make([]claimFields, len(claims))
 	for i := range claims {
-		if list[i] = newClaimFields(claims[i]); len(claims) > 1 {
+		if list[i] = newClaimFields(claims[i], placed.Sharding); len(claims) > 1 {
 			list[i].Options = (*claimOptions)(&claims[i].Options)
 		}
 	}

@@ -81,6 +81,7 @@ type Importer struct {
 	created, updated []string        // names of the namespaces that the import creates or updates
 	others           []backup.Record // the pins and claims that --replace removes, without their options
 	otherRecords     []backup.Record // the replicated records that --replace removes
+	recordsForms     bool            // the cluster stores the form of a claim
 	protected        int             // how many of others are protected
 }
 

@@ -107,7 +107,7 @@ func (s importScope) record(e backup.Entry) backup.Record {
 		Pending: into != api.DefaultNamespace}
 	if e.Claim != nil {
 		claim.ID, claim.Creator, claim.Inherited, claim.ReplacedBy = e.Claim.ID, e.Claim.Creator, e.Claim.Inherited, e.Claim.ReplacedBy
-		claim.Fallback = e.Claim.Fallback
+		claim.Fallback, claim.Form = e.Claim.Fallback, e.Claim.Form
 	}
 	e.Claim = &claim
 	return e.Record()

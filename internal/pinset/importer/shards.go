@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // savedLayout is what the input has of one set of shards.
@@ -75,9 +77,16 @@ func (i *Importer) chooseForm(e *backup.Entry) {
 		return
 	}
 	layout := i.layout(saved.Layout)
-	if saved.Next != nil && !i.Snapshot && !layout.warned {
+	switch {
+	case saved.Next == nil || i.Snapshot:
+	case i.recordsForms: // the claim asks for the conversion again
+		if e.Claim == nil {
+			e.Claim = new(state.PlainClaim(e.Pin))
+		}
+		e.Claim.Form = cmp.Or(e.Claim.Form, promise.FormOf(saved))
+	case !layout.warned:
 		layout.warned = true
-		fmt.Fprintf(i.Log, "warning: %s was exported during a conversion to %s, which is not imported; "+
+		fmt.Fprintf(i.Log, "warning: %s was exported during a conversion to %s, which this cluster's command version cannot import; "+
 			"if the pin is new here, request that again with 'cluster-ctl pin convert'\n", e.Pin.Cid, cmp.Or(string(saved.Next.Erasure), "replicated shards"))
 	}
 	switch {

@@ -56,8 +56,9 @@ func (i *Importer) planStripes(current TenantsResult) error {
 		return api.Errorf(api.CodeUnsupported, "the setting erasure-allowed of a namespace needs command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.PromisesSince)
 	}
+	i.recordsForms = current.CommandVersion >= api.PromisesSince
 	peers := len(current.Members)
-	if i.Snapshot { // its stripes are placed anew
+	if i.Snapshot { // a restore chooses new holders
 		peers -= current.Draining
 	}
 	if peers < i.widest.Width() {

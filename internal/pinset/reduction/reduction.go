@@ -2,9 +2,11 @@ package reduction
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 )
 
 // Permitted reports whether a caller may make a pin keep less.
@@ -40,6 +42,24 @@ func AdmitRemoval(id api.Cid, force, protected bool) error {
 		return api.Errorf(api.CodeProtected, "%s is protected; to unpin it anyway use 'cluster-ctl pin rm --force', or force=true in the REST API", id)
 	}
 	return nil
+}
+
+// AdmitCode applies the rule to an erasure code for own, the recursive claims of one namespace on a CID.
+func AdmitCode(by api.Caller, force bool, own []api.Claim, code api.Erasure) error {
+	everywhere := slices.ContainsFunc(own, func(claim api.Claim) bool { return claim.Options.ReplicationFactorMin == api.Everywhere })
+	switch {
+	case !everywhere && code.Copies() >= promise.Derive(own).Copies, Permitted(by, force, Protects(own)):
+		return nil
+	case !by.May(api.ScopeUnpin):
+		return api.Errorf(api.CodeForbidden, "erasure code %s is less safe than what %s has; that needs the 'unpin' scope", code, own[0].ID.Cid)
+	}
+	return api.Errorf(api.CodeProtected, "%s is protected, and erasure code %s is less safe than what it has; "+
+		"use more parity shards, or 'cluster-ctl pin add --force --erasure %s'", own[0].ID.Cid, code, code)
+}
+
+// Protects reports whether one of claims is protected. The entries of a trash are not.
+func Protects(claims []api.Claim) bool {
+	return slices.ContainsFunc(claims, func(claim api.Claim) bool { return claim.Options.Protect && claim.Trashed == nil })
 }
 
 func protectedExpiryError(current api.Pin) error {

@@ -14,7 +14,7 @@ type layer struct {
 
 // common lists the packages that every layer may import.
 var common = []string{"internal/operation", "internal/shard/defaultcode", "internal/shard/owner", "internal/shard/siblings", "internal/replica/affinity",
-	"api", "internal/pinset/cidform", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
+	"api", "internal/pinset/cidform", "internal/pinset/promise", "internal/pinset/reduction", "internal/pinset/trash", "internal/parse/syntax", "internal/share", "internal/util/backoff",
 	"internal/storage/writescope", "internal/util/caller", "internal/util/worker", "internal/replica/copies", "internal/replica/statusquery",
 	"internal/observe/alerts", "internal/version/oldtext",
 }
@@ -53,6 +53,7 @@ var layers = []layer{
 	{pkg: "state", may: storage, why: "the pinset is pure"},
 	{pkg: "internal/replica/copies", why: "the summary is pure"},
 	{pkg: "internal/replica/statusquery", why: whySupport},
+	{pkg: "internal/pinset/promise", why: "the derivation is pure"},
 	{pkg: "internal/shard/owner", why: whySupport},
 	{pkg: "internal/shard/defaultcode", why: whySupport},
 	{pkg: "internal/shard/siblings", why: whySupport},
@@ -95,7 +96,7 @@ var layers = []layer{
 	{pkg: "cluster/internal/meter", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/sharding", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/relocate", may: with(useCase, "internal/replica/tenantfault"), why: whyUseCase},
-	{pkg: "cluster/internal/drain", may: mover, why: whyUseCase},
+	{pkg: "cluster/internal/drain", may: with(mover, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims", "cluster/internal/sharding"), why: whyUseCase},
 	{pkg: "cluster/internal/rebalance", may: mover, why: whyUseCase},
 	{pkg: "cluster/internal/repair", may: with(mover, "internal/replica/tenantfault"), why: whyUseCase},

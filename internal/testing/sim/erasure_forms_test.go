@@ -211,6 +211,8 @@ func TestErasureCodeOutlastsAnotherNamespacesAdd(t *testing.T) {
 		params.Erasure = "2+1"
 		ctx := api.WithCaller(context.Background(), api.Caller{Namespace: "other", Token: "t", Scopes: api.NewScopes(api.ScopePin, api.ScopeAdd)})
 		c.must(c.Leader().proc.Load().daemon.Adder().Add(ctx, upload, params, func(api.AddedOutput) error { return nil }))
+		d.expectCode("2+1") // as safe as both, and can be repaired on four peers
+		d.unpinIn("other")
 		d.expectCode("3+1")
 	})
 }

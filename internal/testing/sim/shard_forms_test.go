@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -80,7 +81,7 @@ func TestShardsBeyondAQuotaAreRemoved(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			before, _ := d.stored()
 			d.expectCopies(0)
-			if after, shards := d.stored(); len(shards) > 0 || *before.Sharding != *after.Sharding {
+			if after, shards := d.stored(); len(shards) > 0 || !reflect.DeepEqual(before.Sharding, after.Sharding) {
 				c.t.Fatalf("the build is repeated: %+v, %+v", before.Sharding, after.Sharding)
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/http/tenancy"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
@@ -175,7 +176,7 @@ func TestShardStatusNamesAnUnavailableShard(t *testing.T) {
 			if pinned := everyItem(f.Cluster, f.users.StatusAll(ctx, api.StatusQuery{Filter: api.StatusPinned})); len(pinned) > 0 {
 				t.Errorf("listed as pinned: %+v", pinned)
 			}
-			own, err := query.ListedHoldings(ctx, f.users, f.pin.Cid)
+			own, err := statusquery.ListedHoldings(ctx, f.users, f.pin.Cid)
 			if err != nil || copies.In(own).Complete < rootHolders || own.Sharding != nil {
 				t.Errorf("the holders' own reports: %+v, %v", own, err)
 			}

@@ -1,0 +1,171 @@
+package deciding
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// planForm returns the command of a write, with the form that its claim asks for and any change to that of the pin.
+// It makes the changes that the write itself needs or allows. The leader's conversions make the others.
+func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimCommand, error) {
+	req, current := w.req, &w.set.Pin
+	if current.IsShard() {
+		return state.ClaimCommand{}, api.Errorf(api.CodeInvalid,
+			"%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
+	}
+	own := w.had
+	if own == "" && (!w.set.RecordsForms || w.claim.Options.ReplicationFactorMin == api.Everywhere) { // only a root goes on every peer
+		own = promise.FormOf(current.Sharding)
+	}
+	if req.Revision != 0 || w.claim.Options.Mode.MaxDepth() >= 0 {
+		return w.command(cmp.Or(own, api.FormWhole)), nil
+	}
+	asked, baseLayout, err := c.withFormOfBase(w)
+	if err != nil {
+		return state.ClaimCommand{}, err
+	}
+	if asked.InShards() || req.Shards != nil {
+		return c.planShards(ctx, w, asked, baseLayout)
+	}
+	cmd := w.command(cmp.Or(c.defaultForm(w), own, api.FormWhole))
+	if current.RootOnly() && len(req.Allocations) > 0 && req.Written > 0 {
+		c.takeAddedCopies(ctx, w, &cmd)
+	}
+	return cmd, nil
+}
+
+// withFormOfBase returns the options of a request. The new version in a pin update is about as large as the old one,
+// so it also asks for the form that its namespace gave that one, and needs its layout.
+func (c *Decider) withFormOfBase(w *claimWrite) (asked api.PinOptions, layout string, _ error) {
+	req := w.req
+	if !req.Options.PinUpdate.Defined() || w.had != "" || len(req.Allocations) > 0 || req.Shards != nil {
+		return req.Options, "", nil
+	}
+	base, err := claims.Read(c.deps.State, req.Options.PinUpdate)
+	like := api.Sharding{State: api.ShardsStored, ShardSize: api.DefaultShardSize}
+	if now := base.Pin.Sharding; now != nil {
+		layout, like.ShardSize = now.Layout, now.Target().ShardSize
+	}
+	form := base.FormOf(w.claim.Namespace)
+	if form == "" || form == api.FormWhole {
+		return req.Options, layout, err
+	}
+	like.Erasure = form.Code()
+	return like.Request(req.Options), layout, err
+}
+
+// planShards is planForm for a write that asks for shards or has written them.
+func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOptions, baseLayout string) (state.ClaimCommand, error) {
+	req, current, namespace := w.req, w.set.Pin, w.claim.Namespace
+	form, own := promise.Sharded(asked.Erasure), w.had
+	chooses := asked.InShards() && mayRecode(req, w.set) // the default code of an add converts no existing pin
+	keeps := own != "" && (!chooses || asked.Erasure == "" && own.Code() != "")
+	if keeps {
+		form = own
+	} else if !asked.InShards() {
+		form = promise.FormOf(req.Shards)
+	}
+	cmd := w.command(form)
+	minimum := cmp.Or(req.Options.ReplicationFactorMin, cmd.Pin.ReplicationFactorMin)
+	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
+		Owner:    chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{*w.claim}, nil)...), form),
+		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return w.by.holders(ctx, current) }),
+		Replaces: func() bool { return c.replacesLayout(ctx, req, current, minimum) }}
+	change := r.Change()
+	if change != nil {
+		if current.Revision == 0 {
+			change.To.Base = cmp.Or(baseLayout, change.To.Base)
+		}
+		current.Sharding = change.To
+	}
+	if alone := !w.set.Shared(namespace); !w.set.RecordsForms || alone && (change != nil || !keeps) {
+		cmd = w.command(promise.FormOf(current.Sharding)) // what is not in effect now is refused, with a warning
+	}
+	if change == nil {
+		return cmd, nil
+	}
+	if cmd.Sharding = change; change.To.Target().Erasure == "" || change.To.Target().Shards > 0 {
+		return cmd, nil
+	}
+	code := change.To.Target().Erasure
+	decision, err := w.by.place(ctx, sharding.StripeRequest(req.Cid, cmd.Pin.PinOptions, code))
+	return cmd, sharding.CheckStripe(code, decision, err)
+}
+
+// takeAddedCopies amends cmd, an add of whole copies to a pin that has only shards, unless these can acknowledge it.
+// So it never waits for the code of another namespace.
+func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state.ClaimCommand) {
+	now := *w.set.Pin.Sharding
+	if !c.needsAddedCopies(ctx, w, cmp.Or(w.req.Options.ReplicationFactorMin, cmd.Pin.ReplicationFactorMin)) {
+		return
+	}
+	cmd.Sharding = &state.ShardingChange{To: sharding.FromWholeCopies(now)}
+	switch {
+	case w.claim.Form != api.FormWhole:
+	case now.State == api.ShardsStored:
+		cmd.Sharding.To = sharding.Joining(now)
+	case now.Base == "" && now.Shards == 0:
+		cmd.Sharding.To = nil
+	}
+	if w.had == "" || w.claim.Form == api.FormWhole { // the holders of the root give way to those of the copies
+		w.set.Pin.Allocations, cmd.Pin.Allocations = nil, nil
+	}
+}
+
+// needsAddedCopies reports whether the shards of a pin cannot supply every block, or have too few copies for an add
+// that has written whole ones. A lost shard cannot be repaired from those copies, because its manifest is lost too.
+func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite, minimum int) bool {
+	if exceedsCode(minimum, w.set.Pin) {
+		return true
+	}
+	needed := 1
+	if w.had == "" || w.had == api.FormWhole { // its namespace has not asked for these shards
+		needed = writeack.Wanted(w.claim.Options)
+	}
+	info, err := c.deps.Statuses.Status(ctx, w.set.Cid, false)
+	return err == nil && info.Sharding != nil && info.Sharding.Survives+1 < needed
+}
+
+// shardingAfter returns the Sharding of a pin once cmd is applied.
+func shardingAfter(set *claims.Set, cmd *state.ClaimCommand) *api.Sharding {
+	if cmd.Sharding != nil {
+		return cmd.Sharding.To
+	}
+	return set.Pin.Sharding
+}
+
+// placedAs returns the pin of cmd with the options by which its holders are chosen. Shard is set if they store
+// only the root block.
+func placedAs(set *claims.Set, cmd *state.ClaimCommand) api.Pin {
+	pin := *cmd.Pin
+	pin.Sharding = shardingAfter(set, cmd)
+	if pin.Shard = pin.RootOnly(); pin.ReplicationFactorMax > 0 {
+		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, pin.Sharding.RootHolders())
+	}
+	return pin
+}
+
+// shardsInstead returns the command that builds the shards which a claim asks for, if whole copies of pin fit on
+// no peer. Otherwise it returns nil.
+func (c *Decider) shardsInstead(ctx context.Context, pin api.Pin) agreement.Command {
+	set, err := claims.Load(c.deps.State, pin.Cid, pin)
+	wanted := set.Wanted().InShards
+	if err != nil || wanted.Form == "" || pin.Sharding != nil || pin.IsEverywhere() {
+		return nil
+	}
+	change := sharding.Request{Current: set.Pin, Owner: true, Erasure: wanted.Form.Code(), ShardSize: set.ShardSize(),
+		Holders: sync.OnceValue(func() api.GlobalPinInfo { return c.holderStatuses(ctx, pin) })}.Change()
+	if change == nil || change.To.State != api.ShardsBuilding {
+		return nil
+	}
+	return state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, At: c.deps.Wall(), Sharding: change}
+}

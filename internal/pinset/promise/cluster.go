@@ -1,0 +1,31 @@
+package promise
+
+import "github.com/holdfast-ipfs/holdfast/api"
+
+// Cluster is what the choice of a form depends on.
+type Cluster struct {
+	Staying, Draining int // members
+	Live              int // staying members that are not lost
+	// Spreads reports whether a stripe of a code survives the loss of each zone that replicas would.
+	Spreads func(api.Erasure) bool
+}
+
+// On returns the form for a pin that has the form present. Shards that one namespace asks for also serve those that
+// ask for whole copies, as long as a lost peer can be replaced and a lost zone is survived.
+func (w Wanted) On(cluster Cluster, present api.Form) Promise {
+	if w.Form == api.FormWhole && present != api.FormWhole && w.InShards.Form != "" {
+		if code := w.InShards.Form.Code(); code == "" || cluster.Live > code.Width() && cluster.Spreads(code) {
+			return w.InShards
+		}
+	}
+	return w.Narrowed(cluster, present)
+}
+
+// Narrowed returns p with fewer data shards if its code is too wide for the cluster. A pin keeps such a code while no
+// peer drains, because a peer that was lost is usually replaced.
+func (p Promise) Narrowed(cluster Cluster, present api.Form) Promise {
+	if p.Form.Code().Width() <= cluster.Staying || p.Form == present && cluster.Draining == 0 {
+		return p
+	}
+	return onPeers(cluster.Staying, p.Copies)
+}

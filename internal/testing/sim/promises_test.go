@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster"
+	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+)
+
+func asCustomer(namespace string) context.Context {
+	return api.WithCaller(context.Background(), api.Caller{Namespace: namespace, Token: "t", Scopes: api.NewScopes(api.ScopePin, api.ScopeAdd, api.ScopeUnpin)})
+}
+
+func (d movedDAG) unpinIn(namespace string) {
+	d.on(d.Leader(), func(_ context.Context, via *cluster.Cluster) error {
+		_, err := via.Unpin(asCustomer(namespace), api.UnpinRequest{Cid: d.root})
+		return err
+	})
+}
+
+func (d movedDAG) convertAs(ctx context.Context, code api.Erasure) (ops.ConvertResult, error) {
+	return ops.Convert.Call(ctx, d.Leader().proc.Load().daemon.Cluster().Operations(), ops.ConvertRequest{Cid: d.root, To: ops.ToErasure, Erasure: code})
+}
+
+// expectWhole waits until the pin has a number of whole copies and no shards.
+func (d movedDAG) expectWhole(copies int) {
+	d.t.Helper()
+	time.Sleep(time.Minute)
+	d.AwaitSettled()
+	if root, _ := d.stored(); root.Sharding != nil || len(root.Allocations) != copies {
+		d.t.Fatalf("want %d whole copies, got %d holders and %+v", copies, len(root.Allocations), root.Sharding)
+	}
+}
+
+// withCustomers returns a DAG that the origin has, in a cluster with the namespaces a and b.
+func (c *Cluster) withCustomers() movedDAG {
+	d := c.newMovedDAG()
+	c.createNamespace(api.Namespace{Name: "a"})
+	c.createNamespace(api.Namespace{Name: "b"})
+	c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
+	return d
+}
+
+func TestPromisedCodeReturnsWhenAnotherClaimLeaves(t *testing.T) {
+	for _, namespace := range []string{"a", api.DefaultNamespace} { // the second has a plain pin, which records no form
+		t.Run(namespace, func(t *testing.T) {
+			simulate(t, Options{Peers: 5}, func(c *Cluster) {
+				d := c.withCustomers()
+				d.pinIn(namespace, api.PinOptions{})
+				c.AwaitSettled()
+				_, err := d.convertAs(asCustomer(namespace), "2+2")
+				c.must(err)
+				d.expectCode("2+2")
+				d.pinIn("b", replicas(4, 4))
+				d.expectCode("")
+				d.unpinIn("b")
+				if root, _ := d.stored(); root.ReplicationFactorMax != 3 {
+					c.t.Errorf("the shards keep %d replicas until the code is back", root.ReplicationFactorMax)
+				}
+				leader := c.Leader()
+				leader.Crash(0)
+				c.Start(leader)
+				d.expectCode("2+2")
+			})
+		})
+	}
+}
+
+func TestPromisedCodeWaitsBehindWholeCopies(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("a", api.PinOptions{})
+		d.pinIn("b", api.PinOptions{})
+		if result, err := d.convertAs(asCustomer("a"), "2+2"); err != nil || result.Warning == "" {
+			c.t.Fatalf("a conversion of a shared pin: %q, %v", result.Warning, err)
+		}
+		d.expectWhole(3)
+		d.unpinIn("b")
+		d.expectCode("2+2")
+	})
+}
+
+func TestPromisedReplicasCanBeRepaired(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("b", askFor("2+1"))
+		d.expectCode("2+1")
+		d.pinIn("a", api.PinOptions{})
+		d.expectCode("2+1")
+		lost := c.others(c.Leader())[0]
+		lost.Crash(0)
+		time.Sleep(15 * time.Minute)
+		if root, _ := d.stored(); root.Sharding != nil {
+			c.t.Errorf("three peers cannot repair %+v", root.Sharding)
+		}
+		c.Start(lost)
+		d.expectWhole(2)
+	})
+}
+
+func TestPromisedReplicasSurviveAZone(t *testing.T) {
+	simulate(t, Options{Peers: 4, Configure: taggedInTurn("zone", "aabb")}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("b", askFor("2+1"))
+		d.expectCode("2+1")
+		d.pinIn("a", api.PinOptions{})
+		d.expectWhole(2)
+	})
+}
+
+func TestPromisedUploadIgnoresAPendingCode(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		content, d := newDataset(c.world.report, "abcdefgh"), c.withCustomers()
+		d.root = content.root
+		d.pinIn("b", askFor("3+1")) // nobody has the content
+		down := c.others(c.Leader())[0]
+		down.Crash(0)
+		time.Sleep(30 * time.Second)
+		upload, params := content.upload("unixfs")
+		began := time.Now()
+		c.must(c.Leader().proc.Load().daemon.Adder().Add(asCustomer("a"), upload, params, func(api.AddedOutput) error { return nil }))
+		if waited := time.Since(began); waited > time.Second {
+			c.t.Errorf("the add waited %s", waited)
+		}
+		c.Start(down)
+		d.expectWhole(2)
+		d.unpinIn("a")
+		d.expectCode("3+1")
+	})
+}
+
+func TestPromisedCodeGivesWayToADrain(t *testing.T) {
+	simulate(t, Options{Peers: 3}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("a", askFor("2+1"))
+		d.expectCode("2+1")
+		c.must(c.Origin.GC(context.Background(), nil))
+		p := c.others(c.Leader())[0]
+		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil))
+		c.awaitDrained(p)
+		d.expectCode("")
+		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil))
+		d.expectCode("2+1")
+	})
+}
+
+func TestPromisedShardsHoldWhatFitsNowhereElse(t *testing.T) {
+	simulate(t, Options{Peers: 4, Configure: func(c *config.Config) { c.ReplicationMax = 1 }}, func(c *Cluster) {
+		d := c.withCustomers()
+		for _, p := range c.Peers() {
+			p.Disk.SetCapacity(1 << 20)
+		}
+		c.must(c.Origin.GC(context.Background(), nil))
+		d.pinIn("b", api.PinOptions{})
+		d.pinIn(api.DefaultNamespace, inSmallShards(api.PinOptions{}))
+		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
+		time.Sleep(10 * time.Minute)
+		d.expectCode("")
+	})
+}
+
+func TestConversionKeepsLessOnlyWithTheRight(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("a", api.PinOptions{})
+		c.AwaitSettled()
+		ctx := api.WithCaller(context.Background(), api.Caller{Namespace: "a", Token: "t", Scopes: api.NewScopes(api.ScopePin)})
+		_, err := d.convertAs(ctx, "2+2")
+		c.must(err)
+		d.expectCode("2+2")
+		if _, err := d.convertAs(ctx, "2+1"); api.CodeOf(err) != api.CodeForbidden {
+			c.t.Errorf("a weaker code without the scope unpin: %v", err)
+		}
+		_, err = ops.Convert.Call(ctx, c.Leader().proc.Load().daemon.Cluster().Operations(), ops.ConvertRequest{Cid: d.root, To: ops.ToWhole})
+		c.must(err)
+		d.expectWhole(3)
+	})
+}
