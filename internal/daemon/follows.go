@@ -29,7 +29,7 @@ var _, _ nameNode = (*node.Node)(nil), (*remote.Node)(nil)
 func (d *Daemon) openFollows() {
 	c := d.opts.Config
 	deps := follow.Deps{Cluster: d.cluster, Pinset: d.state, Records: d.records(), Watcher: d.cluster.Watcher(), Wall: d.now, Logger: d.loggerFor("follow")}
-	deps.Pinsets = mirror.NewFollower(d.mirrorDeps())
+	deps.Pinsets, deps.Owns = mirror.NewFollower(d.mirrorDeps()), d.nameDirectory().Has
 	if names, ok := d.node.(nameNode); ok {
 		deps.Names = names
 		if c.IPFSPublic || c.IPFSNode != "" { // a private peer queries only a server that its operator has named

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/holdfast-ipfs/holdfast/internal/apps/follow"
@@ -9,6 +10,10 @@ import (
 
 func (d *Daemon) sitesConfig() follow.SitesConfig {
 	config := follow.SitesConfig{Fetch: d.opts.Config.GatewayFetch, Owned: d.nameDirectory().LastComplete}
+	config.CheckNow = func(ctx context.Context, name string) error {
+		_, err := d.follows.Check(ctx, name)
+		return err
+	}
 	if names, ok := d.node.(nameNode); ok && d.opts.Config.FollowDNSServer != "" {
 		config.DNS = names.LookupTXT
 	}

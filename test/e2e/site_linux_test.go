@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -143,7 +144,7 @@ func TestSiteStaysAvailable(t *testing.T) {
 	all := append(s.followed, s.owned...)
 	path := s.add(0, sitePageBytes, "")
 	s.dns.Store("site.test", path)
-	for _, user := range []*fixture.User{s.Alice, s.Bob} { // Bob keeps the first version
+	for _, user := range []*fixture.User{s.Alice, s.Bob} {
 		user.Shell("cluster-ctl follow add site.test --wait --interval 24h --max-size 1MiB --origin " + s.Outside.Addr)
 	}
 	s.Admin.Shell(forAlice + "name publish www " + path)
@@ -165,7 +166,8 @@ func TestSiteStaysAvailable(t *testing.T) {
 	absent := s.add(last+1, sitePageBytes, "--only-hash")
 	s.Admin.Shell(forAlice + "name publish www " + absent)
 	for _, failure := range [][2]string{{absent, "waiting for copies"}, {s.add(last+2, 3<<20, ""), "max-size"}, {"", "has no TXT record"}} {
-		if s.dns.Store("site.test", failure[0]); failure[0] == "" {
+		if s.dns.Store("site.test", cmp.Or(failure[0], path)); failure[0] == "" { // only the operator's follow outlasts the record
+			s.Admin.Shell("cluster-ctl follow add site.test --wait")
 			s.dns.Delete("site.test")
 		}
 		s.Admin.Shell(`until { ` + forAlice + `follow check site.test 2>&1 || true; } | grep '` + failure[1] + `'; do sleep 0.2; done`)

@@ -51,9 +51,10 @@ type Deps struct {
 	Pinset  Pinset
 	Watcher *watch.Watcher
 	Records records.Table
-	Names   Names         // nil if the node cannot resolve names
-	DNS     LookupTXT     // nil if the peer must not query DNS
-	Pinsets PinsetHandler // nil if published pinsets cannot be followed
+	Names   Names                  // nil if the node cannot resolve names
+	DNS     LookupTXT              // nil if the peer must not query DNS
+	Owns    func(name string) bool // whether the cluster has the key of a name, or has recently removed it
+	Pinsets PinsetHandler          // nil if published pinsets cannot be followed
 	Wall    func() time.Time
 	Logger  *slog.Logger
 }

@@ -29,6 +29,11 @@ func errNoDNS(name string) error {
 		"set follow.dns_server on all peers, or follow an IPNS key", name)
 }
 
+// noDNSLinkError is the answer of DNS that a domain has no DNSLink, as opposed to a failure of the lookup.
+type noDNSLinkError struct{ error }
+
+func (e noDNSLinkError) Unwrap() error { return e.error }
+
 // lookupDNSLink returns the path in the DNSLink record of name, which is /ipns/DOMAIN. Tenants read its
 // errors, so they quote neither other TXT records nor the address of the DNS server.
 func (d *Deps) lookupDNSLink(ctx context.Context, name string) (api.Path, error) {
@@ -49,7 +54,7 @@ func (d *Deps) lookupDNSLink(ctx context.Context, name string) (api.Path, error)
 	case err != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, "dnslink=") }):
 		return "", api.Errorf(api.CodeInvalid, "the DNSLink record of %s is not a valid path; its owner must write dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)
 	case err != nil:
-		return "", api.Errorf(api.CodeNotFound, "%s has no TXT record of the form dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)
+		return "", noDNSLinkError{api.Errorf(api.CodeNotFound, "%s has no TXT record of the form dnslink=/ipfs/CID or dnslink=/ipns/NAME", host)}
 	}
 	return link, nil
 }

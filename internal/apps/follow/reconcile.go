@@ -49,7 +49,7 @@ func (w *worker) reconcile(ctx context.Context, r *record) (poll bool, err error
 		if err != nil {
 			return false, err
 		}
-		size, complete, err := w.progressOf(r, newest, have)
+		size, complete, err := w.progressOf(ctx, r, newest, have)
 		if !complete {
 			awaited = newest.Cid
 			return err == nil && have.MinimumReached() && newest.claim.Pending, err
@@ -145,9 +145,12 @@ func (w *worker) settleOlder(ctx context.Context, r *record, v version) (version
 }
 
 // progressOf reports whether a version is complete. An error says why it cannot complete.
-func (w *worker) progressOf(r *record, v version, have copies.Summary) (size uint64, complete bool, err error) {
+func (w *worker) progressOf(ctx context.Context, r *record, v version, have copies.Summary) (size uint64, complete bool, err error) {
 	if size, complete, err = assess(have, v.claim); complete || err != nil {
 		return size, complete, err
+	}
+	if w.fetch.cid == v.Cid && w.fetch.bytes < size {
+		_, _ = w.deps.update(ctx, r.namespace, r.name, func(r *record) { r.extendGrace(w.deps.now()) }) // repeated with further progress
 	}
 	if w.fetch.cid != v.Cid || w.fetch.bytes < size {
 		w.fetch = fetchProgress{cid: v.Cid, bytes: size, at: time.Now()}

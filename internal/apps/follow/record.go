@@ -52,6 +52,7 @@ type signedRecord struct {
 	api.NameRecord
 	Data   []byte `json:"data,omitempty"`   // absent if the key is unused or there is no room
 	Unused bool   `json:"unused,omitempty"` // the name no longer leads through this key
+	Owned  bool   `json:"owned,omitempty"`  // the cluster had the key when this record was found
 }
 
 // maxDefaultFollows limits the follows of the default namespace.
@@ -111,6 +112,7 @@ func (r *record) prepare(namespace, name string) error {
 		return api.Errorf(api.CodeInternal, "the record of the follow %q is invalid; remove it with 'cluster-ctl follow rm --keep-pins': %w", name, err)
 	}
 	r.Keep, r.Interval = spec.Keep, spec.IntervalSeconds
+	r.limitVersions()
 	return nil
 }
 

@@ -30,6 +30,7 @@ type resolution struct {
 }
 
 // resolve looks up the name of r one step at a time, so that the sequence of every key on the way is checked.
+// With an error, out is what it has found until then.
 func (d *Deps) resolve(ctx context.Context, r *record) (out resolution, err error) {
 	dial, cancel := context.WithTimeout(ctx, lookupTimeout)
 	d.Names.DialOrigins(dial, r.options.Origins)
@@ -96,9 +97,10 @@ func (d *Deps) lookup(ctx context.Context, r *record, name string, out *resoluti
 		case !found.Expires.After(known.Expires) && !known.Unused: // IPNS orders records of one sequence by their expiry
 			found = known
 		case found.Expires.Before(known.Expires):
-			found = signedRecord{NameRecord: known.NameRecord}
+			found = signedRecord{NameRecord: known.NameRecord, Owned: known.Owned}
 		}
 	}
+	found.Owned = found.Owned || d.Owns(name)
 	out.keys = append(out.keys, found)
 	return found.Value, nil
 }
@@ -121,10 +123,14 @@ func (d *Deps) targetOf(ctx context.Context, name, path string) (api.Cid, error)
 }
 
 // putRecords gives the unexpired signed records of a follow to the routing system, and reports whether it accepted all.
+// It leaves the records of the cluster's own names to their owners.
 func (d *Deps) putRecords(ctx context.Context, r *record) bool {
+	if d.checkActive(r.namespace) != nil {
+		return false
+	}
 	accepted := true
 	for _, key := range r.Keys {
-		if len(key.Data) == 0 || !key.Expires.After(d.Wall()) {
+		if len(key.Data) == 0 || key.Owned || d.Owns(key.Name) || !key.Expires.After(d.Wall()) {
 			continue
 		}
 		put, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -13,10 +13,13 @@ func (r *record) aheadOf(keys []signedRecord) bool {
 }
 
 // restore returns the follow that an import leaves: the saved one, with the highest sequences of both and
-// the target that belongs to them.
+// the later target. What has been found out about the served versions stays, so no site goes back.
 func restore(current, saved record) record {
 	others := current.Keys
-	if current.aheadOf(saved.Keys) {
+	if current.Target == saved.Target && current.Complete.Cid.Defined() {
+		saved.Complete, saved.Shared = current.Complete, current.Shared
+	}
+	if current.aheadOf(saved.Keys) || !saved.aheadOf(current.Keys) && current.Resolved.After(saved.Resolved) {
 		others = saved.Keys
 		saved.Path, saved.Target, saved.Seen, saved.Keys, saved.SyncedAt = current.Path, current.Target, current.Seen, current.Keys, time.Time{}
 		saved.Alias, saved.Resolved, saved.Complete, saved.Shared = current.Alias, current.Resolved, current.Complete, current.Shared

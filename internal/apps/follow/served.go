@@ -23,6 +23,8 @@ type siteVersion struct {
 	Resolved  time.Time         `json:"resolved"`            // when the lookup that found it began
 	Sequences map[string]uint64 `json:"sequences,omitempty"` // of the keys on the way
 	Pin       api.Cid           `json:"pin,omitzero"`        // the pin that contains it, unless the follow keeps it
+	Until     time.Time         `json:"until,omitzero"`      // if set, a customer's version is not served from then on
+	Owned     bool              `json:"owned,omitempty"`     // see signedRecord; of any key on the way
 }
 
 func (found resolution) siteVersion(resolved time.Time) siteVersion {
@@ -30,6 +32,7 @@ func (found resolution) siteVersion(resolved time.Time) siteVersion {
 	for _, key := range found.keys {
 		if !key.Unused {
 			v.Sequences[key.Name] = key.Sequence
+			v.Until, v.Owned = earlier(v.Until, key.Expires), v.Owned || key.Owned
 		}
 	}
 	return v
@@ -64,41 +67,61 @@ func (w *worker) storeComplete(ctx context.Context, r *record, versions []versio
 	if i < 0 {
 		return nil
 	}
-	newest := siteVersion{Cid: versions[i].Cid, Resolved: versions[i].Seen} // all that is known if another leader found it
-	for _, known := range []siteVersion{r.Complete, w.superseded, r.targetVersion()} {
-		if known.Cid == newest.Cid {
-			newest = known
-		}
-	}
 	_, err := w.deps.update(ctx, r.namespace, r.name, func(r *record) {
-		if r.Complete = newest; !r.Shared.newerThan(newest) {
+		newest := w.siteVersionOf(r, versions[i])
+		if newest.Cid != r.Complete.Cid { // otherwise lookups have kept it current
+			r.Complete = newest
+		} else if newest.Cid == r.Target && newest.Resolved.After(r.Complete.Resolved) { // the name has gone back
+			r.Complete.Resolved = newest.Resolved
+		}
+		if !r.Shared.newerThan(r.Complete) {
 			r.Shared = siteVersion{}
 		}
 	})
 	return err
 }
 
-// storeShared records v in a follow if some pin of the cluster has all of it: one of v itself, or of the root of
-// its path.
-func (d *Deps) storeShared(ctx context.Context, key followKey, v siteVersion) error {
-	for _, v.Pin = range slices.Compact([]api.Cid{v.Cid, rootOf(v.Path)}) {
-		if !d.pinnedRecursively(v.Pin) {
+// siteVersionOf returns what is known about a version that has become the newest complete one.
+func (w *worker) siteVersionOf(r *record, v version) siteVersion {
+	if v.Cid == r.Target {
+		return r.targetVersion()
+	}
+	known := siteVersion{Cid: v.Cid, Resolved: v.Seen} // all that is known if another leader found it
+	if v.Cid == w.superseded.Cid {
+		known = w.superseded
+	}
+	known.Until = longAgo() // an earlier follow has left it, or a later one has been unpinned
+	if r.Complete.Cid.Defined() && known.Resolved.After(r.Complete.Resolved) {
+		known.Until = r.Seen.Add(updateGrace)
+	}
+	return known
+}
+
+// completePin returns a pin of the cluster that has all of v: one of v itself, or of the root of its path. It is
+// undefined if there is none.
+func (d *Deps) completePin(ctx context.Context, v siteVersion) (api.Cid, error) {
+	for _, pin := range slices.Compact([]api.Cid{v.Cid, rootOf(v.Path)}) {
+		if !d.pinnedRecursively(pin) {
 			continue
 		}
-		have, err := d.copiesOfPin(ctx, v.Pin)
+		have, err := d.copiesOfPin(ctx, pin)
 		if err != nil {
-			return err
+			return api.Cid{}, err
 		}
 		if have.Complete > 0 { // not the pin's minimum, which any claimant can raise
-			_, err = d.update(ctx, key.namespace, key.name, func(r *record) {
-				if v.newerThan(r.Shared) {
-					r.Shared = v
-				}
-			})
-			return err
+			return pin, nil
 		}
 	}
-	return nil
+	return api.Cid{}, nil
+}
+
+// shareTarget has gateways serve a target that the follow cannot pin, if another pin has all of it. It is repeated
+// with the failed check.
+func (w *worker) shareTarget(ctx context.Context, r *record) {
+	f := finding{siteVersion: r.targetVersion()}
+	if f.Pin, _ = w.deps.completePin(ctx, f.siteVersion); f.Pin.Defined() {
+		_, _ = w.deps.update(ctx, w.namespace, w.name, func(r *record) { r.note(f) })
+	}
 }
 
 func rootOf(path api.Path) api.Cid {
@@ -129,6 +152,9 @@ type candidate struct {
 	siteVersion
 	of *record
 }
+
+// byOperator reports whether the operator has chosen to serve the version, whatever becomes of the name.
+func (c candidate) byOperator() bool { return c.of.namespace == api.DefaultNamespace }
 
 // candidatesOf returns the versions in the follows of one name, newest first.
 func candidatesOf(follows []*record) (all []candidate) {

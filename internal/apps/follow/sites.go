@@ -26,10 +26,12 @@ type SitesConfig struct {
 	Fetch bool
 	// Owned, if set, returns the last complete version of a name that the cluster owns, and its TTL.
 	Owned func(name string) (api.Path, time.Duration, error)
+	// CheckNow, if set, has the leader check the follow of the caller's namespace.
+	CheckNow func(ctx context.Context, name string) error
 }
 
 // Sites chooses the version of each followed name that gateways serve: the newest that is complete in any
-// namespace. It runs on every peer and needs no leader.
+// namespace, and that the name's owner or the operator still wants; see standsIn. It runs on every peer and needs no leader.
 type Sites struct {
 	deps   Deps
 	config SitesConfig
@@ -48,9 +50,9 @@ type followers struct {
 
 // siteState is what the records of a name's follows say.
 type siteState struct {
+	follows    []*record
 	candidates []candidate
 	hidden     bool // see SitesConfig.DNS
-	operator   bool // the default namespace follows the name
 }
 
 // NewSites returns a Sites. It starts nothing.
@@ -109,15 +111,13 @@ func (s *Sites) followersOf(ctx context.Context, name string) *followers {
 // read reads the records of a name's follows, and caches the result.
 func (s *Sites) read(name string, f *followers) *siteState {
 	state := &siteState{hidden: s.config.DNS != nil && api.IsDNSLink(name)}
-	var follows []*record
 	for _, namespace := range f.namespaces {
 		if r, err := s.deps.load(namespace, name); err == nil && !r.Removing { // the leader reports an invalid one
-			follows = append(follows, r)
+			state.follows = append(state.follows, r)
 			state.hidden = state.hidden && !r.InGatewayDNS
-			state.operator = state.operator || namespace == api.DefaultNamespace && !r.Pinset
 		}
 	}
-	state.candidates = candidatesOf(follows)
+	state.candidates = candidatesOf(state.follows)
 	f.cached.Store(state)
 	return state
 }
@@ -131,12 +131,27 @@ func (s *Sites) state(name string, f *followers) *siteState {
 	return state
 }
 
-// choose returns the newest candidate that is still pinned.
+// choose returns the newest candidate that may be served. Without one, the gateway resolves the name itself.
 func (s *Sites) choose(state *siteState) (candidate, bool) {
-	if i := slices.IndexFunc(state.candidates, s.deps.stillPinned); i >= 0 {
-		return state.candidates[i], true
+	for _, c := range state.candidates {
+		if !state.hidden && s.standsIn(c) && s.deps.stillPinned(c) {
+			return c, true
+		}
 	}
 	return candidate{}, false
+}
+
+// standsIn reports whether c may be served in place of what its name resolves to.
+func (s *Sites) standsIn(c candidate) bool {
+	if c.byOperator() {
+		return true
+	}
+	expired := !c.Until.IsZero() && !s.deps.Wall().Before(c.Until)
+	if expired || c.Owned && !api.IsDNSLink(c.of.name) || s.deps.checkActive(c.of.namespace) != nil {
+		return false
+	}
+	last := s.lastFinding(c.of.name) // it cannot be stored without a leader
+	return !last.contradicts(c.siteVersion) || !last.withdrawn() && !s.config.Fetch
 }
 
 // Lookup is a site.Lookup. It may start a check of the name; see revalidate.
@@ -150,14 +165,10 @@ func (s *Sites) Lookup(ctx context.Context, name string) (site.Version, bool) {
 	}
 	state := s.state(name, f)
 	chosen, found := s.choose(state)
-	if !found {
-		return site.Version{}, false
-	}
 	if s.revalidate(ctx, state, chosen) {
-		state = s.read(name, f)
-		chosen, found = s.choose(state)
+		chosen, found = s.choose(s.read(name, f))
 	}
-	if !found || !s.serves(state, chosen) {
+	if !found {
 		return site.Version{}, false
 	}
 	if s.aliasIsAhead(ctx, chosen) {
@@ -182,31 +193,22 @@ func (s *Sites) owned(name string) (site.Version, bool) {
 }
 
 // aliasIsAhead reports whether the name of c points to one that the cluster owns, or of which it has a later version.
+// A customer's follow does not replace an owned name that has been removed.
 func (s *Sites) aliasIsAhead(ctx context.Context, c candidate) bool {
 	if c.Alias == "" {
 		return false
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(string(c.Alias), "/ipns/"), "/")
 	name, _ := api.ParseIPNSName(first) // resolve has checked it
-	if _, owned := s.owned(name); owned {
+	if _, owned := s.owned(name); owned || c.Owned && !c.byOperator() {
 		return true
 	}
 	f := s.followersOf(ctx, name)
 	if f == nil {
 		return false
 	}
-	state := s.state(name, f)
-	other, found := s.choose(state)
-	return found && other.outranks(c.siteVersion) && s.serves(state, other)
-}
-
-// serves reports whether the gateway serves chosen instead of resolving the name itself.
-func (s *Sites) serves(state *siteState, chosen candidate) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	check := s.checks[chosen.of.name]
-	outdated := check != nil && check.outdated == chosen.Cid
-	return !state.hidden && (!s.config.Fetch || state.operator || !outdated)
+	other, found := s.choose(s.state(name, f))
+	return found && other.outranks(c.siteVersion)
 }
 
 // served returns what the gateway serves for the name of a follow, which the index may still lack.
@@ -221,8 +223,7 @@ func (s *Sites) served(ctx context.Context, r *record) api.Cid {
 	if !slices.Contains(f.namespaces, r.namespace) {
 		f = &followers{namespaces: append(slices.Clone(f.namespaces), r.namespace)}
 	}
-	state := s.read(r.name, f)
-	if chosen, found := s.choose(state); found && s.serves(state, chosen) {
+	if chosen, found := s.choose(s.read(r.name, f)); found {
 		if !s.aliasIsAhead(ctx, chosen) {
 			return chosen.Cid
 		}

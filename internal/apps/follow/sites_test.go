@@ -15,6 +15,10 @@ import (
 
 // gateway starts the Sites of another peer. Its result expects the content with a text, or with "" no version.
 func (w *world) gateway(config SitesConfig) (serves func(name, text string)) {
+	config.CheckNow = func(ctx context.Context, name string) (err error) {
+		_, err = w.service.Check(ctx, name)
+		return err
+	}
 	sites := NewSites(w.leader.deps, config)
 	var running sync.WaitGroup
 	running.Go(func() { _ = sites.Run(w.t.Context()) })
@@ -25,6 +29,7 @@ func (w *world) gateway(config SitesConfig) (serves func(name, text string)) {
 		if got, found := sites.Lookup(w.t.Context(), name); found != (text != "") || found && string(got.Path) != pathOf(text) {
 			w.t.Fatalf("want %q, got %+v", text, got)
 		}
+		synctest.Wait()
 	}
 }
 
@@ -179,12 +184,9 @@ func TestOnlyTheOperatorHoldsBackAFetchingGateway(t *testing.T) {
 		w.publish(6, pathOf("outside"))
 		w.gateway(SitesConfig{Fetch: true})(w.name, "a")
 
-		sites := NewSites(w.leader.deps, SitesConfig{Fetch: true})
-		sites.setSpawn(func(check func(context.Context)) { go check(t.Context()) })
-		state := sites.read(w.name, sites.followersOf(t.Context(), w.name))
-		state.operator = false
-		if sites.revalidate(t.Context(), state, state.candidates[0]); sites.serves(state, state.candidates[0]) {
-			t.Error("a tenant's follow hides the name's target")
-		}
+		w.link(pathOf("a"))
+		w.followDaily("bob", domain)
+		w.link(pathOf("outside"))
+		w.gateway(SitesConfig{Fetch: true})(domain, "")
 	})
 }

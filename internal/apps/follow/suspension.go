@@ -6,11 +6,16 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
+// checkActive fails if a namespace is suspended.
+func (d *Deps) checkActive(name string) error {
+	namespace, _ := d.Pinset.Namespace(name)
+	return namespace.CheckActive()
+}
+
 // pauseIfSuspended reports whether the follow's namespace is suspended. That shows as the follow's last
 // error, but starts no alert.
 func (w *worker) pauseIfSuspended() bool {
-	namespace, _ := w.deps.Pinset.Namespace(w.namespace)
-	err := namespace.CheckActive()
+	err := w.deps.checkActive(w.namespace)
 	if err == nil {
 		return false
 	}

@@ -42,7 +42,7 @@ func (w *worker) checkCopies(ctx context.Context, r *record) error {
 	if !stillLost {
 		w.fetch = fetchProgress{cid: r.Target, at: time.Now()}
 	}
-	_, _, err = w.progressOf(r, version{FollowVersion: api.FollowVersion{Cid: r.Target}, claim: claim}, have)
+	_, _, err = w.progressOf(ctx, r, version{FollowVersion: api.FollowVersion{Cid: r.Target}, claim: claim}, have)
 	return err
 }
 

@@ -146,8 +146,8 @@ func (w *worker) round(ctx context.Context, r *record) time.Duration {
 	if errors.Is(err, api.ErrConflict) { // the pin got other holders meanwhile
 		poll, err = true, nil
 	}
-	if due && err != nil && !r.Pinset && r.Target != r.Complete.Cid && r.Target != r.Shared.Cid {
-		_ = w.deps.storeShared(ctx, followKey{w.namespace, w.name}, r.targetVersion()) // repeated with the failed check
+	if due && err != nil && w.checkErr == nil && !r.Pinset && r.Target != r.Complete.Cid && r.Target != r.Shared.Cid {
+		w.shareTarget(ctx, r)
 	}
 	w.report(ctx, cmp.Or(w.checkErr, err), due)
 	if requested != nil {
@@ -185,7 +185,9 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 	begun := w.deps.Wall().UTC()
 	found, err := w.deps.resolve(ctx, r)
 	<-w.lookups
+	result := found.finding(begun, err)
 	if err != nil {
+		_, _ = w.deps.update(ctx, w.namespace, w.name, func(r *record) { r.note(result) }) // repeated with the failed check
 		signal(w.republish)
 		return r, err
 	}
@@ -197,6 +199,7 @@ func (w *worker) check(ctx context.Context, r *record) (*record, error) {
 			r.Target, r.Seen, r.SyncedAt, w.poll = found.target, w.deps.now(), time.Time{}, 0
 			r.Resolved = begun
 		}
+		r.note(result)
 	})
 	if err != nil {
 		return r, err

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/ipnsrecord"
 )
 
-// world is a cluster with the default namespace only, with a routing system and DNS.
+// world is a cluster with a routing system and DNS. Its namespaces share their claims.
 type world struct {
 	t       *testing.T
 	key     crypto.PrivKey
@@ -52,6 +52,9 @@ type world struct {
 	preferred      []peer.ID        // the affinities of all pin requests
 	put            [][]byte
 	txt            map[string][]string
+	dnsDown        bool
+	owned          bool   // the cluster has the key of name
+	fetched        uint64 // bytes of the missing content
 
 	duringLookup func() // if set, runs with the lock in each lookup of name
 }
@@ -75,7 +78,7 @@ func newWorld(t *testing.T) *world {
 // elect replaces the leader with one that remembers nothing.
 func (w *world) elect() {
 	w.resign()
-	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.New(watch.Deps{Pinset: w, Peers: w, Ask: w.ask}), Names: w, DNS: w.lookupTXT, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
+	deps := Deps{Cluster: w, Pinset: w, Records: w.log.Table(), Watcher: watch.New(watch.Deps{Pinset: w, Peers: w, Ask: w.ask}), Names: w, DNS: w.lookupTXT, Owns: w.owns, Pinsets: pinsets{}, Wall: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	leader := NewLeader(deps)
 	w.leader, w.service = leader, NewService(deps, NewSites(deps, SitesConfig{}), leader.Do)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -173,7 +176,7 @@ func (w *world) Status(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo,
 	w.locked(func() {
 		for holder, fetching := range map[string]bool{"first": w.missing[c], "second": w.missing[c] || w.checking || w.lagging == c || w.slow && c != content("a")} {
 			if info.PeerMap[holder] = (api.PinInfoShort{Status: api.StatusPinned, Bytes: 100}); fetching {
-				info.PeerMap[holder] = api.PinInfoShort{Status: api.StatusPinning}
+				info.PeerMap[holder] = api.PinInfoShort{Status: api.StatusPinning, Bytes: w.fetched}
 			}
 		}
 	})
@@ -251,14 +254,20 @@ func (w *world) NameRecord(context.Context, string) (record []byte, err error) {
 	return record, nil
 }
 
+func (w *world) owns(string) (owned bool) {
+	w.locked(func() { owned = w.owned })
+	return owned
+}
+
 func (w *world) PutNameRecord(_ context.Context, _ string, record []byte) error {
 	w.locked(func() { w.put = append(w.put, record) })
 	return nil
 }
 
 func (w *world) lookupTXT(_ context.Context, name string) (texts []string, _ error) {
-	if w.locked(func() { texts = w.txt[name] }); texts == nil {
-		return nil, &net.DNSError{IsNotFound: true}
+	var down bool
+	if w.locked(func() { texts, down = w.txt[name], w.dnsDown }); texts == nil || down {
+		return nil, &net.DNSError{IsNotFound: !down}
 	}
 	return texts, nil
 }

@@ -110,6 +110,12 @@ func (d *Directory) Lookup(name string) (api.OwnedName, error) {
 	return view(e), err
 }
 
+// Has reports whether a namespace has the key of a canonical name, or has removed it while a record is still valid.
+func (d *Directory) Has(name string) bool {
+	namespaces, _ := d.namespacesOf(name, true) // after an error, they are those of the last read
+	return len(namespaces) > 0
+}
+
 // LastComplete returns api.OwnedName.Complete and the name's TTL. Errors: not_found, also if no target is complete yet.
 func (d *Directory) LastComplete(name string) (api.Path, time.Duration, error) {
 	e, err := d.published(name)

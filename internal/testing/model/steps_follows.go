@@ -3,7 +3,11 @@ package model
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 )
@@ -20,6 +24,10 @@ func followKinds() []kind {
 			possible: func(r *run, s Step) bool { return r.sites.feed.target != "" && !isFollowing(r, s) }},
 		{name: "unfollow", feature: follows, weight: 4, routes: []string{"DELETE /follows/ipns/{follow}"}, possible: isFollowing, perform: (*run).unfollow,
 			draw: func(g generator, s *Step) { s.Protect = g.chance(60) }}, // --keep-pins
+		{name: "withdraw site", feature: follows, weight: 1, perform: (*run).withdrawSite, draw: func(g generator, s *Step) {
+			clusterWide(g, s)
+			s.Force = g.chance(50) // with the namespace
+		}},
 	}
 }
 
@@ -137,4 +145,47 @@ func (r *run) unfollow(s Step) {
 		}
 	}
 	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+// withdrawSite has one customer remove a name that another follows. No gateway may serve it once its record has
+// expired. Both customers exist only during the step, and the content is in its CID.
+func (r *run) withdrawSite(s Step) {
+	author, reader := Step{Namespace: "author", Name: "site"}, Step{Namespace: "reader"}
+	r.createNamespace(author.Namespace)
+	r.createNamespace(reader.Namespace)
+	name, one := r.createName(author).Name, api.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1}
+	page := cid.NewCidV1(cid.Raw, must(multihash.Sum(fmt.Append(nil, "page ", s.Seed), multihash.IDENTITY, -1)))
+	r.insist(func(ctx context.Context) error {
+		target := api.NameTarget{Path: api.Path("/ipfs/" + page.String()), NoPin: true, TTL: time.Second, Lifetime: 10 * time.Second}
+		return ignore(r.rest(author).PublishOwnedName(ctx, api.NamePublish{Label: author.Name, NameTarget: target}))
+	})
+	r.insist(func(ctx context.Context) error {
+		return ignore(r.rest(reader).AddFollow(ctx, api.FollowSpec{Name: name, Options: one}))
+	})
+	r.heal()
+	r.await(func() *Failure {
+		follow := ask(r, func(ctx context.Context) (api.Follow, error) { return r.reader(reader.Namespace).Follow(ctx, name) })
+		if follow.State != api.FollowCurrent {
+			return r.failure(Unavailable, claimID{namespace: reader.Namespace}, "the follow does not get its page: %+v", follow)
+		}
+		return nil
+	})
+	if s.Force {
+		r.removeNamespace(author.Namespace)
+	} else {
+		r.insist(func(ctx context.Context) error { return absent(r.rest(author).RemoveOwnedName(ctx, author.Name)) })
+	}
+	r.await(func() *Failure { return r.checkNotServed(name) })
+	r.removeNamespace(author.Namespace)
+	r.removeNamespace(reader.Namespace)
+	r.result.Reached[stepPrefix+s.Kind]++
+}
+
+func (r *run) checkNotServed(name string) *Failure {
+	for _, p := range r.live {
+		if attempt(func(ctx context.Context) error { return ignore(Gateway(ctx, r.driver.Endpoint(p), name+"?format=raw")) }) == nil {
+			return r.failure(Surplus, claimID{}, "peer%d serves %s, which its owner has removed", p.Number, name)
+		}
+	}
+	return nil
 }
