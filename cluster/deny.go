@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
@@ -95,7 +96,7 @@ func (t takedowns) refuseShard(forms []api.Cid) error {
 		}
 		if root := owner.Of(t.leader.deps.State, pin); root.Cid != pin.Cid {
 			return api.Errorf(api.CodeInvalid, "%s is a shard of the pin %s, and is removed only with it; take down that pin", form, root.Cid)
-		} else if pin.IsShard() {
+		} else if layout.Of(pin).IsPart() {
 			return api.Errorf(api.CodeInvalid, "%s is a shard of an add in progress, or of a layout that is about to be removed; try again later", form)
 		}
 	}

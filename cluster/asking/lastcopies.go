@@ -8,9 +8,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
-	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 )
 
 // unfinished are the statuses of a holder without a complete copy.
@@ -18,7 +18,7 @@ const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError 
 
 // LastCopies yields, once each, the pins of the given unreachable peers for which no other live
 // peer has a complete copy. Pins of which those peers are known to have no block are omitted, and so
-// are coded shards that the other peers can rebuild.
+// are coded shards and roots of sharded pins that the other peers can rebuild.
 //
 // It reads only their allocations and the other peers' unfinished pins, so it stays cheap when most
 // pins have other copies.
@@ -29,7 +29,7 @@ func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.P
 			if err == nil && !slices.ContainsFunc(of, func(id peer.ID) bool { return c.peers.MayHave(id, pin) }) {
 				continue
 			}
-			if err == nil && pin.Stripe != nil {
+			if err == nil && layout.Of(pin).Derived() {
 				shards = append(shards, pin)
 			} else if !yield(pin, err) || err != nil {
 				return
@@ -48,9 +48,9 @@ func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.P
 // stripesPerQuery is the number of stripes that LastCopies asks about at once.
 const stripesPerQuery = 128
 
-// yieldUnrebuildable yields the coded shards that cannot be rebuilt without the given peers.
+// yieldUnrebuildable yields the pins that cannot be rebuilt without the given peers.
 func (c *Statuses) yieldUnrebuildable(ctx context.Context, shards []api.Pin, of []peer.ID, yield func(api.Pin, error) bool) (more bool) {
-	rebuildable, err := siblings.Rebuildable(ctx, c.state, statusquery.Over(c), shards, of...)
+	rebuildable, err := layout.Rebuildable(ctx, c.state, statusquery.Over(c), shards, of...)
 	if err != nil {
 		yield(api.Pin{}, err)
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -78,7 +79,7 @@ func (c *Statuses) addLeftOut(ctx context.Context, usage *api.Usage) {
 	var batch []api.Pin
 	add := func() {
 		for i, size := range c.sizesOf(ctx, batch) {
-			if batch[i].RootOnly() {
+			if !layout.Of(batch[i]).StoresBlocks() {
 				size.Blocks, size.Bytes = 0, 0 // they are counted with its shards
 			}
 			if size.Pins > 0 && usage.PinsLeftOut > 0 { // PinsLeftOut comes from older reports, so it can reach 0 early
@@ -140,7 +141,7 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 		if err == nil && c.state.ShardCount() > 0 {
 			pin, _, err = pinIn(c.state, filter.Namespace, info.Cid.Cid)
 		}
-		if err == nil && pin.Sharding != nil && pin.Mode.MaxDepth() < 0 {
+		if err == nil && layout.Of(pin).HasShards() && pin.Mode.MaxDepth() < 0 {
 			err = survey.addShardCopies(ctx, pin, &out, at)
 		}
 		if err != nil {
@@ -154,7 +155,7 @@ func (c *Statuses) usageOfSome(ctx context.Context, filter api.PinFilter) (api.U
 				out.Peers[i].Error = short.Error
 			case member && short.Finished(): // an unproven copy takes up space too
 				one := api.Amount{Pins: 1, Blocks: short.Blocks, Bytes: short.Bytes}
-				if content = larger(content, one); pin.RootOnly() {
+				if content = larger(content, one); !layout.Of(pin).StoresBlocks() {
 					one = api.Amount{Pins: 1}
 				}
 				out.Peers[i].Copies, out.Copies = out.Peers[i].Copies.Plus(one), out.Copies.Plus(one)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -149,7 +150,7 @@ func (h *Brought) keeps(ctx context.Context, pin api.NodePin) (bool, error) {
 		return false, err
 	case !exists, !ours.Mode.Covers(pin.Mode):
 		return false, nil
-	case ours.RootOnly():
+	case !layout.Of(ours).StoresBlocks():
 		return h.keepsInShards(ctx, ours), nil
 	case !ours.AllocatedTo(h.deps.Self):
 		return h.deps.Statuses.Released(ctx, ours), nil
@@ -162,11 +163,12 @@ func (h *Brought) keepsInShards(ctx context.Context, pin api.Pin) bool {
 	statuses, ok := h.deps.Statuses.(interface {
 		Status(ctx context.Context, c api.Cid, local bool) (api.GlobalPinInfo, error)
 	})
-	if !ok || !pin.Sharding.Complete() {
+	if !ok || !layout.Of(pin).ShardsHaveAll() {
 		return false
 	}
 	info, err := statuses.Status(ctx, pin.Cid, false)
-	return err == nil && info.Sharding != nil && info.Sharding.Degraded+info.Sharding.Unavailable == 0 && copies.Of(pin, info).MinimumReached()
+	summary := copies.Of(pin, info)
+	return err == nil && summary.ShardsIntact() && summary.MinimumReached()
 }
 
 // keepsHere reports whether a pin allocated to this peer is safe from GC without the node's own

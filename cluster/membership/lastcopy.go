@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
@@ -56,7 +57,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 	var noSpare error
 	check := func(pins []api.Pin) bool {
 		ask := statusquery.Over(c.deps.Statuses)
-		rebuildable, _ := siblings.Rebuildable(ctx, c.deps.State, ask, pins, id) // none, if it fails
+		rebuildable, _ := layout.Rebuildable(ctx, c.deps.State, ask, pins, id) // fewer, if it fails
 		infos := ask.Holdings(ctx, pins...)
 		if ctx.Err() != nil {
 			return false // the check timed out, so the statuses mean nothing
@@ -68,7 +69,7 @@ func (c *Seats) checkLastCopies(ctx context.Context, id peer.ID) error {
 				return false
 			}
 			searching := own.State() == copies.Fetching && own.Blocks == 0 && !c.deps.Peers.MayHave(id, pins[i])
-			if !searching && !inShards(pins[i]) && !rebuildable[pins[i].Cid] && hasBestCopy(info, id, c.deps.State.Version()) && counted.Add(pins[i]) {
+			if !searching && !rebuildable[pins[i].Cid] && hasBestCopy(info, id, c.deps.State.Version()) && counted.Add(pins[i]) {
 				atRisk = append(atRisk, owner.Of(c.deps.State, pins[i]).Cid.String())
 			}
 		}
@@ -130,7 +131,7 @@ func (c *Seats) checkUnbuiltStripes(id peer.ID) error {
 func (c *Seats) checkSparePeer(id peer.ID, pins []api.Pin) error {
 	usable, live := c.othersThan(id)
 	for _, pin := range pins {
-		if pin.Stripe != nil && pin.AllocatedTo(id) && !siblings.Fit(c.deps.State, pin, usable, live) {
+		if pin.AllocatedTo(id) && !siblings.Fit(c.deps.State, pin, usable, live) {
 			return api.Errorf(api.CodeConflict, "cannot remove %s: %s. 'cluster-ctl peers rm --force' leaves the pin degraded",
 				c.deps.Peers.Called(id), siblings.NoSpare(pin, owner.Of(c.deps.State, pin).Cid))
 		}
@@ -175,7 +176,7 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 			suffix = " or more"
 			break
 		}
-		if inShards(pin) || !counted.Add(pin) {
+		if !counted.Add(pin) {
 			continue
 		}
 		if pins++; len(cids) < maxPinsInError {
@@ -193,9 +194,6 @@ func (c *Seats) checkLastCopiesOffline(ctx context.Context, id peer.ID) error {
 		"or lose them with 'cluster-ctl peers rm --force'",
 		c.deps.Peers.Called(id), pins, suffix, strings.Join(cids, ", "))
 }
-
-// inShards reports whether the holders of pin have no block that its shards lack.
-func inShards(pin api.Pin) bool { return pin.RootOnly() && pin.Sharding.Complete() }
 
 // flappingPeer returns a peer other than id whose IPFS node has just stopped answering. Within
 // seconds it either recovers or counts as lost.

@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
@@ -31,7 +32,7 @@ func (p *Prover) newChallenge(ctx context.Context, pin api.Pin) api.Challenge {
 	}
 	ctx, cancel := context.WithTimeout(ctx, descentTimeout)
 	defer cancel()
-	if pin.Stripe != nil {
+	if layout.Of(pin).Coded() {
 		in.From = p.manifestOf(ctx, pin)
 	} else if from, err := proof.RandomStart(ctx, pin.Cid.Cid, p.deps.Node.LocalBlock); err == nil && from.Defined() {
 		in.From = api.NewCid(from)
@@ -97,7 +98,7 @@ const (
 func (p *Prover) challenge(ctx context.Context, pin api.Pin, in api.Challenge,
 	holders []peer.ID) (out api.Proof, result []outcome, err error) {
 	entire := in.Mode == ""
-	if pin.RootOnly() {
+	if !layout.Of(pin).StoresBlocks() {
 		pin, in.Mode = pin.Stored(), api.ModeDirect
 	}
 	out = api.Proof{Cid: in.Root(), Mode: modeOf(pin), Nonce: in.Nonce, Peers: make([]api.PeerProof, len(holders))}
@@ -161,7 +162,7 @@ func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byt
 				p.deps.Logger.Warn("a block of a pinned CID is unreadable, and the repair of its pin cannot be started", "cid", pin.Cid, "block", c, "err", err)
 			}
 		}
-		if pin.Stripe != nil {
+		if layout.Of(pin).Coded() {
 			return p.shardBlock(ctx, pin, c)
 		}
 		return p.deps.Node.Block(ctx, c)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -88,7 +89,7 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if !exists || !pin.AllocatedTo(p.deps.Self) {
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeNotFound, "this peer does not hold %s", in.Cid)
 	}
-	if inShards(pin) && in.Mode != api.ModeDirect { // the challenger is ahead of this peer or behind it
+	if layout.Of(pin).ShardsHaveAll() && in.Mode != api.ModeDirect { // the challenger is ahead of this peer or behind it
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeConflict, "%s is sharded, so this peer holds only its root block; try again", in.Cid)
 	}
 	if !in.Mode.Covers(pin.Mode) {
@@ -151,9 +152,6 @@ func stores(status api.PinInfo, mode api.PinMode) bool {
 	return status.Mode.Covers(mode) && (status.Form == "" || mode == api.ModeDirect)
 }
 
-// inShards reports whether the holders of pin have only its root block, whatever its claims are.
-func inShards(pin api.Pin) bool { return pin.RootOnly() && pin.Sharding.Complete() }
-
 func modeOf(pin api.Pin) api.PinMode { return cmp.Or(pin.Mode, api.ModeRecursive) }
 
 // Prove challenges all holders of a pin. The caller may supply a nonce that no peer could have
@@ -175,7 +173,7 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 	}
 	holders := slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 	sent := api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}
-	if !inShards(pin) && !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
+	if !layout.Of(pin).ShardsHaveAll() && !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
 		pin.Mode, sent.Mode = in.Mode, in.Mode
 	}
 	report, _, err := p.challenge(ctx, pin, sent, holders)

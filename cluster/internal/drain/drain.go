@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -91,7 +92,7 @@ func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 func (d *Drainer) withOwners(problems []api.DrainProblem) []api.DrainProblem {
 	problems = slices.Clone(problems)
 	for i, one := range problems {
-		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && pin.IsShard() {
+		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && layout.Of(pin).IsPart() {
 			root := owner.Of(d.State, pin)
 			problems[i] = api.DrainProblem{Cid: root.Cid, Name: root.Name, Error: fmt.Sprintf("shard %s: %s", one.Cid, one.Error)}
 		}

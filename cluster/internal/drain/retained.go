@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -116,7 +117,7 @@ func (d *source) scanRetained(ctx context.Context, k *retained, all bool) error 
 func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pin, has []api.PinInfoShort) {
 	infos := d.Relocator.Ask.Holdings(ctx, pins...)
 	for i, pin := range pins {
-		verdict, why := relocate.InProgress, "" // this peer is shutting down and has no member list
+		verdict, why := layout.InProgress, "" // this peer is shutting down and has no member list
 		if i < len(infos) {
 			own := copies.In(infos[i]).Holder(k.id).PinInfoShort
 			if has != nil {
@@ -125,10 +126,10 @@ func (d *source) collectRetained(ctx context.Context, k *retained, pins []api.Pi
 				continue // the peer has unpinned it, or is down; the next listing shows which
 			}
 			if verdict, why = compareRetained(pin, own, infos[i]); d.awaitsConfirmation(k.id, own, copies.Of(pin, infos[i])) {
-				verdict, why = relocate.InProgress, cmp.Or(own.Error, "its holders are verifying their copies")+"; leave this peer running"
+				verdict, why = layout.InProgress, cmp.Or(own.Error, "its holders are verifying their copies")+"; leave this peer running"
 			}
 		}
-		if verdict == relocate.Copied {
+		if verdict == layout.Copied {
 			continue
 		}
 		if len(k.problems) < relocate.MaxExamples {
@@ -157,7 +158,7 @@ func (d *source) awaitsConfirmation(id peer.ID, own api.PinInfoShort, have copie
 }
 
 // compareRetained checks whether the holders of a pin have as much of it as its former holder.
-func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (relocate.Verdict, string) {
+func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) (layout.Verdict, string) {
 	if has.Status.Match(api.StatusUnpinQueued | api.StatusUnpinning | api.StatusUnpinError) {
 		has.Status = api.StatusPinError // the status does not say whether the copy is complete, so compare blocks
 		if len(has.Shallow) == 0 {      // the peer may keep an earlier, shallower pin even if it abandoned this one
@@ -168,11 +169,11 @@ func compareRetained(pin api.Pin, has api.PinInfoShort, info api.GlobalPinInfo) 
 	for _, holder := range pin.Allocations {
 		holders = append(holders, copies.In(info).Holder(holder).PinInfoShort)
 	}
-	verdict, why := relocate.CompareCopies(&pin, holders, []api.PinInfoShort{has}, 1)
+	verdict, why := layout.Of(pin).MayRelease(holders, []api.PinInfoShort{has}, 1)
 	switch verdict {
-	case relocate.InProgress:
+	case layout.InProgress:
 		why = "its new holders are still fetching it; leave this peer running until they have it"
-	case relocate.Stuck:
+	case layout.Stuck:
 		why = "its new holders do not have it yet: " + why + ". Leave this peer running until they do"
 	}
 	return verdict, why

@@ -7,7 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 )
 
 // A draining peer may have the only complete copy of a reallocated pin that the new holders refuse,
@@ -19,7 +19,7 @@ func TestCompareRetainedWithRefused(t *testing.T) {
 	info.PeerMap[holder.String()] = api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Blocks: 9, Bytes: 1000}
 	for _, status := range []api.TrackerStatus{api.StatusUnpinQueued, api.StatusUnpinning, api.StatusUnpinError} {
 		for _, blocks := range []uint64{9, 10} {
-			if got, why := compareRetained(pin, api.PinInfoShort{Status: status, Blocks: blocks}, info); got != relocate.Stuck || !strings.Contains(why, "larger --max-size") {
+			if got, why := compareRetained(pin, api.PinInfoShort{Status: status, Blocks: blocks}, info); got != layout.Stuck || !strings.Contains(why, "larger --max-size") {
 				t.Errorf("%v with %d blocks: %v, %q", status, blocks, got, why)
 			}
 		}

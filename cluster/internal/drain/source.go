@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -120,7 +121,7 @@ func (d *source) uncopied(ctx context.Context) iter.Seq2[mover.Task, error] {
 				for i, info := range d.Relocator.Ask.Holdings(ctx, batch...) {
 					reports := copies.In(info)
 					verdict, _ := d.compare(batch[i], reports, nil)
-					if verdict != relocate.Copied && !yield(mover.Task{Pin: batch[i], Live: reports.Total()}, nil) {
+					if verdict != layout.Copied && !yield(mover.Task{Pin: batch[i], Live: reports.Total()}, nil) {
 						return
 					}
 				}
@@ -152,9 +153,9 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 			return err
 		}
 		switch verdict, why := d.compare(pin, copies.In(info), empty); {
-		case verdict == relocate.Stuck:
+		case verdict == layout.Stuck:
 			return d.recordProblem(pin, d.Relocator.StuckError(info, why))
-		case verdict == relocate.InProgress:
+		case verdict == layout.InProgress:
 			if time.Since(start) >= slowMove {
 				d.progress.update(d.holding(pin), func(s *peerProgress) { s.noteWaiting(pin, why) })
 			}
@@ -162,7 +163,7 @@ func (d *source) move(ctx context.Context, task mover.Task, spend func(uint64)) 
 			return agreement.ErrNothingToDo
 		default:
 			if err := d.release(ctx, pin); !errors.Is(err, relocate.ErrChanged) {
-				d.Relocator.Account(err, info, spend)
+				d.Relocator.Account(err, pin, info, spend)
 				return d.recordProblem(pin, err)
 			}
 		}
@@ -250,7 +251,7 @@ func (d *source) release(ctx context.Context, pin api.Pin) error {
 // compare decides whether the draining holders of a pin may be released. It waits for a briefly
 // absent peer that could hold the pin; otherwise a drain during a restart would leave fewer copies
 // than the cluster can keep.
-func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]time.Time) (relocate.Verdict, string) {
+func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]time.Time) (layout.Verdict, string) {
 	var others, leaving []api.PinInfoShort
 	away := 0
 	candidates, _ := d.Pins.Look(nil)
@@ -278,7 +279,7 @@ func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]
 			}
 		}
 	}
-	return relocate.CompareCopies(&pin, others, leaving, max(lo, min(hi, len(others)+away)))
+	return layout.Of(pin).MayRelease(others, leaving, max(lo, min(hi, len(others)+away)))
 }
 
 // mayHaveCopy is false for a holder that found no block of a pin, or cannot store all of it.

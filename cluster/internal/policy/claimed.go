@@ -4,6 +4,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -18,18 +19,19 @@ type adaptation struct {
 // adaptPin applies new cluster defaults to a pin. If the pin is derived from claims (pin requests),
 // it changes each claim within its namespace's quota, since a change to the pin alone would be undone.
 func (e *Enforcer) adaptPin(order api.PolicyOrder, pin api.Pin) (adaptation, error) {
-	if pin.IsShard() { // it gets the options of its pin
+	form := layout.Of(pin)
+	if form.IsPart() { // it gets the options of its pin
 		return adaptation{next: pin}, nil
 	}
 	adapted, err := e.adaptOptions(order, pin)
-	if pin.Sharding != nil && adapted.next.IsEverywhere() { // shards on every peer would fit nowhere
+	next, possible := form.Keep(adapted.next)
+	if !possible {
 		return adaptation{next: pin}, err
 	}
-	adapted.next.Sharding = pin.Sharding
-	if floor := pin.Sharding.RootHolders(); floor > 0 && adapted.changes { // the state machine would raise it again
-		adapted.next.ReplicationFactorMax = max(adapted.next.ReplicationFactorMax, floor)
-		adapted.changes = adapted.claims != nil || !adapted.next.Same(pin.PinOptions)
+	if adapted.changes && next.ReplicationFactorMax != adapted.next.ReplicationFactorMax {
+		adapted.changes = adapted.claims != nil || !next.Same(pin.PinOptions)
 	}
+	adapted.next = next
 	return adapted, err
 }
 

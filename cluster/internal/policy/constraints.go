@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
@@ -87,8 +88,8 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 // handles reports whether a pin has constraints or is a coded shard, whose stripe survives the loss of a failure
 // domain only if it is spread evenly. A shard with an absent or suspected holder is left to repair.
 func (s *constraintSource) handles(pin api.Pin) bool {
-	if pin.Stripe == nil {
-		return pin.Places() && !pin.IsEverywhere()
+	if form := layout.Of(pin); !form.Coded() {
+		return form.Constrained()
 	}
 	return !s.Peers.Suspected(pin.Cid, pin.Allocations) && !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {
 		view, known := s.Peers.View(id)
@@ -99,7 +100,7 @@ func (s *constraintSource) handles(pin api.Pin) bool {
 // move hands a pin over to peers that satisfy its constraints.
 func (s *constraintSource) move(ctx context.Context, task mover.Task, spend func(uint64)) error {
 	return s.Relocator.HandOver(ctx, func() (api.Pin, []peer.ID, error) { return s.addHolders(ctx, task.Pin, spend) },
-		func(info api.GlobalPinInfo) { s.Relocator.Account(nil, info, spend) })
+		func(info api.GlobalPinInfo) { s.Relocator.Account(nil, task.Pin, info, spend) })
 }
 
 // addHolders adds holders that satisfy the constraints. It returns the pin and the holders to release.

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
 
@@ -24,14 +25,14 @@ func (e *Enforcer) noteCrowded(page []api.Pin, found *crowdedPins) {
 		return sharding.NewDomains(e.State, candidates, e.Defaults.SpreadBy)
 	})
 	for _, shard := range page {
-		if shard.Stripe == nil || shard.Stripe.Shards[0] != shard.Cid {
+		if !layout.Of(shard).FirstOfStripe() {
 			continue
 		}
 		where, crowded := domains().OfStripe(shard)
 		if !crowded {
 			continue
 		}
-		if root := owner.Of(e.State, shard); !root.IsShard() {
+		if root := owner.Of(e.State, shard); root.Cid != shard.Cid {
 			if found.roots == nil {
 				*found = crowdedPins{roots: map[api.Cid]bool{}, first: root.Cid, where: where}
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -101,7 +102,7 @@ func needsMove(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision
 // spread returns the placement of a pin under the policy's SpreadBy. It skips pins with their own
 // constraints and coded shards, which constraintSource handles, and MFS roots, which stay on their peer.
 func spread(order api.PolicyOrder, consider func(api.Pin) (allocator.Decision, error), pin api.Pin) (allocator.Decision, error) {
-	if pin.IsEverywhere() || pin.Places() || pin.Stripe != nil || pin.IsFiles() || len(order.SpreadBy) == 0 {
+	if pin.IsEverywhere() || layout.Of(pin).Constrained() || pin.IsFiles() || len(order.SpreadBy) == 0 {
 		return allocator.Decision{}, nil
 	}
 	pin.SpreadBy = order.SpreadBy

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -186,7 +187,7 @@ type preview struct {
 }
 
 func (pv *preview) add(pin api.Pin, adapted adaptation, consider func(api.Pin) (allocator.Decision, error)) {
-	if pin.IsFiles() || pin.IsShard() { // a policy change leaves MFS roots alone, and shards follow their pin
+	if pin.IsFiles() || layout.Of(pin).IsPart() { // a policy change leaves MFS roots alone, and shards follow their pin
 		return
 	}
 	next, changes := adapted.next, adapted.changes

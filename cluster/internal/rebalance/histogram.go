@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 )
 
 // sizeHistogram sums the bytes of a peer's pins by size. Bucket n holds the sizes in [2^(n-1), 2^n).
@@ -79,7 +80,7 @@ func (r *Rebalancer) forEachMovable(ctx context.Context, from peer.ID, order api
 		if giver, gives := order.Gives(pin.Cid, pin.Allocations); !exists || pin.IsEverywhere() || !gives || giver != from {
 			continue
 		}
-		if info.Form != "" || pin.RootOnly() { // moving a root frees nothing
+		if info.Bytes = layout.Of(pin).Stored(info.Bytes); info.Form != "" { // moving a root frees nothing
 			info.Bytes = 0
 		}
 		leaving := isLeaving(pin, from, order)

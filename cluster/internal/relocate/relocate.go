@@ -3,7 +3,6 @@ package relocate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
@@ -40,7 +40,7 @@ type Relocator struct {
 // PinCommand returns a command that writes pin if its revision is still expect. A coded shard with one
 // holder loses the priority that repair gave its rebuild.
 func (r *Relocator) PinCommand(pin api.Pin, expect uint64) state.PinCommand {
-	if pin.Stripe != nil && pin.Priority == api.PriorityHigh && len(pin.Allocations) == 1 {
+	if pin.Priority == api.PriorityHigh && len(pin.Allocations) == 1 && layout.Of(pin).Coded() {
 		pin.Priority = owner.Of(r.State, pin).Priority
 	}
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: agreement.NewRequestID(), At: r.Wall()}
@@ -113,10 +113,10 @@ func (r *Relocator) HandOver(ctx context.Context, addHolders func() (api.Pin, []
 				others = append(others, short)
 			}
 		}
-		switch verdict, why := CompareCopies(&pin, others, from, max(1, pin.ReplicationFactorMin)); verdict {
-		case Stuck:
+		switch verdict, why := layout.Of(pin).MayRelease(others, from, max(1, pin.ReplicationFactorMin)); verdict {
+		case layout.Stuck:
 			return r.StuckError(info, why)
-		case Copied:
+		case layout.Copied:
 			if err := r.Release(ctx, pin, leaving); !errors.Is(err, ErrChanged) {
 				if err == nil && moved != nil {
 					moved(info)
@@ -148,74 +148,12 @@ func (r *Relocator) Release(ctx context.Context, pin api.Pin, leaving []peer.ID)
 	return err
 }
 
-// Verdict says whether the leaving holders of a pin may be released.
-type Verdict int
-
-// The results of comparing the copies of a pin's leaving holders with those of its other holders.
-const (
-	InProgress Verdict = iota // the other holders are fetching the pin
-	Copied                    // the other holders have the pin
-	Stuck                     // the other holders will not have it soon
-)
-
-// CompareCopies checks that there are at least wanted other holders and that each has a complete
-// copy or, if no leaving holder has one, at least as many blocks. The string explains any verdict but Copied.
-//
-// The blocks of a holder that abandoned the pin go with the next GC, so only its shallow copies must be
-// copied. A coded shard must be complete, because a failed rebuild may not count the blocks that its holder has.
-func CompareCopies(pin *api.Pin, others, leaving []api.PinInfoShort, wanted int) (Verdict, string) {
-	if len(others) < wanted && pin.Stripe != nil {
-		return Stuck, "there is no spare peer: each shard of a stripe needs its own; restart the peers that are down, or add peers"
-	}
-	if len(others) < wanted {
-		return Stuck, fmt.Sprintf("only %d other peers can hold the pin and %d are needed; "+
-			"restart the peers that are down, add peers, or lower its replication factors", len(others), wanted)
-	}
-	if gainsNothingByWaiting(pin, others, leaving) {
-		return Copied, ""
-	}
-	complete, refused, empty, blocks := pin.Stripe != nil, true, true, uint64(0)
-	for _, short := range leaving {
-		refused = refused && short.Abandoned()
-		empty = empty && short.Blocks == 0 && len(short.Shallow) == 0
-		switch {
-		case short.Abandoned():
-		case short.Status == api.StatusPinError, short.Status == api.StatusUnexpectedlyUnpinned:
-			blocks = max(blocks, short.Blocks)
-		default:
-			complete = true // assume complete: it is pinned, may be soon, or its status is unknown
-		}
-	}
-	out, why := Copied, ""
-	for _, short := range others {
-		tooLarge := pin.MaxSize > 0 && short.ErrorCode == api.CodeTooLarge
-		lacks := slices.ContainsFunc(leaving, func(from api.PinInfoShort) bool { return !short.HasShallowCopiesOf(from) })
-		switch state := copies.StateOf(short); {
-		case state == copies.Unproven && (complete || !empty): // its count of blocks cannot be relied on either
-			return Stuck, fmt.Sprintf("%s does not have it: %s", short.PeerName, copies.Holder{PinInfoShort: short}.Problem())
-		case state == copies.Complete, !lacks && !complete && short.Blocks >= blocks && (refused || !tooLarge):
-		case !lacks && !complete && pin.KeptBy(short): // no peer may fetch more of it
-		case short.Status&(api.StatusError|api.StatusUnexpectedlyUnpinned) != 0:
-			why := fmt.Sprintf("%s does not have it: %s", short.PeerName, short.Error)
-			if tooLarge && pin.Exceeded(short.Bytes) {
-				why += "; pin it again with a larger --max-size, or without one"
-			}
-			return Stuck, why
-		default:
-			out, why = InProgress, fmt.Sprintf("%s is still fetching it", short.PeerName)
-		}
-	}
-	return out, why
-}
-
 // BytesToFetch returns the bytes that the holders added between before and after must fetch. If
 // size is 0 (unknown) and LimitBytes is set, it queries the old holders for the size.
 func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, size uint64) uint64 {
-	if after.RootOnly() {
-		return 0
-	}
-	if after.Stripe != nil { // its only holder may be lost
-		size = after.ShardSize
+	fixed, known := layout.Of(after).FetchSize()
+	if known {
+		size = fixed
 	}
 	added := uint64(0)
 	for _, id := range after.Allocations {
@@ -223,7 +161,7 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 			added++
 		}
 	}
-	if added > 0 && size == 0 && r.LimitBytes {
+	if added > 0 && size == 0 && !known && r.LimitBytes {
 		for _, info := range r.Ask.Holdings(ctx, before) {
 			for _, holder := range copies.In(info).Holders() {
 				if holder.Finished() {
@@ -237,11 +175,8 @@ func (r *Relocator) BytesToFetch(ctx context.Context, before, after api.Pin, siz
 
 // Account passes the size of a successfully moved pin to spend. With LimitBytes it does nothing,
 // because the bytes were counted before the move.
-func (r *Relocator) Account(moved error, info api.GlobalPinInfo, spend func(uint64)) {
-	if moved != nil || r.LimitBytes {
-		return
-	}
-	if info.Sharding == nil || !(api.Pin{Sharding: &info.Sharding.Sharding}).RootOnly() {
-		spend(copies.In(info).Bytes)
+func (r *Relocator) Account(moved error, pin api.Pin, info api.GlobalPinInfo, spend func(uint64)) {
+	if moved == nil && !r.LimitBytes {
+		spend(layout.Of(pin).Stored(copies.In(info).Bytes))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
 
@@ -55,4 +56,16 @@ func (p Progress) Next(ctx context.Context, pin api.Pin) (api.GlobalPinInfo, err
 	}
 	p.relocator.NoteSize(updates[0])
 	return p.relocator.holdersStatus(ctx, updates[0])
+}
+
+// holdersStatus returns the status of a poll with the holders' own reports. The watcher's status of a sharded
+// pin also depends on its shards, which move separately.
+func (r *Relocator) holdersStatus(ctx context.Context, u watch.Update) (api.GlobalPinInfo, error) {
+	if !layout.Of(u.Pin).HasShards() {
+		return u.Status, nil
+	}
+	for _, info := range r.Ask.Holdings(ctx, u.Pin) {
+		return info, nil
+	}
+	return api.GlobalPinInfo{}, api.Errorf(api.CodeUnavailable, "the holders of %s could not be asked; the move is retried", u.Pin.Cid)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -163,7 +164,7 @@ func (e *excessSource) recheck(pin api.Pin) {
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
 func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() && pin.Stripe == nil {
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() && !layout.Of(pin).Coded() {
 		return nil, 0, false // package policy handles pins with constraints
 	}
 	if e.underChallenge(pin) { // it is not known yet which replicas are good
@@ -210,7 +211,7 @@ func (e *excessSource) drop(ctx context.Context, pin api.Pin, info api.GlobalPin
 		if current.Revision != pin.Revision || spare <= 0 {
 			return nil, agreement.ErrNothingToDo
 		}
-		if current.Stripe != nil && !copies.In(info).HasCopy() { // it is not known yet which holder will succeed
+		if !layout.Of(current).MayTrim(copies.In(info)) {
 			e.recheck(current)
 			return nil, agreement.ErrNothingToDo
 		}

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
-	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -30,7 +30,7 @@ func keepsFailing(s copies.Summary) bool {
 	failing := func(h copies.Holder) bool {
 		return h.AttemptCount >= failingAttempts && (h.State() == copies.Failed || h.Reason != "")
 	}
-	return s.Pin.Stripe != nil && s.Any(failing) &&
+	return layout.Of(s.Pin).Coded() && s.Any(failing) &&
 		s.Count(func(h copies.Holder) bool { return failing(h) || h.GaveUp() })+s.Unreachable == s.Total()
 }
 
@@ -62,8 +62,8 @@ func (r *Repairer) failingTasks() (tasks []mover.Task) {
 		if len(tasks) == relocate.BatchSize {
 			break
 		}
-		if pin, _, err := r.State.Get(c.Cid); err == nil && pin.Stripe != nil {
-			tasks = append(tasks, mover.Task{Pin: pin, Live: r.healthOf(pin, lost).margin()})
+		if pin, _, err := r.State.Get(c.Cid); err == nil && layout.Of(pin).Coded() {
+			tasks = append(tasks, mover.Task{Pin: pin, Live: r.survivalOf(pin, lost).Margin()})
 		}
 	}
 	slices.SortFunc(tasks, func(a, b mover.Task) int { return a.Live - b.Live })
@@ -79,7 +79,7 @@ func (s *unprovenSource) replaceFailing(ctx context.Context, task mover.Task, sp
 	if err != nil || !keepsFailing(summary) {
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
-	rebuildable, err := siblings.Rebuildable(ctx, s.State, s.Relocator.Ask, []api.Pin{pin})
+	rebuildable, err := layout.Rebuildable(ctx, s.State, s.Relocator.Ask, []api.Pin{pin})
 	if !rebuildable[pin.Cid] {
 		s.retries.forget(pin.Cid)
 		return cmp.Or(err, agreement.ErrNothingToDo)

@@ -53,9 +53,6 @@ func (r *Repairer) CountLastCopies(ctx context.Context) {
 				l.lost, l.nextCount, l.err = of, time.Now().Add(lastCopyInterval), err
 				return // keep the previous count
 			}
-			if pin.RootOnly() && pin.Sharding.Complete() { // a shard has its root too
-				continue
-			}
 			if counted.Add(pin) {
 				if pins++; len(examples) < relocate.MaxExamples {
 					examples = append(examples, owner.Of(r.State, pin).Cid)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
@@ -93,9 +94,9 @@ func (l losses) excluded() map[peer.ID]bool {
 
 // affects reports whether a pin must be moved off one of the peers in due.
 func (l losses) affects(pin api.Pin, live int, due []peer.ID) bool {
-	lastIndex := live == 1 && pin.Sharding.RootHolders() > 2 // as urgent as a stripe with k shards
+	urgent := layout.Of(pin).OfHolders(live).Urgent()
 	return !pin.IsEverywhere() && slices.ContainsFunc(due, func(id peer.ID) bool {
-		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin || lastIndex)
+		return pin.AllocatedTo(id) && (l[id].urgency == allPins || live < pin.ReplicationFactorMin || urgent)
 	})
 }
 
@@ -251,7 +252,7 @@ func (r *replicaSource) replace(due []peer.ID, lost losses) *mover.Work {
 		}
 	})
 	work.Tasks = r.withStatus(lost, mover.FewestFirst(r.Relocator.PinsOf(due), func(pin api.Pin) (int, bool) {
-		if pin.Stripe != nil {
+		if layout.Of(pin).Coded() {
 			return r.shardDue(pin, lost)
 		}
 		live := lost.live(pin)
@@ -303,7 +304,7 @@ func (r *replicaSource) reallocate(ctx context.Context, task mover.Task, spend f
 			return nil, agreement.ErrNothingToDo
 		}
 		lost, left, copied := r.lost(), current, task.Copied && current.Revision == task.Pin.Revision
-		if current.Stripe != nil {
+		if layout.Of(current).Coded() {
 			return r.replaceShard(ctx, current, lost, copied)
 		}
 		for id, loss := range lost {
@@ -367,9 +368,7 @@ func (r *replicaSource) markCopied(ctx context.Context, lost losses, tasks []mov
 	}
 	for i, info := range r.Relocator.Ask.Holdings(ctx, pins...) {
 		reports := copies.In(info)
-		if !of[i].Pin.RootOnly() {
-			of[i].Bytes = reports.Bytes
-		}
+		of[i].Bytes = layout.Of(of[i].Pin).Stored(reports.Bytes)
 		of[i].Copied = slices.ContainsFunc(of[i].Pin.Allocations, func(id peer.ID) bool {
 			_, away := lost[id]
 			return !away && reports.Holder(id).Keeps(of[i].Pin)

@@ -13,68 +13,52 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// stripeHealth is what the pinset and the leader's findings say about a stripe. It needs no query, so a peer that
-// has just restarted counts at once.
-type stripeHealth struct {
-	code api.Erasure
-	live int // shards whose oldest holder is neither lost nor known to fail; a newer one may still be rebuilding
-	held int // shards with any holder that is not lost
-}
-
-// healthOf returns the health of the stripe of a coded shard.
-func (r *Repairer) healthOf(pin api.Pin, lost losses) stripeHealth {
-	health := stripeHealth{code: pin.Stripe.Erasure}
-	for _, shard := range append(siblings.Of(r.State, pin), pin) {
+// survivalOf returns what the pinset and the leader's findings say about the stripe of a coded shard. It needs no
+// query, so a peer that has just restarted counts at once. A shard counts if its oldest holder is neither lost nor
+// known to fail; a newer one may still be rebuilding. The margin takes the place of live copies in the mover's order.
+func (r *Repairer) survivalOf(pin api.Pin, lost losses) layout.Survival {
+	return layout.Of(pin).OfStripe(r.State, func(shard api.Pin) bool {
 		if lost.live(shard) == 0 {
-			continue
+			return false
 		}
-		health.held++
 		_, away := lost[shard.Allocations[0]]
-		if !away && !r.knownIncomplete(shard.Cid) && len(r.Peers.Doubted(shard.Cid, shard.Allocations[:1])) == 0 {
-			health.live++
-		}
-	}
-	return health
+		return !away && !r.knownIncomplete(shard.Cid) && len(r.Peers.Doubted(shard.Cid, shard.Allocations[:1])) == 0
+	})
 }
-
-// margin returns how many more shards the stripe can lose. It takes the place of live copies in the mover's order.
-func (h stripeHealth) margin() int { return max(0, h.live-h.code.Data()) }
-
-// urgent reports whether repair must not wait for lost holders to return. With one parity shard it always
-// waits, or every restart would move shards (INV-CALM).
-func (h stripeHealth) urgent() bool { return h.margin() == 0 && h.code.Parity() > 1 }
 
 // shardDue returns the margin of a coded shard with a lost holder, and whether to repair it now.
 func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool) {
-	health := r.healthOf(pin, lost)
+	health := r.survivalOf(pin, lost)
 	inGrace := func(id peer.ID) bool {
 		// Maintenance of the cluster prolongs the grace period only for a stripe with a margin.
 		recent := !lost[id].since.IsZero() && time.Since(lost[id].since) < r.BelowMaxGrace
-		return lost[id].urgency == belowMinimum && (recent || health.margin() > 0)
+		return lost[id].urgency == belowMinimum && (recent || health.Margin() > 0)
 	}
 	// Nothing is gained by keeping a lost holder beside a complete one.
-	return health.margin(), health.urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
+	return health.Margin(), health.Urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
 }
 
 // needsPriority reports whether a task is a rebuild of a stripe without margin that does not go first yet.
 func needsPriority(task mover.Task) bool {
-	return task.Pin.Stripe != nil && task.Live == 0 && task.Pin.Priority != api.PriorityHigh
+	return layout.Of(task.Pin).Coded() && task.Live == 0 && task.Pin.Priority != api.PriorityHigh
 }
 
 // replaceShard is Pins.Replace for a coded shard. A new holder of a stripe without margin fetches it first.
 func (r *replicaSource) replaceShard(ctx context.Context, pin api.Pin, lost losses, copied bool) (agreement.Command, error) {
-	health := r.healthOf(pin, lost)
+	health := r.survivalOf(pin, lost)
+	held := layout.Of(pin).OfStripe(r.State, func(shard api.Pin) bool { return lost.live(shard) > 0 })
 	// The blocks of a removed peer can return only on a new member, where a new holder would find them.
 	mayReturn := slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool { return !lost[id].since.IsZero() })
-	if lost.live(pin) == 0 && health.held < health.code.Data() && mayReturn {
+	if lost.live(pin) == 0 && !held.Readable() && mayReturn {
 		return nil, api.Errorf(api.CodeNotEnoughPeers, "%w", alerts.Cause{Detail: fmt.Sprintf(
 			"shard %s cannot be rebuilt, because only %d shards of its stripe are on live peers and %d are needed; start the peers that are down",
-			pin.Cid, health.held, health.code.Data())})
+			pin.Cid, held.Have, held.Needed)})
 	}
 	command, err := r.Pins.Replace(ctx, pin, lost.excluded(), copied)
 	if moved, ok := command.(state.PinCommand); ok {
@@ -82,7 +66,7 @@ func (r *replicaSource) replaceShard(ctx context.Context, pin api.Pin, lost loss
 	} else if !errors.Is(err, agreement.ErrNothingToDo) {
 		return nil, err
 	}
-	if health.margin() == 0 && len(pin.Allocations) > 1 && pin.Priority != api.PriorityHigh {
+	if health.Margin() == 0 && len(pin.Allocations) > 1 && pin.Priority != api.PriorityHigh {
 		pin.Priority = api.PriorityHigh // until it has one holder again
 	} else if err != nil {
 		return nil, err

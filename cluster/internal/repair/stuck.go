@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/tenantfault"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
@@ -93,7 +94,7 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, incomplete map[api.Cid
 	if is {
 		stuck[c] = pin
 	}
-	if u.Pin.Stripe != nil && !summary.Any(copies.Holder.MayBeComplete) {
+	if layout.Of(u.Pin).Coded() && !summary.Any(copies.Holder.MayBeComplete) {
 		incomplete[c] = true
 	}
 }

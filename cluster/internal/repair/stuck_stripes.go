@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/relocate"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
-	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 )
 
 // withoutDecodable returns the stuck pins except the coded shards whose stripes can be read, and the alert about those.
@@ -19,9 +19,9 @@ func (r *Repairer) withoutDecodable(stuck map[api.Cid]stuckPin) (map[api.Cid]stu
 		return stuck, nil
 	}
 	lost := r.lostHolders()
-	unusable := func(shard api.Pin) bool {
+	usable := func(shard api.Pin) bool {
 		_, is := stuck[shard.Cid]
-		return is || !slices.ContainsFunc(shard.Allocations, func(id peer.ID) bool { return !slices.Contains(lost, id) })
+		return !is && slices.ContainsFunc(shard.Allocations, func(id peer.ID) bool { return !slices.Contains(lost, id) })
 	}
 	others, decodable := maps.Clone(stuck), map[api.Cid]stuckPin{}
 	for c, pin := range stuck {
@@ -29,7 +29,7 @@ func (r *Repairer) withoutDecodable(stuck map[api.Cid]stuckPin) (map[api.Cid]stu
 			continue
 		}
 		shard, _, err := r.State.Get(c.Cid)
-		if err == nil && shard.Stripe != nil && len(slices.DeleteFunc(siblings.Of(r.State, shard), unusable)) >= shard.Stripe.Erasure.Data() {
+		if err == nil && layout.Of(shard).OfStripe(r.State, usable).Readable() {
 			decodable[c] = pin
 			delete(others, c)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 )
 
 // inspectsShard reports whether c is a shard and the caller may see it. No namespace has shards.
@@ -13,7 +14,7 @@ func (s *Service) inspectsShard(ctx context.Context, c api.Cid) bool {
 		return false
 	}
 	pin, _, err := s.pinset.Get(c.Cid)
-	return err == nil && pin.IsShard()
+	return err == nil && layout.Of(pin).IsPart()
 }
 
 // confine limits a filter to the pins that the caller may list.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 )
 
@@ -21,7 +22,7 @@ func (s *Service) otherNamespaces(ctx context.Context, own string, c api.Cid) ([
 		return nil, nil
 	}
 	pin, exists, err := s.pinset.Get(c.Cid)
-	if err != nil || !exists || pin.IsShard() {
+	if err != nil || !exists || layout.Of(pin).IsPart() {
 		return nil, err
 	}
 	claims := []api.Claim{{Namespace: api.DefaultNamespace}}

@@ -143,3 +143,24 @@ func (r Reports) FailedForGood() api.PinReason {
 	}
 	return ""
 }
+
+// OnlyInShards reports whether the status is the durability of a pin whose holders have no whole copies.
+func (r Reports) OnlyInShards() bool {
+	return r.info.Sharding != nil && r.info.Sharding.State == api.ShardsStored
+}
+
+// ShardsReadable reports whether every block is known to be in a shard, or to be decodable.
+func (r Reports) ShardsReadable() bool {
+	return r.info.Sharding != nil && r.info.Sharding.Unavailable == 0
+}
+
+// ShardsIntact reports whether every shard is known to have its minimum of complete copies.
+func (r Reports) ShardsIntact() bool { return r.ShardsReadable() && r.info.Sharding.Degraded == 0 }
+
+// Survives returns how many more peers can fail without making a block unreadable, or -1 if one already is.
+func (r Reports) Survives() int {
+	if r.info.Sharding != nil {
+		return r.info.Sharding.Survives
+	}
+	return r.Complete - 1
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
@@ -376,9 +377,9 @@ func (g *Guard) poll(ctx context.Context, checker *stallChecker, cids []cid.Cid,
 // that keeps only its own pins. A pin in the state sharded counts too, because each shard is tracked
 // itself, and so does one in another state whose shards are readable.
 func (g *Guard) statuses(ctx context.Context, pins []api.Pin) map[cid.Cid]copies.Reports {
-	infos, shards := map[cid.Cid]copies.Reports{}, statusWithShards(ctx, g.deps.Cluster, pins, mayBeInShards)
+	infos, shards := map[cid.Cid]copies.Reports{}, statusWithShards(ctx, g.deps.Cluster, pins, layout.Layout.ShardsMayHaveAll)
 	for _, pin := range pins {
-		if inShards(pin) || shardsReadable(shards[pin.Cid.Cid]) || g.isShardWithoutPin(pin) ||
+		if layout.Of(pin).ShardsHaveAll() || copies.In(shards[pin.Cid.Cid]).ShardsReadable() || g.isShardWithoutPin(pin) ||
 			g.deps.Node != nil && (pin.Cid.Type() == cid.Raw || pin.Mode == api.ModeDirect) {
 			infos[pin.Cid.Cid] = asComplete()
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
@@ -143,7 +144,7 @@ func (r *Roots) Each(ctx context.Context, keep func(api.Pin) bool) error {
 		more := true
 		switch {
 		case err != nil:
-		case inShards(pin): // other blocks stay only while its shards lack some (INV-FORM)
+		case layout.Of(pin).ShardsHaveAll(): // other blocks stay only while its shards lack some (INV-FORM)
 			if more = !pin.AllocatedTo(r.deps.Self) || keep(pin.Stored()); more && (first || pin.Revision > r.since) {
 				more, err = others.add(ctx, pin)
 			}

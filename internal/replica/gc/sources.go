@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
@@ -123,8 +124,9 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		pins = append(pins, one.pin)
 	}
 	pins = slices.CompactFunc(pins, func(a, b api.Pin) bool { return a.Cid == b.Cid })
-	infos := statusWithShards(ctx, s.deps.Cluster, pins, inShards)
-	for _, info := range statusquery.Over(s.deps.Cluster).Holdings(ctx, slices.DeleteFunc(pins, inShards)...) {
+	infos := statusWithShards(ctx, s.deps.Cluster, pins, layout.Layout.ShardsHaveAll)
+	pins = slices.DeleteFunc(pins, func(pin api.Pin) bool { return layout.Of(pin).ShardsHaveAll() })
+	for _, info := range statusquery.Over(s.deps.Cluster).Holdings(ctx, pins...) {
 		infos[info.Cid.Cid] = info
 	}
 	full, err := nearlyFull(ctx, s.deps.Node)
@@ -134,8 +136,10 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 	corrupt := len(s.deps.Node.Damaged()) > 0 // GC fails at a corrupt block, and nothing repairs other peers' pins here, so check them first
 	for _, one := range batch {
 		settled, refused := progress(one.pin, infos[one.pin.Cid.Cid])
-		if inShards(one.pin) {
-			settled, refused = shardsSuffice(infos[one.pin.Cid.Cid], full), false
+		inShards := layout.Of(one.pin).ShardsHaveAll()
+		if inShards { // a full disk may be what keeps degraded shards from being repaired
+			reports := copies.In(infos[one.pin.Cid.Cid])
+			settled, refused = reports.ShardsIntact() || full && reports.ShardsReadable(), false
 		}
 		floor, err := s.shallowMode(one)
 		if err != nil {
@@ -147,7 +151,7 @@ func (s *sources) needed(ctx context.Context, batch []source) (out []source, err
 		if settled || full && one.blocks.Cid != one.pin.Cid {
 			continue
 		}
-		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) && !inShards(one.pin) {
+		if full || refused || corrupt || one.pin.AllocatedTo(s.deps.Self) && !inShards {
 			missing, err := s.deps.Node.Check(ctx, one.blocks, math.MaxUint64, nil)
 			if (err != nil || missing.Defined()) && floor.MaxDepth() > 0 {
 				one.blocks.Mode = floor

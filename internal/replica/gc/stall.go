@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -96,7 +97,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 		e.stalled = true // no peer will complete it
 		return
 	}
-	searching, active, builder := false, false, builderOf(pin, reports)
+	searching, active, builder := false, false, layout.Of(pin).Builder(reports)
 	for _, holder := range reports.Holders() {
 		status, view := holder.PinInfoShort, j.views[holder.Peer]
 		if holder.State() == copies.Releasing || holder.Complete() {
@@ -130,19 +131,6 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 	}
 	e.stalled, e.blocks = e.why == "", max(e.blocks, blocks)
 	e.empty, e.failed = searching && unknown == "" && e.blocks == 0, working != "" && !active
-}
-
-// builderOf returns the holder that builds the shards of a pin, or "".
-func builderOf(pin api.Pin, reports copies.Reports) string {
-	if !pin.RootOnly() {
-		return ""
-	}
-	for _, id := range pin.Allocations {
-		if holder := reports.Holder(id); holder.State() != copies.Unreachable && holder.State() != copies.Absent {
-			return holder.Peer
-		}
-	}
-	return ""
 }
 
 // stalledOn reports whether a pin has stalled on one holder. A first attempt, however slow or long

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 )
 
 // A poll of a sharded pin has a second step: once its holders have answered, it waits in the queue of the
@@ -12,8 +12,8 @@ import (
 
 // needsShards reports whether a poll has that step. Scheduled polls skip it while the holders have whole copies.
 func (w *Watcher) needsShards(p *poll) bool {
-	sharding := p.Pin.Sharding
-	return sharding != nil && w.deps.WithShards != nil && !p.skipShards && (p.entry == nil || sharding.State != api.ShardsSplitting)
+	form := layout.Of(p.Pin)
+	return form.HasShards() && w.deps.WithShards != nil && !p.skipShards && (p.entry == nil || form.DependsOnShards())
 }
 
 // enqueueForShards begins the second step. w.mu must be held.

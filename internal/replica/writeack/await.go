@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
@@ -129,7 +130,7 @@ func newWait(cluster Cluster, write Write) *wait {
 		w.allocator, w.required = allocator, required(write.Pin.PinOptions)
 	}
 	for _, id := range write.Stored {
-		if write.Pin.AllocatedTo(id) && !write.Pin.RootOnly() { // any other peer may delete the blocks at its next GC
+		if write.Pin.AllocatedTo(id) && layout.Of(write.Pin).StoresBlocks() { // any other peer may delete the blocks at its next GC
 			w.stored[id.String()] = true
 		}
 	}
@@ -160,7 +161,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
 		return true, nil
 	case shardsLack && before.roots > now.complete && // a holder may have finished between the two queries of one poll
-		now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > info.Sharding.Survives):
+		now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > reports.Survives()):
 		return true, nil // no further copy is being made
 	case now.unpinned:
 		return false, api.Errorf(api.CodeConflict, "%s: %w", w.Pin.Cid, ErrUnpinned)
@@ -195,7 +196,7 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 // a pin shows what its shards lack as a failure or a delay of a holder.
 func (w *wait) status(ctx context.Context) (_ api.GlobalPinInfo, roots int, _ error) {
 	info, err := w.cluster.Status(watch.Batched(ctx), w.Pin.Cid, false)
-	if err != nil || info.Sharding == nil || info.Sharding.State != api.ShardsStored {
+	if err != nil || !copies.In(info).OnlyInShards() {
 		return info, 0, err
 	}
 	complete := copies.In(info).Complete

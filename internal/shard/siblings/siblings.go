@@ -1,7 +1,6 @@
 package siblings
 
 import (
-	"context"
 	"fmt"
 	"iter"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
-	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 // Pinset is this peer's copy of the pinset.
@@ -47,9 +44,12 @@ func Holders(pinset Pinset, pin api.Pin) (holders [][]peer.ID) {
 	return holders
 }
 
-// Fit reports whether there is a peer for each shard of pin's stripe. The usable peers can take a shard, and the
-// live ones can keep the shard that they have.
+// Fit reports whether there is a peer for each shard of pin's stripe, if it has one. The usable peers can take a
+// shard, and the live ones can keep the shard that they have.
 func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
+	if pin.Stripe == nil {
+		return true
+	}
 	places, width := len(usable), len(pin.Stripe.Shards)
 	if places >= width {
 		return true
@@ -88,38 +88,4 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, err
 		}
 	}
 	return "", nil
-}
-
-// Rebuildable returns those of pins that are coded shards with enough complete siblings to rebuild them. Copies
-// on the peers in without do not count.
-func Rebuildable(ctx context.Context, pinset Pinset, ask statusquery.Asker, pins []api.Pin, without ...peer.ID) (map[api.Cid]bool, error) {
-	var shards []api.Cid
-	var stripes []api.Stripe
-	for _, pin := range pins {
-		if pin.Stripe != nil {
-			shards, stripes = append(shards, pin.Cid), append(stripes, *pin.Stripe)
-		}
-	}
-	out := map[api.Cid]bool{}
-	if len(shards) == 0 {
-		return out, nil
-	}
-	summaries, err := copies.OfStripes(stripes, pinset.Get, func(all []api.Pin) []api.GlobalPinInfo {
-		seen := map[api.Cid]bool{} // several of pins may share a stripe
-		all = slices.DeleteFunc(all, func(pin api.Pin) (again bool) {
-			again, seen[pin.Cid] = seen[pin.Cid], true
-			return again
-		})
-		return ask.Holdings(ctx, all...)
-	})
-	if err != nil {
-		return nil, err
-	}
-	for i, stripe := range summaries {
-		out[shards[i]] = stripe.Erasure.Data() <= stripe.Count(func(other copies.Summary) bool {
-			return other.Pin.Cid != shards[i] && slices.ContainsFunc(other.Pin.Allocations,
-				func(id peer.ID) bool { return other.Holder(id).Complete() && !slices.Contains(without, id) })
-		})
-	}
-	return out, ctx.Err()
 }

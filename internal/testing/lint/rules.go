@@ -26,6 +26,8 @@ var Rules = []Rule{
 	{"logger", checkLoggers},
 	{"error-text", checkErrorTexts},
 	{"peer-map", checkPeerMap},
+	{"form", checkForm},
+	{"status-of", checkStatusOf},
 	{"sleep", checkSleeps},
 	{"function-length", checkFunctionLength},
 	{"dependencies", checkDependencies},

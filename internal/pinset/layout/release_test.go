@@ -1,4 +1,4 @@
-package relocate
+package layout
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 )
 
-func TestCompareCopies(t *testing.T) {
+func TestMayRelease(t *testing.T) {
 	has := func(status api.TrackerStatus, blocks uint64) api.PinInfoShort {
 		return api.PinInfoShort{Status: status, Blocks: blocks, PeerName: "b", Error: "why"}
 	}
@@ -60,7 +60,7 @@ func TestCompareCopies(t *testing.T) {
 		"one who leaves has it":        {[]api.PinInfoShort{failed}, []api.PinInfoShort{failed, pinned}, 1, Stuck},
 		"who leaves does not answer":   {[]api.PinInfoShort{failed}, []api.PinInfoShort{has(api.StatusClusterError, 0)}, 1, Stuck},
 	} {
-		if got, why := CompareCopies(&pin, test.others, test.leaving, test.wanted); got != test.want || (got == Copied) != (why == "") {
+		if got, why := Of(pin).MayRelease(test.others, test.leaving, test.wanted); got != test.want || (got == Copied) != (why == "") {
 			t.Errorf("%s: %v, %q", name, got, why)
 		}
 	}
@@ -68,10 +68,10 @@ func TestCompareCopies(t *testing.T) {
 
 // A pin that the leaving peer had no space for, and that exceeds the new holder's size limit, does
 // not block a drain if the new holder has as many blocks.
-func TestCompareCopiesWithLimitsOfPeers(t *testing.T) {
+func TestMayReleaseWithLimitsOfPeers(t *testing.T) {
 	full := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeNoSpace, Blocks: 4}
 	refused := api.PinInfoShort{Status: api.StatusPinError, ErrorCode: api.CodeTooLarge, Reason: api.ReasonTooLarge, Blocks: 5}
-	if got, why := CompareCopies(&api.Pin{}, []api.PinInfoShort{refused}, []api.PinInfoShort{full}, 1); got != Copied {
+	if got, why := Of(api.Pin{}).MayRelease([]api.PinInfoShort{refused}, []api.PinInfoShort{full}, 1); got != Copied {
 		t.Errorf("%v, %q", got, why)
 	}
 }
