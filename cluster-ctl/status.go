@@ -14,7 +14,7 @@ func statusCommand(p *program) *cli.Command {
 		Name:      "status",
 		Usage:     "Show the status of pins on each peer",
 		ArgsUsage: "[CID...]",
-		Description: "Without a CID, shows all pins of the namespace. A pin is PINNED on a peer when the peer stores all its blocks. A " +
+		Description: "Without a CID, shows all pins of the namespace. Each PINNED stands for one complete copy of the content. A " +
 			"failed pin shows the reason, the number of attempts and the time of the next retry.\n\n" +
 			"Without --namespace, an administrator also gets the status of a CID that only other namespaces pin.\n\n" +
 			"--filter stuck lists the pins that have no reachable complete copy and make no progress.\n\n" + allNamespacesHelp + "\n\n" +

@@ -193,7 +193,7 @@ func (m *merge) withShards(ctx context.Context, pin api.Pin, global api.GlobalPi
 	case m.pins == nil: // the peers have filtered their reports
 		return m.c.StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{Local: m.query.Local, Holdings: m.query.Holdings})[0]
 	case m.query.Local:
-		return global
+		return m.survey.withLocalShards(ctx, pin, global)
 	}
 	peers.Mark(global, m.c.peers.Doubts())
 	return m.survey.withShards(ctx, pin, global)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
@@ -88,6 +89,18 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 	info = shards.Apply(info)
 	if info.Sharding.NextFound = nextFound; pin.Mode.MaxDepth() >= 0 {
 		info.Sharding = nil // the shards are for another namespace's claim
+	}
+	return info
+}
+
+// withLocalShards is withShards for info that has only this peer's report. It gives the peer the status that it has
+// among all holders, so that pinned has one meaning. Only a holder of the root asks other peers.
+func (s *shardSurvey) withLocalShards(ctx context.Context, pin api.Pin, info api.GlobalPinInfo) api.GlobalPinInfo {
+	if self := s.c.cfg.Self; s.needsShards(pin) && layout.Of(pin).DependsOnShards() && pin.AllocatedTo(self) {
+		all := s.c.StatusOf(ctx, []api.Pin{pin}, api.StatusQuery{OmitRemote: true})[0]
+		if own, member := all.PeerMap[self.String()]; member {
+			info.PeerMap[self.String()], info.Sharding = own, all.Sharding
+		}
 	}
 	return info
 }

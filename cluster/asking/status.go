@@ -92,14 +92,17 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 	if !exists {
 		pin = api.Pin{Cid: id}
 	}
-	global := pin.GlobalInfo()
+	global, survey := pin.GlobalInfo(), shardSurvey{c: c, skip: q.Holdings}
 	if q.Local {
 		info, err := callLocal(ctx, id)
 		if exists && c.isOtherForm(pin, info) {
 			info.PinInfoShort = c.adjustForLag(c.cfg.Self, pin, info)
 		}
 		global.PeerMap[c.cfg.Self.String()] = info.PinInfoShort
-		return global, err
+		if err != nil {
+			return global, err
+		}
+		return survey.withLocalShards(ctx, pin, global), nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, c.cfg.PeerTimeout)
 	defer cancel()
@@ -129,7 +132,6 @@ func (c *Statuses) callHolders(ctx context.Context, id api.Cid, q api.StatusQuer
 	}
 	wg.Wait()
 	peers.Mark(global, c.peers.Doubts())
-	survey := shardSurvey{c: c, skip: q.Holdings}
 	return survey.withShards(ctx, pin, global), nil
 }
 
@@ -243,13 +245,16 @@ func (c *Statuses) StatusOf(ctx context.Context, pins []api.Pin, q api.StatusQue
 	out, doubts := make([]api.GlobalPinInfo, 0, len(pins)), c.peers.Doubts()
 	survey, surveyed := shardSurvey{c: c, skip: q.Holdings}, 0
 	for n, pin := range pins {
-		global, sharded := pin.GlobalInfo(), pin.Sharding != nil && !q.Local
+		global, sharded := pin.GlobalInfo(), pin.Sharding != nil
 		for i, member := range members {
 			if short := c.answerOf(member, pin, reported[i], failed[i], remote[i]); sharded || q.Shows(short.Status) {
 				global.PeerMap[keys[i]] = short
 			}
 		}
-		if peers.Mark(global, doubts); sharded {
+		if peers.Mark(global, doubts); sharded && q.Local {
+			global = survey.withLocalShards(ctx, pin, global)
+			keepMatching(global, q)
+		} else if sharded {
 			if n >= surveyed {
 				surveyed = n + survey.readAhead(ctx, pins[n:])
 			}

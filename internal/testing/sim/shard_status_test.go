@@ -104,7 +104,33 @@ func (f shardedFile) wantStatus(ctx context.Context, complete int, filter api.Tr
 			f.t.Fatalf("answer %d of %d should have %d copies: %+v\n%+v", i, len(all), complete, info.Sharding, info)
 		}
 	}
+	f.wantSameLocally(ctx, one)
 	return copies.Of(f.pin, one)
+}
+
+// wantSameLocally checks that each running holder has the same status in its local queries as in all.
+func (f shardedFile) wantSameLocally(ctx context.Context, all api.GlobalPinInfo) {
+	f.t.Helper()
+	for _, p := range f.Peers() {
+		want := copies.In(all).Holder(p.ID)
+		if !f.pin.AllocatedTo(p.ID) || want.State() == copies.Unreachable || p.proc.Load() == nil {
+			continue
+		}
+		via := p.proc.Load().daemon.Cluster()
+		one, err := via.Status(ctx, f.pin.Cid, true)
+		f.must(err)
+		answers := []api.GlobalPinInfo{one}
+		for _, q := range []api.StatusQuery{{}, {Filter: want.Status}, {Cids: []api.Cid{f.pin.Cid, f.leaf}}} {
+			q.Local = true
+			answers = append(answers, slices.DeleteFunc(everyItem(f.Cluster, via.StatusAll(ctx, q)),
+				func(info api.GlobalPinInfo) bool { return info.Cid != f.pin.Cid })...)
+		}
+		for i, info := range answers {
+			if got := copies.In(info).Holder(p.ID); len(answers) != 4 || len(info.PeerMap) != 1 || got.Complete() != want.Complete() {
+				f.t.Errorf("local answer %d of %d on %s is %s, want %s", i, len(answers), p.Name, got.Status, want.Status)
+			}
+		}
+	}
 }
 
 func TestShardStatusShowsOnePin(t *testing.T) {
