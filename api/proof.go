@@ -17,6 +17,23 @@ type Proof struct {
 	Nonce  string       `json:"nonce"`
 	Blocks []ProofBlock `json:"blocks"` // the sampled blocks, in order
 	Peers  []PeerProof  `json:"peers"`  // one entry per holder
+	// Content is present if the pin is in shards. The fields above then cover only its root block.
+	Content *ContentProof `json:"content,omitempty"`
+}
+
+// ContentProof is the sample of a pin in shards, which different peers store.
+type ContentProof struct {
+	Mode   PinMode     `json:"mode"`
+	Blocks []HeldBlock `json:"blocks"` // the sampled blocks, in order
+}
+
+// HeldBlock is a sampled block with the proofs of the peers that must store it.
+type HeldBlock struct {
+	Cid  Cid    `json:"cid"`
+	Data []byte `json:"data"`
+	// Peers has one entry per holder of the block's shard, whose statement is for the raw CID of the block. It is
+	// absent for a block that is inlined in its CID.
+	Peers []PeerProof `json:"peers,omitempty"`
 }
 
 // ProofBlock is a sampled block and its data.
@@ -44,6 +61,8 @@ type Proven struct {
 	At       *time.Time `json:"at,omitempty"` // time of the proof on the peer's clock; nil if the peer gave no valid proof
 	// Partly explains why the proof covers only part of the DAG; empty if it covers all of it.
 	Partly string `json:"partly,omitempty"`
+	// InShards means that the peer stores a part of the pin, and proved the sampled blocks of that part.
+	InShards bool `json:"in_shards,omitempty"`
 	// Blocks and Bytes are the size of the pin as claimed by the peer, or 0 if unknown.
 	Blocks uint64 `json:"blocks,omitempty"`
 	Bytes  uint64 `json:"bytes,omitempty"`
@@ -59,6 +78,9 @@ type Challenge struct {
 	From Cid `json:",omitempty"`
 	// Mode, if set and shallower than the pin, limits the proof to the depth of one namespace's claims.
 	Mode PinMode `json:",omitempty"`
+	// Locate, if defined, asks a holder of a sharded pin which shards have that block, instead of for a proof. Older
+	// versions ignore it.
+	Locate Cid `json:",omitempty"`
 }
 
 // Root returns the block at which sampling starts.
@@ -92,6 +114,7 @@ type ChallengeAnswer struct {
 	Statement []byte        `json:",omitempty"`
 	Status    TrackerStatus // status of the pin on the peer
 	Missing   Cid           // a block found missing although the status was pinned; the peer fetches it again
+	Shards    []Cid         `json:",omitempty"` // the answer to Challenge.Locate
 }
 
 // Doubt is a replica that its holder reports as pinned but that failed a storage proof.

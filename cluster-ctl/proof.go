@@ -21,7 +21,8 @@ func proofCommand(p *program) *cli.Command {
 		ArgsUsage: "CID",
 		Description: "Writes a JSON report to stdout, regardless of --enc, and a summary to stderr.\n\n" +
 			"The proof is a sample: a nonce selects the blocks on four paths through the DAG. Each holder signs a hash of these " +
-			"blocks, the nonce and its peer ID. The report can be verified without the cluster or the content. If you do not " +
+			"blocks, the nonce and its peer ID. If the pin is in shards, each block is signed by the holders of its shard. " +
+			"The report can be verified without the cluster or the content. If you do not " +
 			"trust the cluster, choose the nonce yourself.\n\n" +
 			"The exit code is 0 only if every holder proves the pin. A holder that fails rechecks its replica.\n\n" +
 			"Examples:\n  cluster-ctl proof CID > proof.json\n  cluster-ctl proof verify proof.json",

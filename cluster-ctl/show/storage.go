@@ -174,6 +174,9 @@ func Proven(w io.Writer, all []api.Proven) {
 			if p.Partly != "" {
 				text = fmt.Sprintf("had part of %s at %s, nonce %s: %s", p.Cid, utc(*p.At), Name(p.Nonce), Sentence(p.Partly))
 			}
+			if p.InShards && p.Partly == "" {
+				text = fmt.Sprintf("had its share of %s at %s, nonce %s", p.Cid, utc(*p.At), Name(p.Nonce))
+			}
 			if p.Blocks > 0 { // the size is as reported by the peer, not verified
 				text += fmt.Sprintf("; it claims %s in %s", humanize.IBytes(p.Bytes), english.Plural(int(p.Blocks), "block", ""))
 			}

@@ -89,6 +89,9 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if !exists || !pin.AllocatedTo(p.deps.Self) {
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeNotFound, "this peer does not hold %s", in.Cid)
 	}
+	if in.Locate.Defined() {
+		return p.locate(pin, in.Locate.Cid), nil
+	}
 	if layout.Of(pin).ShardsHaveAll() && in.Mode != api.ModeDirect { // the challenger is ahead of this peer or behind it
 		return api.ChallengeAnswer{}, api.Errorf(api.CodeConflict, "%s is sharded, so this peer holds only its root block; try again", in.Cid)
 	}
@@ -154,9 +157,9 @@ func stores(status api.PinInfo, mode api.PinMode) bool {
 
 func modeOf(pin api.Pin) api.PinMode { return cmp.Or(pin.Mode, api.ModeRecursive) }
 
-// Prove challenges all holders of a pin. The caller may supply a nonce that no peer could have
-// predicted; an empty one is generated. Errors: invalid; not_found if the CID is not pinned or no
-// reachable peer has the sampled blocks.
+// Prove challenges all holders of a pin and, if it is in shards, those of the sampled blocks. The caller may
+// supply a nonce that no peer could have predicted; an empty one is generated. Errors: invalid; not_found if the
+// CID is not pinned or no reachable peer has the sampled blocks; unavailable if their shards cannot be found.
 func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error) {
 	if in.Nonce == "" {
 		in.Nonce = rand.Text()
@@ -171,11 +174,18 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 	if !exists {
 		return api.Proof{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset", in.Cid)
 	}
-	holders := slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 	sent := api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}
 	if !layout.Of(pin).ShardsHaveAll() && !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
 		pin.Mode, sent.Mode = in.Mode, in.Mode
 	}
-	report, _, err := p.challenge(ctx, pin, sent, holders)
+	report, _, err := p.challenge(ctx, pin, sent, p.holdersOf(pin))
+	if mode := cmp.Or(in.Mode, api.ModeRecursive); err == nil && !layout.Of(pin).StoresBlocks() && mode != api.ModeDirect {
+		err = p.addContent(ctx, pin, mode, &report)
+	}
 	return report, err
+}
+
+// holdersOf returns the members that pin is allocated to.
+func (p *Prover) holdersOf(pin api.Pin) []peer.ID {
+	return slices.DeleteFunc(p.deps.Peers.Members(), func(id peer.ID) bool { return !pin.AllocatedTo(id) })
 }

@@ -41,7 +41,14 @@ func (d *Daemon) permitProof(proof api.Proof) error {
 	}
 	archive := d.denied.NewArchive()
 	denial := cmp.Or(archive.Path("/ipfs/"+proof.Cid.String()), archive.Root(proof.Cid.Cid))
-	for _, block := range proof.Blocks {
+	blocks := proof.Blocks
+	if proof.Content != nil { // it begins with the root too
+		blocks = nil
+		for _, block := range proof.Content.Blocks {
+			blocks = append(blocks, api.ProofBlock{Cid: block.Cid, Data: block.Data})
+		}
+	}
+	for _, block := range blocks {
 		denial = cmp.Or(denial, d.denied.Block(block.Cid.Cid), archive.Read(block.Cid.Cid, block.Data))
 	}
 	if denial != nil {

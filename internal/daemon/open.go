@@ -317,7 +317,7 @@ func (d *Daemon) openCluster() (err error) {
 		Log:           d.tracedLog(),
 		Membership:    d.log,
 		Peers:         d.monitor,
-		Tracker:       d.tracker,
+		Tracker:       indexedTracker{d.tracker, d.shardIndex},
 		Node:          d.node,
 		Remote:        d.remote,
 		Reads:         reads,

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -33,6 +34,16 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 		Logger: d.loggerFor("shard-index"),
 	})
 	g.AtStop("shard index", d.shardIndex.Close)
+}
+
+// indexedTracker lets storage proofs find the shard of a block.
+type indexedTracker struct {
+	*pintracker.Tracker
+	index *index.Index
+}
+
+func (t indexedTracker) ShardsWith(layout string, c cid.Cid) []api.Cid {
+	return t.index.ShardsWith(layout, c)
 }
 
 // servesBlock reports whether the embedded node has a block. An external node relays nothing.

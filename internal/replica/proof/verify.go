@@ -25,14 +25,24 @@ const (
 // Verify checks a proof offline and returns a result for each peer in it. It fails with code
 // invalid if the blocks do not match their CIDs or the nonce's selection, or a peer is listed twice.
 func Verify(p api.Proof) ([]api.Proven, error) {
+	budget := int64(maxHashedBytes)
+	proven, err := verifySample(p, &budget)
+	if err != nil || p.Content == nil {
+		return proven, err
+	}
+	return verifyContent(p, proven, &budget)
+}
+
+// verifySample is Verify without p.Content. It subtracts the bytes that it hashes from budget.
+func verifySample(p api.Proof, budget *int64) ([]api.Proven, error) {
 	if err := (api.Challenge{Nonce: p.Nonce}).Validate(); err != nil {
 		return nil, err
 	}
 	if !p.Cid.Defined() {
 		return nil, api.Errorf(api.CodeInvalid, "the proof has no cid")
 	}
-	if mode, err := api.ParsePinMode(string(p.Mode)); err != nil || mode != p.Mode {
-		return nil, api.Errorf(api.CodeInvalid, "the proof has unknown pin mode %q", p.Mode)
+	if err := checkMode(p.Mode); err != nil {
+		return nil, err
 	}
 	named := map[peer.ID]bool{}
 	for _, one := range p.Peers {
@@ -50,16 +60,15 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 		if err != nil || !sum.Equals(block.Cid.Cid) {
 			return nil, api.Errorf(api.CodeInvalid, "the data of block %s does not match its CID", block.Cid)
 		}
-		if block.Cid.Type() != cid.Raw && len(block.Data) > maxLinkedBlockSize {
-			return nil, api.Errorf(api.CodeInvalid, "block %s has %d bytes; the limit for a block with links is %d",
-				block.Cid, len(block.Data), maxLinkedBlockSize)
+		if err := checkSize(block.Cid.Cid, block.Data); err != nil {
+			return nil, err
 		}
 		provided[block.Cid.Cid] = block.Data
 	}
 	blocks, err := Sample(context.Background(), p.Cid.Cid, p.Mode, p.Nonce, func(_ context.Context, c cid.Cid) ([]byte, error) {
 		data, ok := provided[c]
 		if !ok {
-			return nil, api.Errorf(api.CodeInvalid, "block %s is selected by the nonce but missing from the proof", c)
+			return nil, errNotIncluded(c)
 		}
 		return data, nil
 	})
@@ -70,10 +79,11 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 	for _, block := range blocks {
 		size += len(block.Data)
 	}
-	if maxPeers := maxHashedBytes / int64(max(size, 1)); int64(len(p.Peers)) > maxPeers {
+	if maxPeers := *budget / int64(max(size, 1)); int64(len(p.Peers)) > maxPeers {
 		return nil, api.Errorf(api.CodeInvalid, "the proof lists %d peers; with %d bytes of blocks at most %d can be verified",
 			len(p.Peers), size, maxPeers)
 	}
+	*budget -= int64(size) * int64(len(p.Peers))
 	out, note := make([]api.Proven, len(p.Peers)), coverageNote(p.Mode, blocks)
 	for i, one := range p.Peers {
 		if out[i] = verifyPeer(p, one, blocks); out[i].Error == "" {
@@ -81,6 +91,24 @@ func Verify(p api.Proof) ([]api.Proven, error) {
 		}
 	}
 	return out, nil
+}
+
+func checkMode(mode api.PinMode) error {
+	if parsed, err := api.ParsePinMode(string(mode)); err != nil || parsed != mode {
+		return api.Errorf(api.CodeInvalid, "the proof has unknown pin mode %q", mode)
+	}
+	return nil
+}
+
+func checkSize(c cid.Cid, data []byte) error {
+	if c.Type() != cid.Raw && len(data) > maxLinkedBlockSize {
+		return api.Errorf(api.CodeInvalid, "block %s has %d bytes; the limit for a block with links is %d", c, len(data), maxLinkedBlockSize)
+	}
+	return nil
+}
+
+func errNotIncluded(c cid.Cid) error {
+	return api.Errorf(api.CodeInvalid, "block %s is selected by the nonce but missing from the proof", c)
 }
 
 // coverageNote explains why a sample does not cover the entire DAG, or returns "" if it does.

@@ -159,6 +159,17 @@ func (x *Index) SizeIn(layout string, c cid.Cid) (size int, found bool, err erro
 	return size, err == nil && len(places) > 0, err
 }
 
+// ShardsWith returns some loaded shards of a layout that have a block. Run deals with a failure.
+func (x *Index) ShardsWith(layout string, c cid.Cid) (shards []api.Cid) {
+	if s := x.store.Load(); s != nil {
+		_, places, _ := s.find(layout, c)
+		for _, p := range places {
+			shards = append(shards, api.NewCid(p.shard))
+		}
+	}
+	return shards
+}
+
 // find searches all layouts. Run deals with a failure.
 func (x *Index) find(c cid.Cid) (int, []place) {
 	if s := x.store.Load(); s != nil {

@@ -237,8 +237,10 @@ func TestShardMovesInConversions(t *testing.T) {
 				return err
 			})
 			proven, err := proof.Verify(report)
-			if err != nil || len(proven) != 2 ||
-				slices.ContainsFunc(proven, func(p api.Proven) bool { return p.Error != "" || (p.Partly != "") != (req.To == ops.ToShards) }) {
+			if err != nil || len(proven) < 2 ||
+				slices.ContainsFunc(proven, func(p api.Proven) bool {
+					return p.Error != "" || p.Partly != "" || p.InShards != (req.To == ops.ToShards)
+				}) {
 				t.Errorf("the proof as %s: %+v, %v", req.To, proven, err)
 			}
 		}
