@@ -162,8 +162,11 @@ func (p *Prover) sampleReader(pin api.Pin) func(context.Context, cid.Cid) ([]byt
 				p.deps.Logger.Warn("a block of a pinned CID is unreadable, and the repair of its pin cannot be started", "cid", pin.Cid, "block", c, "err", err)
 			}
 		}
-		if layout.Of(pin).Coded() {
+		switch form := layout.Of(pin); {
+		case form.Coded():
 			return p.shardBlock(ctx, pin, c)
+		case form.IsPart():
+			return p.readInShards(ctx, c)
 		}
 		return p.deps.Node.Block(ctx, c)
 	}

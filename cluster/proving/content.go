@@ -13,9 +13,12 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 )
 
-// locator is an optional method of Tracker. Without it, this peer cannot say which shards have a block.
-type locator interface {
+// shardReader has optional methods of Tracker. Without them, this peer knows nothing of the blocks in shards.
+type shardReader interface {
+	// ShardsWith returns some shards of a layout that have a block, if this peer has indexed it.
 	ShardsWith(layout string, c cid.Cid) []api.Cid
+	// FromMembers reads a block from other members, or decodes it. It does not store it.
+	FromMembers(ctx context.Context, c cid.Cid) ([]byte, error)
 }
 
 // errUnlocated means that no holder of a root named a shard with a block.
@@ -23,10 +26,22 @@ var errUnlocated = errors.New("no holder of the root can say which shard has it;
 
 // locate answers api.Challenge.Locate.
 func (p *Prover) locate(pin api.Pin, c cid.Cid) (answer api.ChallengeAnswer) {
-	if index, ok := p.deps.Tracker.(locator); ok && layout.Of(pin).HasShards() {
+	if index, ok := p.deps.Tracker.(shardReader); ok && layout.Of(pin).HasShards() {
 		answer.Shards = index.ShardsWith(layout.Of(pin).ID(), c)
 	}
 	return answer
+}
+
+// readInShards reads a block of a shard, to whose holders this peer's IPFS node need not be connected.
+func (p *Prover) readInShards(ctx context.Context, c cid.Cid) ([]byte, error) {
+	reader, ok := p.deps.Tracker.(shardReader)
+	if !ok {
+		return p.deps.Node.Block(ctx, c)
+	}
+	if data, err := p.deps.Node.LocalBlock(ctx, c); err == nil {
+		return data, nil
+	}
+	return reader.FromMembers(ctx, c)
 }
 
 // addContent extends the proof of the root of a sharded pin to the DAG, down to the depth of mode.
@@ -96,7 +111,7 @@ func (p *Prover) challengeBlock(ctx context.Context, shard api.Pin, c cid.Cid, n
 	case err == nil && len(report.Blocks) > 0:
 		return report.Blocks[0].Data, report.Peers, nil
 	case layout.Of(shard).Coded(): // its holder does not send the block, so it must be decoded
-		data, err := p.deps.Node.Block(ctx, c)
+		data, err := p.readInShards(ctx, c)
 		return data, report.Peers, err
 	}
 	return nil, nil, err

@@ -317,7 +317,7 @@ func (d *Daemon) openCluster() (err error) {
 		Log:           d.tracedLog(),
 		Membership:    d.log,
 		Peers:         d.monitor,
-		Tracker:       indexedTracker{d.tracker, d.shardIndex},
+		Tracker:       indexedTracker{d.tracker, d.shardIndex, d.ReadMembers},
 		Node:          d.node,
 		Remote:        d.remote,
 		Reads:         reads,

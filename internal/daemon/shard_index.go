@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/index"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/pintracker"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -36,14 +38,24 @@ func (d *Daemon) openShardIndex(g *worker.Group) {
 	g.AtStop("shard index", d.shardIndex.Close)
 }
 
-// indexedTracker lets storage proofs find the shard of a block.
+// indexedTracker lets storage proofs find and read the blocks in shards.
 type indexedTracker struct {
 	*pintracker.Tracker
-	index *index.Index
+	index   *index.Index
+	members func() contract.Reading
 }
 
 func (t indexedTracker) ShardsWith(layout string, c cid.Cid) []api.Cid {
 	return t.index.ShardsWith(layout, c)
+}
+
+func (t indexedTracker) FromMembers(ctx context.Context, c cid.Cid) ([]byte, error) {
+	for block, err := range t.members()(ctx, []cid.Cid{c}) {
+		if err == nil {
+			return block.RawData(), nil
+		}
+	}
+	return nil, cmp.Or[error](ctx.Err(), api.Errorf(api.CodeNotFound, "no reachable peer has block %s; see 'cluster-ctl status'", c))
 }
 
 // servesBlock reports whether the embedded node has a block. An external node relays nothing.

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
@@ -111,7 +112,7 @@ func (w *Watcher) enqueueForHolders(p *poll, members []peer.ID, at priority) {
 		}
 	}
 	for _, id := range members {
-		if p.Pin.Sharding != nil && p.entry != nil && p.entry.span != nil { // any member may hold a shard
+		if p.entry != nil && p.entry.span != nil && layout.Of(p.Pin).HasShards() { // any member may hold a shard
 			p.entry.span.holders |= w.holder(id).bit
 		}
 		if !p.Pin.AllocatedTo(id) {
