@@ -27,6 +27,7 @@ import (
 
 // Pinset is this peer's copy of the pinset.
 type Pinset interface {
+	Applied() uint64
 	Get(cid.Cid) (api.Pin, bool, error)
 	Shards(layout string) iter.Seq2[api.Pin, error]
 	ShardedPins() iter.Seq2[api.Pin, error]

@@ -39,12 +39,12 @@ func (b *Builder) Run(ctx context.Context) {
 	var splits sync.WaitGroup
 	defer splits.Wait()
 	schedule, busy := map[api.Cid]conversion{}, map[string]bool{} // by pin, and by namespace
+	var unbuilt unbuiltPins
 	ended := make(chan api.Pin, maxSplits)
 	for {
 		start := time.Now()
-		due, err := b.duePins(schedule)
-		worker.Report(ctx, err)
-		for _, pin := range due {
+		worker.Report(ctx, unbuilt.refresh(b.Pinset))
+		for _, pin := range b.duePins(unbuilt.pins, schedule) {
 			if !busy[pin.Namespace] && len(busy) < maxSplits {
 				busy[pin.Namespace] = true
 				c := schedule[pin.Cid]
@@ -71,24 +71,44 @@ func (b *Builder) Run(ctx context.Context) {
 	}
 }
 
-// duePins lists the pins that this peer should split now, and removes finished ones from the schedule.
-func (b *Builder) duePins(schedule map[api.Cid]conversion) (due []api.Pin, _ error) {
-	open := map[api.Cid]bool{}
-	for pin, err := range b.Pinset.ShardedPins() {
+// unbuiltPins has the pins whose conversions needed a builder at a log index, each with its Target as Sharding.
+type unbuiltPins struct {
+	applied uint64
+	pins    []api.Pin
+}
+
+// refresh lists the pins again if the pinset has changed.
+func (u *unbuiltPins) refresh(pinset Pinset) error {
+	now := unbuiltPins{applied: pinset.Applied()}
+	if now.applied == u.applied {
+		return nil
+	}
+	*u = unbuiltPins{} // nothing is built from an outdated list
+	for pin, err := range pinset.ShardedPins() {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if pin.Sharding = pin.Sharding.Target(); pin.Sharding.State == api.ShardsSplitting && owner.NeedsBuilder(pin.Sharding) {
-			if open[pin.Cid] = true; b.builderOf(pin) == b.Self && !time.Now().Before(schedule[pin.Cid].due) {
-				due = append(due, pin)
-			}
+			now.pins = append(now.pins, pin)
+		}
+	}
+	*u = now
+	return nil
+}
+
+// duePins lists the pins that this peer should split now, and removes finished ones from the schedule.
+func (b *Builder) duePins(unbuilt []api.Pin, schedule map[api.Cid]conversion) (due []api.Pin) {
+	open := map[api.Cid]bool{}
+	for _, pin := range unbuilt {
+		if open[pin.Cid] = true; b.builderOf(pin) == b.Self && !time.Now().Before(schedule[pin.Cid].due) {
+			due = append(due, pin)
 		}
 	}
 	maps.DeleteFunc(schedule, func(id api.Cid, _ conversion) bool { return !open[id] })
 	slices.SortStableFunc(due, func(x, y api.Pin) int {
 		return schedule[x.Cid].due.Compare(schedule[y.Cid].due)
 	})
-	return due, nil
+	return due
 }
 
 // split makes one attempt, and records its failure in the pin.
