@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -302,5 +303,23 @@ func TestSmallSpansStarveNoLargeOnes(t *testing.T) {
 			w.run(200 * time.Millisecond)
 		}
 		w.wantDelay(late, maxPause)
+	})
+}
+
+func TestShardsAreAskedOnlyForSubscribersThatReadThem(t *testing.T) {
+	inWorld(t, func(w *world) {
+		var surveys atomic.Int64
+		w.deps.WithShards = func(context.Context, []Update) { surveys.Add(1) }
+		stuck := w.accept(1, in(never))
+		w.pin(stuck[0]).sharding = &api.Sharding{State: api.ShardsJoining}
+		w.subscriber(Options{SkipShards: true}).Add("a", stuck...)
+		w.run(time.Minute)
+		if _, polls := w.run(10 * maxPause); polls == 0 || polls > 11 || surveys.Load() > 0 {
+			t.Errorf("%d polls, and %d of the shards", polls, surveys.Load())
+		}
+		w.subscriber(Options{}).Add("a", stuck...)
+		if w.run(time.Second); surveys.Load() == 0 {
+			t.Error("the second subscriber got no poll of the shards")
+		}
 	})
 }

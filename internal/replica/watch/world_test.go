@@ -28,6 +28,7 @@ type modelPin struct {
 	done     time.Duration // when it completes, since the start
 	fetching bool
 	gone     bool
+	sharding *api.Sharding
 	settled  time.Duration // when a subscriber saw it complete; 0 if none has
 }
 
@@ -105,7 +106,7 @@ func (w *world) SomeChanges(since uint64, _ int) ([]api.Change, error) {
 func (w *world) Get(c cid.Cid) (api.Pin, bool, error) {
 	defer w.locked()()
 	p := w.pins[numberOf(c)]
-	return api.Pin{Cid: api.NewCid(c), Allocations: p.holders, PinOptions: api.PinOptions{ReplicationFactorMin: 1}}, !p.gone, nil
+	return api.Pin{Cid: api.NewCid(c), Allocations: p.holders, Sharding: p.sharding, PinOptions: api.PinOptions{ReplicationFactorMin: 1}}, !p.gone, nil
 }
 
 func (w *world) WithView(use func([]api.PeerView)) {
