@@ -11745,6 +11745,19 @@ components:
         - cluster_trust_links
         - cluster_to_ipfs
       type: object
+    ContentProof:
+      properties:
+        blocks:
+          description: the sampled blocks, in order
+          items:
+            $ref: '#/components/schemas/HeldBlock'
+          type: array
+        mode:
+          type: string
+      required:
+        - mode
+        - blocks
+      type: object
     Count:
       properties:
         count:
@@ -12230,6 +12243,22 @@ components:
         - summary
         - message
         - remedy
+      type: object
+    HeldBlock:
+      properties:
+        cid:
+          type: string
+        data:
+          format: byte
+          type: string
+        peers:
+          description: has one entry per holder of the block's shard, whose statement is for the raw CID of the block. It is absent for a block that is inlined in its CID
+          items:
+            $ref: '#/components/schemas/PeerProof'
+          type: array
+      required:
+        - cid
+        - data
       type: object
     ID:
       properties:
@@ -13352,6 +13381,9 @@ components:
           type: array
         cid:
           type: string
+        content:
+          $ref: '#/components/schemas/ContentProof'
+          description: present if the pin is in shards. The fields above then cover only its root block
         mode:
           type: string
         nonce:
