@@ -193,7 +193,7 @@ func (c *Previews) addTrash(p *api.UnpinPreview, name string, key *string) error
 		if p.TrashUntil == nil || until.After(*p.TrashUntil) {
 			p.TrashUntil = &until
 		}
-		sure = sure || !claim.Pending
+		sure = sure || !claim.Pending || name == api.DefaultNamespace
 	}
 	p.TrashUnsure = p.TrashUntil != nil && !sure
 	return err

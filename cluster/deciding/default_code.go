@@ -2,6 +2,7 @@ package deciding
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -10,12 +11,27 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
-// defaultForm returns the namespace's erasure code if an add of whole copies gets it, or "". The meter does the same
-// for a pin by CID.
+// defaultForm returns the namespace's erasure code if a write of whole copies whose size is known gets it, or "". The
+// meter does the same for the others.
 func (c *Decider) defaultForm(w *claimWrite) api.Form {
-	if w.req.Size == 0 {
+	size := w.req.Size
+	if size == 0 && w.had == "" && !w.claim.Pending { // the cluster has the content for another namespace
+		size = w.claim.Bytes
+	}
+	if size == 0 {
 		return ""
 	}
+	return c.codeAt(w, size)
+}
+
+// needsSize reports whether a claim of the default namespace must be measured, which only its erasure code depends
+// on. The meter of an earlier release would leave it pending.
+func (c *Decider) needsSize(w *claimWrite) bool {
+	return w.claim.Namespace == api.DefaultNamespace && w.req.Size == 0 && w.set.RecordsForms && c.codeAt(w, math.MaxUint64) != ""
+}
+
+// codeAt returns the namespace's erasure code if a write gets it at a size, or "".
+func (c *Decider) codeAt(w *claimWrite, size uint64) api.Form {
 	namespace, _ := c.deps.State.Namespace(w.claim.Namespace)
 	if namespace.Erasure == "" || cmp.Or(w.had, api.FormWhole) != api.FormWhole {
 		return ""
@@ -23,7 +39,7 @@ func (c *Decider) defaultForm(w *claimWrite) api.Form {
 	own := w.set.Of(namespace.Name)
 	options, _ := api.MergeClaims(append(slices.Clip(own), *w.claim))
 	added := api.Claim{Namespace: namespace.Name, ID: w.claim.ID, Options: w.req.Options, Pending: true}
-	if defaultcode.Form(namespace, api.Pin{PinOptions: options}, append(own, added), w.req.Size, len(w.by.members())) == nil {
+	if !defaultcode.Gives(namespace, options, append(own, added), size, len(w.by.members())) {
 		return ""
 	}
 	return api.Form(namespace.Erasure)

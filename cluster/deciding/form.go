@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
+	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -36,6 +37,7 @@ func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimComma
 	if asked.InShards() || req.Shards != nil {
 		return c.planShards(ctx, w, asked, baseLayout)
 	}
+	w.claim.Pending = w.claim.Pending || c.needsSize(w)
 	cmd := w.command(cmp.Or(c.defaultForm(w), own, api.FormWhole))
 	if current.RootOnly() && len(req.Allocations) > 0 && req.Written > 0 {
 		c.takeAddedCopies(ctx, w, &cmd)
@@ -59,7 +61,9 @@ func (c *Decider) withFormOfBase(w *claimWrite) (asked api.PinOptions, layout st
 	if form == "" || form == api.FormWhole {
 		return req.Options, layout, err
 	}
-	like.Erasure = form.Code()
+	if namespace, _ := c.deps.State.Namespace(w.claim.Namespace); req.By.May(api.ScopeAdmin) || defaultcode.Allows(namespace, form.Code()) {
+		like.Erasure = form.Code()
+	}
 	return like.Request(req.Options), layout, err
 }
 

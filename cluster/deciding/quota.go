@@ -97,12 +97,12 @@ func checkMFSScope(by api.Caller, pin api.Pin) error {
 // added is the size that an add reported, or 0. Only the state machine can check the quota exactly,
 // so it does that.
 func charge(ctx context.Context, by placer, set claims.Set, namespace api.Namespace, claim api.Claim, added uint64) api.Claim {
-	if namespace.Name == api.DefaultNamespace {
-		return claim
-	}
 	mode := claim.Options.Mode
 	old, exists := set.Find(claim.Namespace, claim.ID.Key)
 	switch {
+	case namespace.Name == api.DefaultNamespace: // it is charged nothing; see needsSize
+		claim.Pending = old.Pending && old.Options.Mode == mode && added == 0
+		return claim
 	case exists && !old.Pending && old.Options.Mode == mode:
 		return claims.Completed(claim, old.Bytes)
 	case added > 0 && mode == api.ModeDirect:

@@ -203,8 +203,9 @@ func except(pins iter.Seq2[api.Pin, error], match func(api.Pin) bool) iter.Seq2[
 // so, shallow has the options of the claims that need part of it, which are zero if there are none.
 func (d *Drainer) neverComplete(pin api.Pin) (shallow api.PinOptions, never bool) {
 	claims, err := d.State.ClaimsOn(pin.Cid.Cid)
-	if err != nil || len(claims) == 0 ||
-		slices.ContainsFunc(claims, func(claim api.Claim) bool { return !claim.Pending && claim.Options.Mode.Covers(pin.Mode) }) {
+	if err != nil || len(claims) == 0 || slices.ContainsFunc(claims, func(claim api.Claim) bool {
+		return (!claim.Pending || claim.Namespace == api.DefaultNamespace) && claim.Options.Mode.Covers(pin.Mode)
+	}) {
 		return shallow, false
 	}
 	// A pending claim with a size was a complete direct claim.

@@ -123,7 +123,7 @@ func (m *Meter) compareQuotas() {
 	before := m.quotas
 	m.quotas = make(map[string]quota, len(before))
 	for _, namespace := range m.State.Namespaces() {
-		if namespace.Usage.Pending == 0 {
+		if !m.hasPending(namespace) {
 			continue
 		}
 		left := claims.Limit(namespace, 0)
@@ -142,6 +142,16 @@ func (m *Meter) compareQuotas() {
 		}
 		m.quotas[namespace.Name] = now
 	}
+}
+
+// hasPending reports whether a namespace may have pending claims. The default one has no counter.
+func (m *Meter) hasPending(namespace api.Namespace) bool {
+	if namespace.Name == api.DefaultNamespace {
+		for range m.State.PendingClaims(namespace.Name, api.ClaimID{}) {
+			return true // after an error too, which the scan reports
+		}
+	}
+	return namespace.Usage.Pending > 0
 }
 
 // scan lists a namespace's pending claims, from those on the CID of after.

@@ -76,7 +76,7 @@ func (m *Meter) plan(b *batch, o *observation) error {
 		return err
 	}
 	var put []api.Claim
-	complete := true
+	complete, coded := true, false
 	for _, polled := range o.claims {
 		claim, exists := set.Find(polled.Namespace, polled.ID.Key)
 		switch size, known := o.SizeAt(claim.Options.Mode); {
@@ -93,6 +93,9 @@ func (m *Meter) plan(b *batch, o *observation) error {
 		case claim.ID.IsName() && slices.ContainsFunc(claims.WithoutNames(set.Of(claim.Namespace)), isRecursive):
 			put = append(put, claims.Completed(claim, size)) // the other claim pays for the content
 		default:
+			if code := m.defaultCode(m.namespace(b, claim.Namespace), set, claim, size); code != "" {
+				claim.Form, coded = api.Form(code), true
+			}
 			put = append(put, m.charge(b, claim, size))
 		}
 	}
@@ -105,10 +108,7 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	// derives the pin from that limit afterwards.
 	limited := slices.ContainsFunc(o.claims, func(claim api.Claim) bool { return claim.Limit > 0 })
 	inTrash := slices.ContainsFunc(put, func(claim api.Claim) bool { return claim.Trashed != nil }) // SetSizesCommand skips these
-	if complete && len(put) == len(set.Claims) {
-		cmd.Sharding = m.defaultForm(m.namespace(b, put[0].Namespace), set, put[0].Bytes)
-	}
-	if !complete || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
+	if !complete || coded || cmd.Sharding != nil || limited || inTrash || cmd.Pin.MaxSize != set.Pin.MaxSize {
 		cmd.NoQuota = true
 		b.commands = append(b.commands, cmd.Encode())
 		return nil
@@ -119,14 +119,17 @@ func (m *Meter) plan(b *batch, o *observation) error {
 	return nil
 }
 
-// defaultForm returns the conversion to a namespace's erasure code that starts with the first size of a pin, or nil.
-func (m *Meter) defaultForm(namespace api.Namespace, set claims.Set, size uint64) *state.ShardingChange {
-	if namespace.Erasure != "" {
-		if to := defaultcode.Form(namespace, set.Pin, set.Claims, size, len(m.Members())); to != nil {
-			return &state.ShardingChange{To: to}
-		}
+// defaultCode returns the erasure code of a namespace if a pending claim gets it with its first size, or "". The claims of
+// other namespaces only decide whether the pin can be converted.
+func (m *Meter) defaultCode(namespace api.Namespace, set claims.Set, claim api.Claim, size uint64) api.Erasure {
+	if namespace.Erasure == "" || claim.Trashed != nil || set.FormOf(namespace.Name) != api.FormWhole {
+		return ""
 	}
-	return nil
+	own := set.Of(namespace.Name)
+	if options, _ := api.MergeClaims(own); !defaultcode.Gives(namespace, options, own, size, len(m.Members())) {
+		return ""
+	}
+	return namespace.Erasure
 }
 
 func isRecursive(claim api.Claim) bool { return claim.Options.Mode == api.ModeRecursive }
@@ -167,6 +170,9 @@ func exceedsOwnMaxSize(set claims.Set, claim api.Claim, size uint64) bool {
 
 // charge returns claim with its size, and adds that to its namespace's usage in b.
 func (m *Meter) charge(b *batch, claim api.Claim, size uint64) api.Claim {
+	if claim.Namespace == api.DefaultNamespace { // it is measured only for its erasure code
+		return claims.Completed(claim, 0)
+	}
 	namespace := m.namespace(b, claim.Namespace)
 	namespace.Usage.Bytes += size - min(size, claim.Bytes)
 	b.usage[trash.Owner(claim.Namespace)] = namespace

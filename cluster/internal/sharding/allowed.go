@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/defaultcode"
 )
 
@@ -17,4 +18,15 @@ func CheckCode(namespace api.Namespace, code api.Erasure) error {
 			"use fewer parity shards or none, or have max-replication raised", code, most, namespace.Name)
 	}
 	return nil
+}
+
+// checkAllowed is CheckCode for a conversion. A namespace may keep its code, and cancel the conversion away from it. The code
+// of a shared pin gives no such right, or it would outlast the namespace that was allowed to choose it.
+func (l *Leader) checkAllowed(by api.Caller, set claims.Set, code api.Erasure) error {
+	cancels := set.Pin.Sharding != nil && set.Pin.Sharding.Erasure == code && !set.Shared(by.In())
+	if by.May(api.ScopeAdmin) || cancels || set.FormOf(by.In()) == api.Form(code) {
+		return nil
+	}
+	namespace, _ := l.State.Namespace(by.In())
+	return CheckCode(namespace, code)
 }

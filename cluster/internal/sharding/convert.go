@@ -59,7 +59,7 @@ func formOf(req ops.ConvertRequest) api.Form {
 func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.ConvertRequest) (cmd agreement.Command, _ error) {
 	by, form := caller.Of(ctx), formOf(req)
 	if form != api.FormWhole {
-		if err := checkShards(by, set.Pin, req); err != nil {
+		if err := cmp.Or(checkShards(by, set.Pin, req), l.checkAllowed(by, set, req.Erasure)); err != nil {
 			return nil, err
 		}
 	}
@@ -148,12 +148,6 @@ func checkShards(by api.Caller, pin api.Pin, req ops.ConvertRequest) error {
 func (l *Leader) checkCode(ctx context.Context, pin api.Pin, code api.Erasure) error {
 	if code == "" || pin.Sharding != nil && pin.Sharding.Erasure == code { // cancelling a conversion stores nothing
 		return nil
-	}
-	if by := caller.Of(ctx); !by.May(api.ScopeAdmin) {
-		namespace, _ := l.State.Namespace(by.In())
-		if err := CheckCode(namespace, code); err != nil {
-			return err
-		}
 	}
 	return l.checkPeers(ctx, pin, code)
 }

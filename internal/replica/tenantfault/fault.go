@@ -37,7 +37,7 @@ func replica(claims []api.Claim, status api.PinInfoShort) bool {
 	return false // the peer's disk or node
 }
 
-// neverComplete reports whether the deepest claims are all pending. Those of the default namespace never are.
+// neverComplete reports whether the deepest claims are all pending, and none is of the default namespace.
 func neverComplete(claims []api.Claim) bool {
 	deepest := api.ModeDirect
 	for _, claim := range claims {
@@ -45,5 +45,7 @@ func neverComplete(claims []api.Claim) bool {
 			deepest = claim.Options.Mode
 		}
 	}
-	return len(claims) > 0 && !slices.ContainsFunc(claims, func(c api.Claim) bool { return !c.Pending && c.Options.Mode.Covers(deepest) })
+	return len(claims) > 0 && !slices.ContainsFunc(claims, func(c api.Claim) bool {
+		return (!c.Pending || c.Namespace == api.DefaultNamespace) && c.Options.Mode.Covers(deepest)
+	})
 }

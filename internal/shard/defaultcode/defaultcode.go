@@ -1,7 +1,6 @@
 package defaultcode
 
 import (
-	"crypto/rand"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -31,20 +30,20 @@ func Applies(namespace api.Namespace, o api.PinOptions, size uint64) bool {
 	return !chooses && o.Mode.MaxDepth() < 0 && !o.PinUpdate.Defined() && !(api.Pin{PinOptions: o}).IsFiles()
 }
 
-// Form returns the conversion that starts when a pin first gets a size, or nil. Each of claims must be
-// pending, be of the namespace, and leave the form to it. peers is the size of the cluster.
-func Form(namespace api.Namespace, pin api.Pin, claims []api.Claim, size uint64, peers int) *api.Sharding {
+// Gives reports whether a namespace's claims on a CID get its code when they first get a size. Each must be pending
+// and leave the form to it. options are their merged ones, and peers is the size of the cluster.
+func Gives(namespace api.Namespace, options api.PinOptions, own []api.Claim, size uint64, peers int) bool {
 	code := namespace.Erasure
-	if pin.Sharding != nil || pin.IsEverywhere() || pin.ReplicationFactorMax > code.Copies() || peers < code.Width() {
-		return nil
+	if options.ReplicationFactorMin == api.Everywhere || options.ReplicationFactorMax > code.Copies() || peers < code.Width() {
+		return false
 	}
-	for _, claim := range claims {
+	for _, claim := range own {
 		byUser := claim.ID.Key == "" || claim.ID.IsRequest()
-		if !byUser || !claim.Pending || claim.Namespace != namespace.Name || !Applies(namespace, requested(claim), size) {
-			return nil
+		if !byUser || !claim.Pending || !Applies(namespace, requested(claim), size) {
+			return false
 		}
 	}
-	return &api.Sharding{State: api.ShardsSplitting, Layout: rand.Text(), ShardSize: api.DefaultShardSize, Erasure: code}
+	return true
 }
 
 // requested returns the options of a claim without the cluster's defaults.

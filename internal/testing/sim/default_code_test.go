@@ -78,12 +78,14 @@ func TestNamespaceCodesItsLargePins(t *testing.T) {
 		}
 		direct := n.add("abcd", 1<<20, none)
 		n.expect(api.ShardsStored, direct, unmetered.add("abce", 1<<20, none))
-		coded := []api.Cid{n.add("abcf", 0, none), unmetered.add("abcg", 0, none), n.pin("abch", "", none), n.pin("abci", "0123456789abcdef", none)}
+		coded := []api.Cid{n.add("abcf", 0, none), unmetered.add("abcg", 0, none), n.pin("abch", "", none), n.pin("abci", "0123456789abcdef", none),
+			unmetered.pin("abcj", "", none), unmetered.pin("abcj", "", none), unmetered.pin("abck", "0123456789abcdef", none)}
 		shared := unmetered.add("klma", 1<<20, replicas(2, 2))
 		base := n.add("kl", 2*datasetChunk, none)
 		whole := []api.Cid{shared, n.add("klma", 1<<20, none), base, n.add("klmb", 1<<20, api.PinOptions{PinUpdate: base}),
 			n.pin("klmc", "", api.PinOptions{PinUpdate: base}), n.pin("klmd", "", replicas(2, 2)), n.pin("klme", "follow1", none),
 			n.pin("klmf", "", api.PinOptions{UserAllocations: []peer.ID{c.Leader().ID}}),
+			unmetered.pin("klmi", "", replicas(2, 2)), unmetered.pin("km", "", none),
 			n.add("klmg", 0, api.PinOptions{Metadata: map[string]string{"holdfast-sync": "site"}})}
 		ctx, via := n.request()
 		_, err := ops.Convert.Call(ctx, via.Cluster().Operations(), ops.ConvertRequest{Cid: direct, To: ops.ToWhole})
@@ -92,8 +94,35 @@ func TestNamespaceCodesItsLargePins(t *testing.T) {
 		whole = append(whole, n.add("abcd", 1<<20, none), n.add("abcd", 0, none), n.pin("abcd", "0123456789abcdef", none))
 		time.Sleep(10 * time.Second)
 		n.expect(api.ShardsStored, coded...)
+		for claim := range via.Pinset().PendingClaims(api.DefaultNamespace, api.ClaimID{}) {
+			t.Errorf("%s stays pending", claim.ID)
+		}
 		c.must(n.setCode(api.ErasureOff))
 		n.expect("", append(whole, n.add("klmh", 1<<20, none))...)
+	})
+}
+
+func TestNamespaceCodeAppliesWhenAnotherNamespaceLeaves(t *testing.T) {
+	simulate(t, Options{Peers: 3}, func(c *Cluster) {
+		other, limited := c.newCodedNamespace("other"), c.newCodedNamespace("limited")
+		ctx, via := other.request()
+		_, err := via.Cluster().UpdateNamespace(ctx, limited.name, api.NamespaceChange{MaxBytes: new(uint64(1 << 30))}) // it is charged at once
+		c.must(err)
+		var ids []api.Cid
+		for i, n := range []codedNamespace{c.newCodedNamespace("a"), c.newCodedNamespace(api.DefaultNamespace), limited} {
+			chunks := "abc" + "def"[i:i+1]
+			ids = append(ids, other.add(chunks, 0, replicas(2, 2)))
+			time.Sleep(5 * time.Second)
+			n.pin(chunks, "", api.PinOptions{})
+		}
+		time.Sleep(30 * time.Second)
+		other.expect("", ids...)
+		for _, id := range ids {
+			_, err := via.Cluster().Unpin(ctx, api.UnpinRequest{Cid: id})
+			c.must(err)
+		}
+		time.Sleep(time.Minute)
+		other.expect(api.ShardsStored, ids...)
 	})
 }
 
