@@ -32,13 +32,32 @@ func BenchmarkAgainstRelease(b *testing.B) {
 			return err
 		}
 	}
+	bulk := func(unpins ...bool) func(*testPeer, uint64) error {
+		return func(p *testPeer, n uint64) error {
+			var lines []api.BulkLine
+			for _, unpin := range unpins {
+				for i := range uint64(2000) {
+					lines = append(lines, api.BulkLine{Cid: inlineCid(p.t, 5, n<<32+i), Unpin: unpin})
+				}
+			}
+			for result, err := range p.rest.Bulk(p.t.Context(), slices.Values(lines), "") {
+				if err != nil {
+					return err
+				} else if result.Err != nil {
+					return result.Err
+				}
+			}
+			return nil
+		}
+	}
 	for _, work := range []workload{
+		{"bulk/pin", 1, 1, bulk(false)}, {"bulk/pin-unpin", 1, 1, bulk(false, true)},
 		{"pin/clients=1", 1, 150, pin}, {"pin/clients=64", 64, 2000, pin},
 		{"add-16KiB/clients=1", 1, 30, add(16 << 10)}, {"add-16KiB/clients=16", 16, 240, add(16 << 10)},
 		{"add-16MiB/clients=1", 1, 3, add(16 << 20)},
 	} {
 		b.Run(work.name, func(b *testing.B) {
-			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, claimsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
+			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
 			ratios := make([]float64, 75)
 			for round := range ratios {
 				var took [2]time.Duration
