@@ -24,7 +24,7 @@ func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimComma
 			"%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
 	}
 	own := w.had
-	if own == "" && (!w.set.RecordsForms || w.claim.Options.ReplicationFactorMin == api.Everywhere) { // only a root goes on every peer
+	if own == "" && !w.set.RecordsForms {
 		own = promise.FormOf(current.Sharding)
 	}
 	if req.Revision != 0 || w.claim.Options.Mode.MaxDepth() >= 0 {
@@ -118,7 +118,9 @@ func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state
 	case now.State == api.ShardsStored:
 		cmd.Sharding.To = sharding.Joining(now)
 	case now.Base == "" && now.Shards == 0:
-		cmd.Sharding.To = nil
+		if built, err := c.countShards(now.Layout); err == nil && built == 0 { // any shard may have the only copy of its blocks
+			cmd.Sharding.To = nil
+		}
 	}
 	if w.had == "" || w.claim.Form == api.FormWhole { // the holders of the root give way to those of the copies
 		w.set.Pin.Allocations, cmd.Pin.Allocations = nil, nil

@@ -15,7 +15,11 @@ import (
 // them chose its code, so each is also promised its maximum replication.
 func (s *Set) fillForms() {
 	present := promise.FormOf(s.Pin.Sharding)
-	shared := present.Code() != "" && len(s.Claims) > 0 && s.Shared(s.Claims[0].Namespace)
+	shared := false
+	if present.Code() != "" {
+		first := slices.IndexFunc(s.Claims, func(claim api.Claim) bool { return isRecursive(&claim) })
+		shared = first >= 0 && s.Shared(s.Claims[first].Namespace)
+	}
 	for i := range s.Claims {
 		claim := &s.Claims[i]
 		if claim.Form != "" {
@@ -24,26 +28,27 @@ func (s *Set) fillForms() {
 		if claim.Form = present; shared {
 			claim.Form = promise.Of(claim).WithCopies(claim.Options.ReplicationFactorMax).Form
 		}
-		if present != api.FormWhole && s.RecordsForms {
+		if s.RecordsForms && isRecursive(claim) {
 			s.unrecorded = append(s.unrecorded, refOf(*claim))
 		}
 	}
 }
 
-// asStored returns put as a command stores it. Whole copies of a pin without shards need no record. If a claim asks
-// for another form than the pin has, the other claims record theirs, and come first.
+// asStored returns put as a command stores it. If a claim asks for another form than the pin has, the other claims
+// record theirs, and come first. While nothing has or asks for shards, no claim records a form.
 func (s Set) asStored(put, remove []api.Claim) []api.Claim {
-	if len(s.unrecorded) > 0 && slices.ContainsFunc(put, func(claim api.Claim) bool { return claim.Form != promise.FormOf(s.Pin.Sharding) }) {
+	present := promise.FormOf(s.Pin.Sharding)
+	differs := func(claim api.Claim) bool { return claim.Form != present }
+	switch {
+	case !s.RecordsForms:
+	case slices.ContainsFunc(put, differs):
 		return append(except(s.Unrecorded(), slices.Concat(put, remove)), put...)
-	}
-	if s.RecordsForms && s.Pin.Sharding != nil {
+	case s.Pin.Sharding != nil || slices.ContainsFunc(s.Claims, differs):
 		return put
 	}
 	stored := slices.Clone(put)
 	for i := range stored {
-		if !s.RecordsForms || stored[i].Form == api.FormWhole {
-			stored[i].Form = ""
-		}
+		stored[i].Form = ""
 	}
 	return stored
 }

@@ -33,7 +33,8 @@ func Decides(by api.Caller, set claims.Set, form api.Form) bool {
 	if !set.RecordsForms { // the other namespaces could not get their form back
 		return by.May(api.ScopeAdmin) || !slices.ContainsFunc(set.Claims, func(claim api.Claim) bool { return trash.Owner(claim.Namespace) != by.In() })
 	}
-	return !set.Shared(by.In()) || cmp.Or(set.Wanted().Form, form) == form
+	hasSay := by.May(api.ScopeAdmin) || set.FormOf(by.In()) != ""
+	return !set.Shared(by.In()) || hasSay && cmp.Or(set.Wanted().Form, form) == form
 }
 
 // Request is a write that asks for shards.
@@ -136,5 +137,8 @@ func restarted(now api.Sharding) *api.Sharding {
 	old := now.Target()
 	to := inState(*newLayout(old.ShardSize, old.Erasure), old.State)
 	to.Base, to.Problem = cmp.Or(old.Base, old.Layout), old.Problem // the other shards may have the only copy of their blocks
+	if old.State == api.ShardsSplitting {                           // the size decides which claims count, and so the form
+		to.Bytes = old.Bytes
+	}
 	return withTarget(now, *to)
 }

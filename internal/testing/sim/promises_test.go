@@ -160,6 +160,9 @@ func TestPromisedShardsHoldWhatFitsNowhereElse(t *testing.T) {
 		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
 		time.Sleep(10 * time.Minute)
 		d.expectCode("")
+		if claims, err := d.pinset().ClaimsOf("b", d.root.Cid); err != nil || claims[0].Form != api.FormWhole {
+			c.t.Errorf("the first claim no longer asks for whole copies: %+v, %v", claims, err)
+		}
 	})
 }
 
@@ -178,5 +181,34 @@ func TestConversionKeepsLessOnlyWithTheRight(t *testing.T) {
 		_, err = ops.Convert.Call(ctx, c.Leader().proc.Load().daemon.Cluster().Operations(), ops.ConvertRequest{Cid: d.root, To: ops.ToWhole})
 		c.must(err)
 		d.expectWhole(3)
+	})
+}
+
+// Whether b's claim counts depends on the size, which a conversion learns only at its end.
+func TestPromisesIgnoreAClaimOverItsQuota(t *testing.T) {
+	simulate(t, Options{Peers: 6}, func(c *Cluster) {
+		d := c.newMovedDAG()
+		c.createNamespace(api.Namespace{Name: "a"})
+		c.createNamespace(api.Namespace{Name: "b", Quota: api.Quota{MaxBytes: 1 << 20}})
+		d.pinIn("a", api.PinOptions{})
+		d.pinIn("b", askFor("2+2"))
+		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
+		time.Sleep(10 * time.Minute)
+		_, err := d.convertAs(asCustomer("a"), "4+2")
+		c.must(err)
+		d.expectCode("4+2")
+	})
+}
+
+func TestPromisedCodeStartsWhenThePinIsComplete(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.withCustomers()
+		c.must(c.Origin.GC(context.Background(), nil))
+		d.pinIn("a", api.PinOptions{})
+		d.pinIn("b", askFor("2+1"))
+		d.unpinIn("a")
+		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
+		time.Sleep(10 * time.Minute)
+		d.expectCode("2+1")
 	})
 }
