@@ -133,7 +133,7 @@ func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite, minimum i
 	if exceedsCode(minimum, w.set.Pin) {
 		return true
 	}
-	needed := 1
+	needed := max(1, w.req.Options.ReplicationFactorMin)
 	if w.had == "" || w.had == api.FormWhole { // its namespace has not asked for these shards
 		needed = writeack.Wanted(w.claim.Options)
 	}

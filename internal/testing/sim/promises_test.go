@@ -159,7 +159,7 @@ func TestPromisedShardsHoldWhatFitsNowhereElse(t *testing.T) {
 		d.pinIn(api.DefaultNamespace, inSmallShards(api.PinOptions{}))
 		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
 		time.Sleep(10 * time.Minute)
-		d.expectCode("")
+		d.expectCopies(1) // after a GC, which frees the space of the failed copies
 		if claims, err := d.pinset().ClaimsOf("b", d.root.Cid); err != nil || claims[0].Form != api.FormWhole {
 			c.t.Errorf("the first claim no longer asks for whole copies: %+v, %v", claims, err)
 		}
