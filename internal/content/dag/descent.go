@@ -159,19 +159,13 @@ func DeclaredSize(root cid.Cid, data []byte) uint64 {
 		return size
 	case cid.DagProtobuf:
 		for _, b := range protobufBranches(data) {
-			if size += b.total; b.total == 0 && !isEmpty(b.cid) || size < b.total {
+			if size += b.total; b.total == 0 && !IsEmpty(b.cid) || size < b.total {
 				return 0
 			}
 		}
 		return size
 	}
 	return 0
-}
-
-// isEmpty reports whether c names a block of no bytes.
-func isEmpty(c cid.Cid) bool {
-	empty, err := c.Prefix().Sum(nil)
-	return err == nil && empty == c
 }
 
 // minLinkBytes is the minimum size of a dag-pb link with a 20-byte hash.
