@@ -16,7 +16,7 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64 windows/amd64
 VERSION   ?=
 CGO       ?= 0
 
-.PHONY: build dist packages image install compose test slow race e2e deployment busy compat bacalhau release-check sim combined combined-processes fuzz bench cover lint references
+.PHONY: build dist packages image install compose test slow race e2e deployment busy compat bacalhau release-check sim combined combined-processes same-forms isolated fuzz bench cover lint references
 
 build: ## both binaries in bin/, stamped with the commit
 	go build -ldflags '$(LDFLAGS)' -o bin/ ./cluster-service ./cluster-ctl
@@ -90,6 +90,12 @@ combined: ## the combined test on N simulated clusters, beginning with seed SEED
 
 combined-processes: ## the same on real processes behind nginx, for D; needs root
 	SIM_SEED=$(SEED) COMBINED=$(D) go test -tags e2e -count 1 -timeout 0 -v -run '^TestCombined$$' ./test/e2e
+
+same-forms: ## on N seeds, users get the same results with copies, shards or a code
+	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 0 -v -run '^TestSameInEveryForm$$' ./internal/testing/sim
+
+isolated: ## on N seeds, a namespace gets no worse results beside another
+	SIM_SEED=$(SEED) SIM_RUNS=$(N) go test -count 1 -timeout 0 -v -run '^TestIsolated$$' ./internal/testing/sim
 
 fuzz: ## each fuzzer for T
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -n 1 dirname | sort -u | while read -r dir; do \

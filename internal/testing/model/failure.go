@@ -21,6 +21,7 @@ const (
 	Refused     Violation = "refused"     // a valid request is refused
 	Permitted   Violation = "permitted"   // a request that must be refused succeeds
 	Unavailable Violation = "unavailable" // a request, GC or drain does not end
+	Different   Violation = "different"   // users see something else than in the first run of a property
 )
 
 // Failure is a violation that a run has found.

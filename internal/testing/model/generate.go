@@ -151,7 +151,7 @@ func (g generator) stepOf(k kind, last *Step) (_ Step, possible bool) {
 		if k.draw != nil {
 			k.draw(g, &s)
 		}
-		if g.expire(time.Now()); k.possible == nil || k.possible(g.run, s) {
+		if g.expire(time.Now()); g.admits(&s) && (k.possible == nil || k.possible(g.run, s)) {
 			if last.Kind = s.Kind; s.Item != "" {
 				*last = subject
 			}

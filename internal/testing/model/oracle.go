@@ -207,6 +207,7 @@ type report struct {
 	survives   int // further failures of peers; -1 if it is incomplete
 	width      int // of its code, or of the one that it is getting
 	converting bool
+	pinned     bool // on every holder that is running
 	text       string
 }
 
@@ -214,7 +215,7 @@ func (r *run) report(id claimID) (rep report) {
 	info := ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) {
 		return r.reader(id.namespace).Status(ctx, r.pool[id.item].cid(), false)
 	})
-	rep.survives = -1
+	rep.survives, rep.pinned = -1, true
 	for _, p := range slices.Concat(r.live, r.dead) {
 		holder, listed := info.PeerMap[p.ID.String()]
 		if holder.Status == api.StatusPinned && holder.UnprovenSince == nil {
@@ -222,6 +223,7 @@ func (r *run) report(id claimID) (rep report) {
 		}
 		if listed && holder.Status != api.StatusRemote {
 			rep.text += fmt.Sprintf("peer%d %s %s; ", p.Number, holder.Status, holder.Error)
+			rep.pinned = rep.pinned && (holder.Status == api.StatusPinned || slices.Contains(r.dead, p))
 		}
 	}
 	if s := info.Sharding; s != nil {

@@ -15,6 +15,8 @@ import (
 type Plan struct {
 	Setup
 	Steps []Step
+
+	variant *variant // nil unless Check has made the plan
 }
 
 // Setup is what a seed decides before the first step.
@@ -30,6 +32,9 @@ type Setup struct {
 	Features   []Feature `json:",omitempty"`
 	Items      []string  `json:",omitempty"` // the part of the pool that the steps use
 	Namespaces []string  // those in which the steps write
+
+	Property Property    `json:",omitempty"`
+	Code     api.Erasure `json:",omitempty"` // of SameInEveryForm
 }
 
 // Feature is a group of steps that a seed enables together.

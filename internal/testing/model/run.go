@@ -27,6 +27,8 @@ type Result struct {
 	Failure *Failure
 	Trace   []string // the steps with their times and answers
 	Reached Coverage
+
+	seen map[uint64]observation // in a variant, by the seed of the step
 }
 
 // run is the state of the test beside the model.
@@ -36,6 +38,10 @@ type run struct {
 	driver  Driver
 	*promises
 	result Result
+
+	variant *variant         // nil without a property
+	unsure  map[claimID]bool // see observation
+	answers answers          // of the step
 
 	step     Step
 	began    time.Time  // of the step
@@ -64,7 +70,8 @@ type run struct {
 // Run carries out a plan, and stops at the first violation.
 func Run(driver Driver, plan Plan, options Options) (result Result) {
 	r := &run{Setup: plan.Setup, options: options, driver: driver, promises: newPromises(newPool(plan.Seed, plan.ChunkBytes)),
-		result: Result{Plan: Plan{Setup: plan.Setup, Steps: []Step{}}, Reached: Coverage{}}, rng: rand.New(rand.NewPCG(plan.Seed, 0)),
+		result:  Result{Plan: Plan{Setup: plan.Setup, Steps: []Step{}}, Reached: Coverage{}, seen: map[uint64]observation{}},
+		variant: plan.variant, unsure: map[claimID]bool{}, rng: rand.New(rand.NewPCG(plan.Seed, 0)),
 		live: driver.Peers(), lostDisks: map[int]int{}, rotten: map[Peer][]cid.Cid{}, tokens: map[string]map[actor]api.Token{},
 		offered: map[string]bool{}, requests: map[claimID]string{}, sites: newSites(), saved: newSaved()}
 	defer func() {
@@ -79,7 +86,10 @@ func Run(driver Driver, plan Plan, options Options) (result Result) {
 		result = r.result
 	}()
 	r.step = Step{Kind: "set-up"}
-	r.setUp()
+	if r.setUp(); r.variant != nil {
+		r.performVariant(plan)
+		return r.result
+	}
 	for step := range r.steps(plan) {
 		r.perform(step)
 	}
@@ -89,12 +99,12 @@ func Run(driver Driver, plan Plan, options Options) (result Result) {
 }
 
 // perform carries out a step, unless the model is in a state in which it means nothing.
-func (r *run) perform(s Step) {
+func (r *run) perform(s Step) (performed bool) {
 	k, _ := kindOf(s.Kind)
 	if r.expire(time.Now()); k.possible != nil && !k.possible(r, s) {
-		return
+		return false
 	}
-	r.step, r.began, r.rng = s, time.Now(), rand.New(rand.NewPCG(s.Seed, 1))
+	r.step, r.began, r.rng, r.answers = s, time.Now(), rand.New(rand.NewPCG(s.Seed, 1)), answers{}
 	r.result.Plan.Steps = append(r.result.Plan.Steps, s)
 	r.notef("%s", describe(s))
 	if s.Fault != "" {
@@ -103,6 +113,7 @@ func (r *run) perform(s Step) {
 	k.perform(r, s)
 	r.striking.Wait()
 	r.countRoutes(k)
+	return true
 }
 
 // strike injects the fault of a step beside it.
@@ -182,9 +193,10 @@ func (r *run) send(do func(context.Context) error) (unsure bool, err error) {
 			return unsure, nil
 		}
 		if r.notef("  %v", err); r.isRefusal(err) {
+			r.answers.refusals = append(r.answers.refusals, string(api.CodeOf(err)))
 			return unsure, err
 		}
-		if unsure = true; n > 0 {
+		if unsure, r.answers.repeated = true, true; n > 0 {
 			r.heal()
 		}
 		time.Sleep(time.Second << n)

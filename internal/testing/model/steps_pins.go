@@ -148,7 +148,7 @@ func (r *run) unpinAll(s Step) {
 
 func (r *run) convertItem(s Step) {
 	id, size := r.pool[s.Item].cid(), uint64(0)
-	if s.By == operator {
+	if s.By == operator && r.Property != SameInEveryForm { // shards cannot get another size
 		size = smallestShard
 	}
 	r.write(func(ctx context.Context) error {
@@ -176,6 +176,8 @@ func (r *run) bulk(s Step) {
 			req.warned = req.warned || r.warns(result.Warning())
 			if refused[result.Line] = result.Err != nil; result.Err != nil && !r.isRefusal(result.Err) {
 				return result.Err
+			} else if result.Err != nil {
+				r.answers.refusals = append(r.answers.refusals, fmt.Sprint(api.CodeOf(result.Err), " in line ", result.Line))
 			}
 		}
 		return nil
@@ -219,6 +221,7 @@ func (r *run) once(do func(context.Context) error, apply func()) {
 		return
 	}
 	r.notef("  %v", err)
+	r.answers.refusals = append(r.answers.refusals, string(api.CodeOf(err)))
 	r.maybe(apply)
 	r.heal()
 	time.Sleep(5 * time.Second) // until the cluster has decided

@@ -53,7 +53,9 @@ func (r *run) restoreEntries(s Step) {
 		result, err = r.rest(s).RestoreTrash(ctx, r.selection(s))
 		return err
 	})
-	r.notef("  %+v", result)
+	if r.notef("  %+v", result); result.Failed > 0 {
+		r.answers.refusals = append(r.answers.refusals, "not restored")
+	}
 	r.expire(time.Now())
 	for _, id := range r.ids(entriesOf(s.Namespace, s.Item)) {
 		entry := r.claims[id]

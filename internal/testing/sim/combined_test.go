@@ -16,9 +16,14 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
-// runPlan runs a plan in a bubble of its own. A violation of the simulation's own invariants fails t, and one
+// runPlan runs a plan, or the variants that its property needs.
+func runPlan(t *testing.T, plan model.Plan) model.Result {
+	return model.Check(plan, func(variant model.Plan) model.Result { return runInBubble(t, variant) })
+}
+
+// runInBubble runs a plan on a new cluster. A violation of the simulation's own invariants fails t, and one
 // of the model is in the result.
-func runPlan(t *testing.T, plan model.Plan) (result model.Result) {
+func runInBubble(t *testing.T, plan model.Plan) (result model.Result) {
 	cache, returned := t.TempDir(), false
 	defer func() {
 		if !returned { // a failure inside the bubble ends the test
@@ -61,30 +66,25 @@ func shrink(t *testing.T, result model.Result, tries int) {
 // coverageRuns is the number of seeds from which every step, fault and check must be reached.
 const coverageRuns = 100
 
-// TestCombined runs the combined test on SIM_RUNS seeds from SIM_SEED. SIM_SHRINK is the number of further runs that
-// may be spent on shrinking each failure. SIM_FEATURES skips the seeds that lack one of the features in it.
-func TestCombined(t *testing.T) {
-	runs := uint64(2)
-	if slow.Enabled() && !raced {
-		runs = 6
-	}
-	first, runs, tries := envNumber(t, "SIM_SEED", 1), envNumber(t, "SIM_RUNS", runs), int(envNumber(t, "SIM_SHRINK", 0))
-	features := strings.Fields(os.Getenv("SIM_FEATURES"))
-	var mu sync.Mutex
-	reached, began := model.Coverage{}, time.Now()
-	missing := func() []string {
-		mu.Lock()
-		defer mu.Unlock()
-		return reached.Missing((&modelDriver{}).Faults())
-	}
-	complete := runs >= coverageRuns && len(features) == 0
-	var taken, done atomic.Uint64
+// seeds runs plans side by side, and adds up what they reach.
+type seeds struct {
+	mu      sync.Mutex
+	reached model.Coverage
+	done    uint64
+}
+
+// run runs the plans of the seeds from SIM_SEED, for as long as wanted accepts their number, which counts from 1.
+// SIM_SHRINK is the number of further runs that may be spent on shrinking each failure. SIM_FEATURES skips the seeds
+// that lack one of the features in it.
+func (s *seeds) run(t *testing.T, newPlan func(seed uint64) model.Plan, wanted func(n uint64) bool) {
+	first, tries := envNumber(t, "SIM_SEED", 1), int(envNumber(t, "SIM_SHRINK", 0))
+	features, began := strings.Fields(os.Getenv("SIM_FEATURES")), time.Now()
+	var taken atomic.Uint64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
-			// Further seeds run while something is missing, so that chance alone does not fail the test.
-			for n := taken.Add(1); n <= runs || complete && n <= 4*runs && len(missing()) > 0; n = taken.Add(1) {
-				plan := model.NewPlan(first + n - 1)
+			for n := taken.Add(1); wanted(n); n = taken.Add(1) {
+				plan := newPlan(first + n - 1)
 				if !plan.Enables(features) {
 					continue
 				}
@@ -93,18 +93,51 @@ func TestCombined(t *testing.T) {
 					if reportPlan(t, result); result.Failure != nil && t.Failed() && tries > 0 {
 						shrink(t, result, tries)
 					}
-					mu.Lock()
-					defer mu.Unlock()
-					reached.Add(result.Reached)
-					done.Add(1)
+					s.mu.Lock()
+					defer s.mu.Unlock()
+					s.reached.Add(result.Reached)
+					s.done++
 				})
 			}
 		})
 	}
 	workers.Wait()
-	t.Logf("%d seeds, %.0f a minute; not reached: %q", done.Load(), float64(done.Load())/time.Since(began).Minutes(), missing())
-	if complete && done.Load() >= runs && len(missing()) > 0 {
+	t.Logf("%d seeds, %.0f a minute", s.done, float64(s.done)/time.Since(began).Minutes())
+}
+
+func (s *seeds) missing() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.reached.Missing((&modelDriver{}).Faults())
+}
+
+// TestCombined runs the combined test on SIM_RUNS seeds; see seeds.run.
+func TestCombined(t *testing.T) {
+	runs := uint64(2)
+	if slow.Enabled() && !raced {
+		runs = 6
+	}
+	runs = envNumber(t, "SIM_RUNS", runs)
+	complete := runs >= coverageRuns && os.Getenv("SIM_FEATURES") == ""
+	s := seeds{reached: model.Coverage{}}
+	// Further seeds run while something is missing, so that chance alone does not fail the test.
+	s.run(t, model.NewPlan, func(n uint64) bool { return n <= runs || complete && n <= 4*runs && len(s.missing()) > 0 })
+	if t.Logf("not reached: %q", s.missing()); complete && s.done >= runs && len(s.missing()) > 0 {
 		t.Error("the seeds have not reached everything")
+	}
+}
+
+func TestSameInEveryForm(t *testing.T) { testProperty(t, model.SameInEveryForm) }
+
+func TestIsolated(t *testing.T) { testProperty(t, model.Isolated) }
+
+// testProperty checks a property on SIM_RUNS seeds; see seeds.run.
+func testProperty(t *testing.T, property model.Property) {
+	runs, s := envNumber(t, "SIM_RUNS", 1), seeds{reached: model.Coverage{}}
+	s.run(t, property.NewPlan, func(n uint64) bool { return n <= runs })
+	parted := uint64(s.reached[model.Parted])
+	if t.Logf("%d were not compared to their end", parted); s.done >= 20 && parted > s.done/2 {
+		t.Error("most seeds have not been compared to their end")
 	}
 }
 

@@ -1,0 +1,181 @@
+package model
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+)
+
+// observation is what users have seen of a step, and see once the cluster is at rest.
+type observation struct {
+	answers
+	peers    []int // the numbers of those that are running
+	accounts map[string]account
+	items    map[claimID]itemView
+	unsure   map[claimID]bool // the items that have had a claim in doubt, for which nothing exact is promised
+}
+
+// answers is what the requests of a step have met.
+type answers struct {
+	refusals []string // error codes
+	repeated bool     // one has failed without a refusal
+}
+
+// account is what a namespace sees beside its items.
+type account struct {
+	usage api.NamespaceUsage
+	names string
+}
+
+// itemView is what a namespace sees of an item.
+type itemView struct {
+	listed   string // its pin and its entries in the trash
+	pinned   bool   // the status on every holder, unless a lost peer of its code may show on one
+	survives int
+}
+
+// performAndCompare carries out a step of a variant. It returns false if the variants have parted in a way that no
+// promise forbids, so that later steps cannot be compared.
+func (r *run) performAndCompare(s Step) bool {
+	want, compares := r.variant.expected[s.Seed]
+	if k, _ := kindOf(s.Kind); compares && k.feature == losses {
+		s.Force = r.Property == Isolated // whatever the other namespace survives
+	}
+	unsure := r.unsure[s.id()] || r.unsure[claimID{namespace: s.Namespace, item: s.Old}]
+	if !r.perform(s) {
+		return !compares
+	}
+	slices.Sort(r.answers.refusals)
+	got := r.answers
+	switch {
+	case !compares:
+	case !slices.Equal(got.refusals, want.refusals):
+		if isBetter := r.Property == Isolated && len(got.refusals) == 0; unsure || isBetter {
+			return false
+		}
+		r.fail(Different, s.id(), "the step is refused with %q, and in the first run with %q", got.refusals, want.refusals)
+	case got.repeated && !want.repeated && s.Namespace != "":
+		r.fail(Different, s.id(), "a request fails, and does not in the first run")
+	}
+	return r.compare(s)
+}
+
+// compare waits until the cluster is at rest. The first run then records what users see, and a later one waits for that.
+func (r *run) compare(s Step) bool {
+	seen := observation{answers: r.answers}
+	r.awaitExpiries()
+	r.settle()
+	for _, p := range r.live {
+		seen.peers = append(seen.peers, p.Number)
+	}
+	want, compares := r.variant.expected[s.Seed]
+	if compares && !slices.Equal(seen.peers, want.peers) { // whether a loss costs the quorum depends on the peers' roles
+		return false
+	}
+	for _, id := range r.ids(func(id claimID, c claim) bool { return c.doubt || !c.stored() }) {
+		r.unsure[claimID{namespace: id.namespace, item: id.item}] = true
+	}
+	if seen.unsure = maps.Clone(r.unsure); compares {
+		r.unsure = maps.Clone(want.unsure)
+	}
+	r.await(r.checkNames)
+	r.await(func() *Failure {
+		if failure := r.observe(&seen); failure != nil || !compares {
+			return failure
+		}
+		return r.checkSame(seen, want)
+	})
+	r.result.seen[s.Seed] = seen
+	return true
+}
+
+// awaitExpiries waits for the end of the compared claims that have a short life.
+func (r *run) awaitExpiries() {
+	for _, id := range r.ids(func(id claimID, _ claim) bool { return slices.Contains(r.variant.namespaces, id.namespace) }) {
+		if until := r.claims[id].until; !until.IsZero() && time.Until(until) < time.Minute {
+			time.Sleep(time.Until(until.Add(expiryMargin)))
+		}
+	}
+}
+
+// observe reads what the compared namespaces see. It returns a failure while that is bound to change.
+func (r *run) observe(seen *observation) *Failure {
+	seen.accounts, seen.items = map[string]account{}, map[claimID]itemView{}
+	for _, namespace := range r.variant.namespaces {
+		l := r.list(namespace)
+		own := account{usage: l.usage}
+		if l.usage.Pending > 0 && seen.isSureOf(namespace) {
+			return r.failure(Misbilled, claimID{namespace: namespace}, "%s has %d pending pins, and all its content is stored", namespace, l.usage.Pending)
+		}
+		if r.has(names) {
+			for _, name := range ask(r, func(ctx context.Context) ([]api.OwnedName, error) {
+				return collect(r.reader(namespace).OwnedNames(ctx))
+			}) {
+				own.names += fmt.Sprintf("%s: %s, pinned %t; ", name.Label, name.Path, name.Pinned)
+			}
+		}
+		seen.accounts[namespace] = own
+		for _, item := range itemNames {
+			id := claimID{namespace: namespace, item: item}
+			seen.items[id] = r.view(id, l)
+		}
+	}
+	return nil
+}
+
+func (o observation) isSureOf(namespace string) bool {
+	return !slices.ContainsFunc(itemNames, func(item string) bool { return o.unsure[claimID{namespace: namespace, item: item}] })
+}
+
+// view returns what a namespace sees of an item. Safety beyond the promise is left out, because it need not last.
+func (r *run) view(id claimID, l listing) (v itemView) {
+	root := r.pool[id.item].cid()
+	var lines []string
+	for _, pin := range l.pins {
+		if pin.Cid == root {
+			lines = append(lines, fmt.Sprintf("%s %s", pin.Type, describeOptions(pin.PinOptions)))
+		}
+	}
+	for _, entry := range l.entries {
+		if entry.Cid == root {
+			lines = append(lines, "trash "+describeOptions(entry.Options))
+		}
+	}
+	slices.Sort(lines)
+	v.listed = fmt.Sprintf("%q", lines)
+	for _, own := range r.ids(pinsOf(id.namespace, id.item)) {
+		if c := r.claims[own]; c.stored() && r.hasStatus(own, c) {
+			rep := r.report(own)
+			v.pinned, v.survives = rep.pinned && !r.lacksPeersFor(c.forms), max(v.survives, min(rep.survives, c.survives))
+		}
+	}
+	return v
+}
+
+func describeOptions(o api.PinOptions) string {
+	name, _, _ := strings.Cut(o.Name, "/ipns/") // keys are random
+	return fmt.Sprintf("name:%s mode:%s replication:%d/%d protect:%t expires:%t", name, o.Mode, o.ReplicationFactorMin, o.ReplicationFactorMax,
+		o.Protect, !o.ExpireAt.IsZero())
+}
+
+// checkSame compares what users see with the first run.
+func (r *run) checkSame(got, want observation) *Failure {
+	for _, id := range slices.SortedFunc(maps.Keys(want.items), compareIDs) {
+		g, w := got.items[id], want.items[id]
+		hasStatus := !r.exists(func(own claimID, c claim) bool { return pinsOf(id.namespace, id.item)(own, c) && !r.hasStatus(own, c) })
+		if !want.unsure[id] && (g.listed != w.listed || hasStatus && (w.pinned && !g.pinned || g.survives < w.survives)) {
+			return r.failure(Different, id, "%s is %+v, and in the first run %+v", id, g, w)
+		}
+	}
+	for _, namespace := range r.variant.namespaces {
+		if g, w := got.accounts[namespace], want.accounts[namespace]; g.names != w.names || want.isSureOf(namespace) && g.usage != w.usage {
+			return r.failure(Different, claimID{namespace: namespace}, "%s has %+v, and in the first run %+v", namespace, g, w)
+		}
+	}
+	return nil
+}
