@@ -66,10 +66,12 @@ type claim struct {
 	direct, protected bool
 	copies            int  // replicas that it asks for in the forms without parity
 	survives          int  // peer failures that it survives once it is repaired
-	assured           int  // those that it survives in any erasure code: what its minimum or its own code asks for
-	width             int  // peers that its owner or the operator knows its erasure code to need; 0 without one
+	minimum           int  // its minimum replication; 0 for the default
+	needs             int  // the highest minimum that it may have
 	inherits          bool // its replication is the default, which an ordinary pin of the item may lower
 	serial            int  // higher for a later write
+
+	forms formSet // what its namespace may have asked for; empty in a request that names none
 
 	until     time.Time // when the promise ends; zero for never
 	goneAt    time.Time // when it must be removed; zero for never
@@ -95,11 +97,11 @@ const defaultCopies = 2
 
 // claimOf returns the claim that a step asks for.
 func claimOf(s Step, now time.Time) claim {
-	c := claim{direct: s.Direct, protected: s.Protect, copies: cmp.Or(s.Max, defaultCopies)}
-	c.survives, c.assured = c.copies-1, max(s.Min-1, 1)
+	c := claim{direct: s.Direct, protected: s.Protect, copies: cmp.Or(s.Max, defaultCopies), minimum: s.Min, needs: s.Min, forms: formNamed(s.Form)}
 	if code := s.code(); code != "" {
-		c.copies, c.survives, c.assured, c.width = code.Parity()+1, code.Parity(), code.Parity(), code.Width()
+		c.copies = code.Copies()
 	}
+	c.survives = c.copies - 1
 	if s.For > 0 {
 		c.until = now.Add(s.For).Truncate(time.Second)
 		c.goneAt = c.until
@@ -118,8 +120,8 @@ func (s Step) code() api.Erasure {
 // either returns what holds whether the cluster has a or b.
 func either(a, b claim) claim {
 	c := claim{direct: a.direct || b.direct, protected: a.protected && b.protected, copies: min(a.copies, b.copies),
-		survives: min(a.survives, b.survives), assured: min(a.assured, b.assured),
-		width: max(a.width, b.width), inherits: a.inherits || b.inherits, serial: min(a.serial, b.serial),
+		survives: min(a.survives, b.survives), minimum: min(a.minimum, b.minimum), needs: max(a.needs, b.needs),
+		forms: a.forms | b.forms, inherits: a.inherits || b.inherits, serial: min(a.serial, b.serial),
 		until: earlier(a.until, b.until), goneAt: later(a.goneAt, b.goneAt), restored: earlier(a.restored, b.restored),
 		doubt: a.doubt || b.doubt, loose: a.loose || b.loose || a.direct != b.direct, replaced: a.replaced || b.replaced,
 		deepened: a.deepened || b.deepened,

@@ -14,20 +14,6 @@ type knownFault struct {
 // knownFaults lists the expected failures. An entry must match as little as it can.
 func knownFaults() []knownFault {
 	return []knownFault{
-		{"shared-code-is-weaker", func(f *Failure, steps []Step) bool {
-			return f.Violation == Unrepaired && f.readable && f.code > 0 && f.code <= f.peers && slices.ContainsFunc(steps, func(s Step) bool {
-				return s.Item == f.claim.item && s.Namespace != f.claim.namespace && (s.Form != "" || s.Max > 2)
-			})
-		}},
-		{"code-of-another-claim-is-too-wide", func(f *Failure, _ []Step) bool {
-			return f.Violation == Unrepaired && f.readable && f.about.width == 0 && f.code > f.peers
-		}},
-		{"code-fails-a-plain-upload", func(f *Failure, steps []Step) bool {
-			needsMore := steps[len(steps)-1].Min > 2 && (f.code > 0 || slices.ContainsFunc(steps, func(s Step) bool {
-				return s.Item == f.claim.item && s.code().Width() > f.peers // a code outlasts the claim that chose it
-			}))
-			return f.Violation == Unavailable && f.claim.item != "" && (f.code > f.peers || needsMore)
-		}},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")
 		}},

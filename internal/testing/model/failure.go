@@ -14,6 +14,7 @@ const (
 	Unreadable  Violation = "unreadable"  // stored content cannot be read
 	WrongBytes  Violation = "wrong bytes" // a read gave other bytes than were stored, or denied ones
 	Unrepaired  Violation = "unrepaired"  // a claim does not get the safety that it asks for
+	WrongForm   Violation = "wrong form"  // a pin does not get the form that its claims ask for
 	Overstated  Violation = "overstated"  // content does not survive what the cluster says
 	Surplus     Violation = "surplus"     // something exists that nobody asked for, or that was removed
 	Misbilled   Violation = "misbilled"   // the usage of a namespace differs from its claims
@@ -30,12 +31,8 @@ type Failure struct {
 	During string // the kind of step
 	Text   string
 
-	claim    claimID // as far as it is known
-	about    claim
-	code     int  // the widest erasure code that the item may have, or 0
-	revived  bool // the namespace follows a name beside versions that it has kept
-	readable bool // the cluster says that it has the content
-	peers    int  // that are running
+	claim   claimID // as far as it is known
+	revived bool    // the namespace follows a name beside versions that it has kept
 
 	grace time.Duration // for which the manual lets the cluster wait before it repairs this
 }
@@ -45,13 +42,10 @@ func (f *Failure) Error() string {
 }
 
 func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
-	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, about: r.claims[id], peers: len(r.live)}
-	for other, c := range r.claims {
+	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id}
+	for other := range r.claims {
 		if other.namespace == id.namespace {
 			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]
-		}
-		if other.item == id.item {
-			f.code = max(f.code, c.width)
 		}
 	}
 	return f

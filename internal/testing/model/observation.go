@@ -47,6 +47,7 @@ func (r *run) performAndCompare(s Step) bool {
 		s.Force = r.Property == Isolated // whatever the other namespace survives
 	}
 	unsure := r.unsure[s.id()] || r.unsure[claimID{namespace: s.Namespace, item: s.Old}]
+	unsure = unsure || s.Kind == "drain" && r.Property == Isolated && r.codeStopsDrain()
 	if !r.perform(s) {
 		return !compares
 	}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -144,10 +145,10 @@ func (r *run) staying(match func(claimID, claim) bool) func(claimID, claim) bool
 	}
 }
 
-// lacksPeers reports whether an item may have a code that is wider than the cluster. It then cannot get as many
+// lacksPeers reports whether an item may have a code that needs destroyed peers. It then cannot get as many
 // copies as a version that it replaces.
 func (r *run) lacksPeers(item string) bool {
-	return r.exists(func(id claimID, c claim) bool { return id.item == item && c.width > len(r.live) })
+	return r.exists(func(id claimID, c claim) bool { return id.item == item && r.lacksPeersFor(c.forms) })
 }
 
 // resolveDoubts forgets the claims in doubt that the cluster does not have.
@@ -168,9 +169,15 @@ func (r *run) checkUsage(namespace string, usage api.NamespaceUsage) *Failure {
 	least := r.bill(func(id claimID, c claim) bool { return id.namespace == namespace && !c.doubt && !c.replaced }, false)
 	most := r.bill(r.staying(func(id claimID, _ claim) bool { return id.namespace == namespace }), true)
 	if usage.Pins < least.Pins || usage.Pins > most.Pins || usage.Bytes < least.Bytes || usage.Bytes > most.Bytes {
-		return r.failure(Misbilled, claimID{namespace: namespace}, "%s has %d pins and %d bytes; its claims are %d to %d, with %d to %d bytes: %v",
+		failure := r.failure(Misbilled, claimID{namespace: namespace}, "%s has %d pins and %d bytes; its claims are %d to %d, with %d to %d bytes: %v",
 			namespace, usage.Pins, usage.Bytes, least.Pins, most.Pins, least.Bytes, most.Bytes,
 			r.ids(func(id claimID, _ claim) bool { return id.namespace == namespace }))
+		if usage.Pending > 0 && r.exists(func(id claimID, c claim) bool {
+			return id.namespace == namespace && c.source != complete && r.lacksPeersFor(c.forms)
+		}) {
+			failure.grace = stripeWait
+		}
+		return failure
 	}
 	if least == most {
 		r.result.Reached[checkPrefix+"exact usage"]++
@@ -204,8 +211,9 @@ func (m *promises) bill(match func(claimID, claim) bool, most bool) (usage api.N
 
 // report is what the cluster says about the safety of a claim.
 type report struct {
-	survives   int // further failures of peers; -1 if it is incomplete
-	width      int // of its code, or of the one that it is getting
+	survives   int    // further failures of peers; -1 if it is incomplete
+	width      int    // of its code, or of the one that it is getting
+	form       string // see formNames
 	converting bool
 	pinned     bool // on every holder that is running
 	text       string
@@ -215,7 +223,7 @@ func (r *run) report(id claimID) (rep report) {
 	info := ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) {
 		return r.reader(id.namespace).Status(ctx, r.pool[id.item].cid(), false)
 	})
-	rep.survives, rep.pinned = -1, true
+	rep.survives, rep.pinned, rep.form = -1, true, "whole"
 	for _, p := range slices.Concat(r.live, r.dead) {
 		holder, listed := info.PeerMap[p.ID.String()]
 		if holder.Status == api.StatusPinned && holder.UnprovenSince == nil {
@@ -228,6 +236,7 @@ func (r *run) report(id claimID) (rep report) {
 	}
 	if s := info.Sharding; s != nil {
 		rep.survives, rep.width, rep.converting = s.Survives, s.Erasure.Width(), s.State != api.ShardsStored || s.Next != nil
+		rep.form = cmp.Or(string(s.Erasure), "shards")
 		if rep.text += fmt.Sprintf("%+v", *s); s.Next != nil {
 			rep.width = max(rep.width, s.Next.Erasure.Width())
 			rep.text += fmt.Sprintf(" %+v", *s.Next)
@@ -242,6 +251,9 @@ func (m *promises) hasStatus(id claimID, c claim) bool {
 		!(c.direct && m.exists(func(other claimID, c claim) bool { return other.item == id.item && (!c.stored() || c.deepened) }))
 }
 
+// stripeWait is how long unfinished stripes wait for their peers.
+const stripeWait = time.Hour
+
 // checkSafety checks that the stored claims survive what they ask for, as far as there are peers. It notes what the
 // cluster says of each that it calls complete, which is promised from then on.
 func (r *run) checkSafety(safety map[claimID]int) *Failure {
@@ -252,20 +264,19 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 		if c.doubt || !c.stored() && (rep.survives < 0 || rep.converting) {
 			continue
 		}
-		want, tooWide := min(c.survives, len(r.live)-1), c.width > 0 && max(c.width, rep.width) > len(r.live)
-		if rep.width > 0 {
-			want = min(want, c.assured)
-		}
+		want, tooWide := min(c.survives, len(r.live)-1), r.lacksPeersFor(c.forms)
 		if tooWide {
 			want = max(0, min(want, c.spare))
 		}
-		if c.stored() && (rep.survives < want || rep.converting && rep.width <= len(r.live) && !tooWide) {
+		if c.stored() && (rep.survives < want || rep.converting && (rep.width <= len(r.live) || !r.lostPeer) && !tooWide) {
 			failure := r.failure(Unrepaired, id, "%s should survive %d failures, and survives %d: %s", id, want, rep.survives, rep.text)
-			failure.code, failure.readable = rep.width, rep.survives >= 0
-			if tooWide && c.source != complete && !failure.readable {
-				failure.grace = time.Hour // unfinished stripes wait that long for their peers
+			if tooWide && c.source != complete && rep.survives < 0 {
+				failure.grace = stripeWait
 			}
 			return failure
+		}
+		if c.stored() && !c.direct && !rep.converting && !r.isLost(id.item) && !r.mayHaveForm(id.item, rep.form) {
+			return r.failure(WrongForm, id, "%s asks for %q, and no claim explains the form %s: %s", id, c.forms.names(), rep.form, rep.text)
 		}
 		safety[id] = rep.survives
 	}

@@ -174,7 +174,7 @@ func (r *run) probe() {
 
 // warnsOfZones reports whether the health check says that content may not survive the loss of a zone.
 func (r *run) warnsOfZones() bool {
-	if r.exists(func(_ claimID, c claim) bool { return c.width > 0 }) {
+	if r.exists(func(_ claimID, c claim) bool { return c.forms.width() > 0 }) {
 		time.Sleep(35 * time.Second) // two rounds of the leader's check
 	}
 	verdict := ask(r, func(ctx context.Context) (api.Verdict, error) { return r.admin("").CheckHealth(ctx) })

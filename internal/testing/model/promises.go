@@ -157,10 +157,12 @@ func (m *promises) write(r request, now time.Time) {
 	if exists {
 		c = rewritten(old, r, mayKeepLess)
 	}
+	m.chooseForm(r, &c, mayKeepLess)
 	m.link(r.claimID, &c)
 	switch {
 	case r.stores > 0:
 		c.source, c.spare = complete, min(r.stores-1, c.survives)
+	case old.source == outside && !r.offered && !r.merges: // the claim no longer names the origin
 	case old.stored() && old.source >= c.source && (c.direct || !old.direct):
 		c.source, c.spare = old.source, min(old.spare, c.survives)
 	}
@@ -174,12 +176,11 @@ func (m *promises) write(r request, now time.Time) {
 		c.source, c.lost = nowhere, true
 	}
 	c.zoned = r.calm && !r.warned && c.survives > 0 && !m.exists(func(id claimID, _ claim) bool { return id.item == r.item })
-	if m.coded[r.namespace] {
-		c.width = max(c.width, defaultCode.Width())
-	}
 	m.serial++
 	c.serial = m.serial
-	m.put(r.claimID, c)
+	if m.put(r.claimID, c); m.coded[r.namespace] && r.want.forms == 0 {
+		m.allowForms(pinsOf(r.namespace, r.item), formNamed(string(defaultCode)))
+	}
 	switch {
 	case !exists:
 	case c.direct && !old.direct || !later(c.until, old.until).Equal(c.until):
@@ -193,15 +194,15 @@ func (m *promises) write(r request, now time.Time) {
 // rewritten returns the options of a claim that is written again.
 func rewritten(old claim, r request, mayKeepLess bool) claim {
 	c := r.want
-	c.width = max(c.width, old.width)
 	switch {
+	case r.merges && !r.namesCopies && old.doubt:
+		c.copies, c.needs = min(c.copies, old.copies), old.needs
 	case r.merges && !r.namesCopies:
-		c.copies, c.survives, c.assured = old.copies, old.survives, old.assured
-		if old.doubt {
-			c.copies, c.survives = min(c.copies, r.want.copies), min(c.survives, r.want.survives)
-		}
+		c.copies, c.minimum, c.needs = old.copies, old.minimum, old.needs
 	case !mayKeepLess && !old.doubt:
-		c.copies, c.survives, c.assured = max(c.copies, old.copies), max(c.survives, old.survives), max(c.assured, old.assured)
+		c.copies, c.minimum, c.needs = max(c.copies, old.copies), max(c.minimum, old.minimum), max(c.needs, old.needs)
+	case !mayKeepLess, r.merges && c.minimum == 0:
+		c.needs = max(c.needs, old.needs)
 	}
 	if r.merges || !mayKeepLess {
 		c.loose, c.deepened = c.direct, c.direct && old.deepened
@@ -218,6 +219,9 @@ func rewritten(old claim, r request, mayKeepLess bool) claim {
 
 // put stores a claim, with its effect on the namespace's other claims on the item.
 func (m *promises) put(id claimID, c claim) {
+	if c.forms == 0 {
+		c.forms = m.keptForms(id)
+	}
 	m.claims[id] = c
 	if id.trashed {
 		return
@@ -299,20 +303,6 @@ func (m *promises) replace(id, successor claimID, now time.Time) {
 	}
 	c.doubt, c.successor = true, successor
 	m.claims[id] = c
-}
-
-// convert records that all claims on an item get another form, at the request of a namespace or the operator.
-func (m *promises) convert(s Step) {
-	code := s.code()
-	for _, id := range m.ids(func(id claimID, _ claim) bool { return id.item == s.Item }) {
-		c := m.claims[id]
-		c.survives, c.width = min(c.survives, c.copies-1), max(c.width, code.Width())
-		if code != "" && id.namespace == s.Namespace && id.key == "" && !id.trashed && !c.direct {
-			c.copies, c.survives, c.assured = min(c.copies, code.Parity()+1), code.Parity(), code.Parity()
-		}
-		c.spare = min(c.spare, c.survives)
-		m.claims[id] = c
-	}
 }
 
 // lose records that n peers, or their blocks, are gone. With zone, they were all the peers of one.

@@ -53,6 +53,7 @@ type run struct {
 
 	live, dead []Peer // members that are running, and those that are destroyed but not removed
 	draining   []Peer // at most one
+	lostPeer   bool   // one has been destroyed
 	lostDisks  map[int]int
 	unnoticed  bool               // a disk has lost something that only a scrub finds
 	rotten     map[Peer][]cid.Cid // blocks that no read may have met yet

@@ -107,6 +107,7 @@ func (r *run) destroy(victims []Peer, zone bool) {
 		r.machines().Destroy(p)
 	}
 	r.live, r.dead = slices.DeleteFunc(r.live, isVictim), append(r.dead, victims...)
+	r.lostPeer = true
 	r.lose(len(victims), zone)
 	r.disturb()
 	r.faulty = true // the cluster may have no leader for a while

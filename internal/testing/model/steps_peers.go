@@ -71,13 +71,18 @@ func (r *run) join(Step) {
 
 func (r *run) drain(s Step) {
 	p, _ := r.peer(s.Peer)
+	calm := !r.shaken && len(r.dead) == 0
 	r.disturb()
 	r.draining = []Peer{p}
-	if !r.write(func(ctx context.Context) error {
+	if r.write(func(ctx context.Context) error {
 		return ignore(r.admin("").Drain(ctx, api.DrainRequest{Peer: p.ID, Begin: true}))
 	}, func() {}) {
-		r.cancelDrain()
+		return
 	}
+	if calm && !r.codeStopsDrain() {
+		r.fail(Refused, claimID{}, "peer%d cannot be drained, although every pin's minimum is left", p.Number)
+	}
+	r.cancelDrain()
 }
 
 func (r *run) cancelDrain() {
@@ -87,11 +92,19 @@ func (r *run) cancelDrain() {
 	r.draining = nil
 }
 
+// codeStopsDrain reports whether a code needs all the live peers and waits for the operator, who can convert a pin of
+// the default namespace, and remove a destroyed peer. A customer's code is otherwise narrowed.
+func (r *run) codeStopsDrain() bool {
+	return r.exists(func(id claimID, c claim) bool {
+		return c.forms.width() >= len(r.live) && (id.namespace == api.DefaultNamespace || len(r.dead) > 0)
+	})
+}
+
 // drainBreaksMinimum reports whether, after a loss, a drain leaves fewer peers than the minimum that a namespace has
-// asked for an item. No upload of it can be acknowledged then.
+// for an item, or is asking for. No upload of it can be acknowledged then.
 func (r *run) drainBreaksMinimum(id claimID) bool {
-	return len(r.draining) > 0 && r.exists(pinsOf(id.namespace, id.item)) && slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
-		return s.Namespace == id.namespace && s.Item == id.item && s.Min >= len(r.live)
+	return len(r.draining) > 0 && r.exists(func(own claimID, c claim) bool {
+		return pinsOf(id.namespace, id.item)(own, c) && max(c.needs, r.step.Min) >= len(r.live)
 	})
 }
 
@@ -103,8 +116,7 @@ func (r *run) leave() {
 		drain := ask(r, func(ctx context.Context) (api.Drain, error) {
 			return r.admin("").Drain(ctx, api.DrainRequest{Peer: p.ID})
 		})
-		tooWide := r.exists(func(_ claimID, c claim) bool { return max(c.width, c.copies) >= len(r.live) })
-		mayStall := tooWide || !r.allStored() || len(r.live) <= minPeers
+		mayStall := r.codeStopsDrain() || !r.allStored() || len(r.live) <= minPeers
 		if done = drain.Done; done || mayStall && time.Since(began) > 20*time.Second {
 			return nil
 		}

@@ -85,15 +85,7 @@ func (r *run) offer() []multiaddr.Multiaddr {
 }
 
 // record applies an acknowledged request to the model.
-func (r *run) record(req request) {
-	if req.want.width > 0 {
-		r.update(pinsOf(req.namespace, req.item), func(c *claim) { c.width = max(c.width, req.want.width) })
-		if req.warned && r.exists(func(id claimID, _ claim) bool { return id.item == req.item }) { // it may keep another code
-			req.want.assured = 1
-		}
-	}
-	r.promises.write(req, r.began)
-}
+func (r *run) record(req request) { r.promises.write(req, r.began) }
 
 // writeClaim is write for a request that makes a claim, which no denied item may get.
 func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
@@ -243,7 +235,7 @@ func (r *run) proxyUpdate(s Step) {
 	_, req := r.prepare(s)
 	oldID := claimID{namespace: s.Namespace, item: s.Old}
 	old := r.claims[oldID]
-	req.want.copies, req.want.survives, req.want.width, req.stores = old.copies, min(old.survives, old.copies-1), old.width, 1
+	req.want.copies, req.want.minimum, req.want.needs, req.want.forms, req.stores = old.copies, old.minimum, old.needs, old.forms, 1
 	r.once(func(ctx context.Context) error {
 		args := url.Values{"arg": {r.pool[s.Old].cid().String(), r.pool[s.Item].cid().String()}}
 		return ignore(r.ipfs(ctx, r.endpoint(), s, "pin/update", args, nil))

@@ -1,7 +1,6 @@
 package model
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -65,36 +64,14 @@ func (r *run) state() map[claimID]claim {
 	r.expire(time.Now())
 	claims := maps.Clone(r.claims)
 	maps.DeleteFunc(claims, func(id claimID, _ claim) bool { return id.is(byFiles) })
-	for id, c := range claims { // a conversion that has not ended is not saved
-		c.assured, c.survives = min(c.assured, max(c.spare, 1)), min(c.survives, max(c.spare, c.copies-1))
-		claims[id] = c
-	}
 	return claims
 }
 
 func (r *run) export(s Step) {
 	r.awaitLeader()
 	export := ask(r, func(ctx context.Context) ([]byte, error) { return r.driver.Export(ctx, oneOf(r.rng, r.live...)) })
-	claims := r.state()
-	for id, c := range claims {
-		if code := formerCode(export, r.pool[id.item].cid()); code != "" { // an import drops the conversion
-			c.assured = min(c.assured, code.Parity())
-			claims[id] = c
-		}
-	}
-	r.saved.exports[s.Name] = savedState{claims: claims, export: export}
+	r.saved.exports[s.Name] = savedState{claims: r.state(), export: export}
 	r.result.Reached[stepPrefix+s.Kind]++
-}
-
-// formerCode returns the erasure code from which a pin of an export was being converted to other shards, or "".
-func formerCode(export []byte, root api.Cid) api.Erasure {
-	for line := range bytes.Lines(export) {
-		var pin api.Pin
-		if pin.UnmarshalJSON(line) == nil && pin.Cid == root && pin.Sharding != nil && pin.Sharding.Next != nil {
-			return pin.Sharding.Erasure
-		}
-	}
-	return ""
 }
 
 func (r *run) importExport(s Step) {
@@ -120,7 +97,7 @@ func (r *run) revive(state savedState, overwrite bool) {
 		c.zoned, c.doubt = false, c.doubt || !c.until.IsZero() && time.Now().Add(expiryMargin).After(c.until)
 		managed := id.is(byName) || id.is(byFollow)
 		c.doubt = c.doubt || managed || c.replaced || r.denied[id.item]
-		r.keepForm(id, &c)
+		r.mixForms(id, &c)
 		switch r.link(id, &c); {
 		case !exists && r.isLost(id.item):
 			c.source, c.lost = nowhere, true
@@ -151,18 +128,6 @@ func (r *run) revive(state savedState, overwrite bool) {
 		}
 	}
 	r.update(func(id claimID, _ claim) bool { return id.trashed && r.exists(pinsOf(id.namespace, id.item)) }, func(c *claim) { c.replaced = true })
-}
-
-// keepForm allows a revived claim the form that its owner has chosen since, if another of its claims has kept the item.
-func (r *run) keepForm(id claimID, c *claim) {
-	recoded := c.width > 0 && (r.coded[id.namespace] || slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool {
-		return s.Namespace == id.namespace && s.Item == id.item && s.code() != "" && s.code().Parity() < c.assured
-	}))
-	for other, kept := range r.claims {
-		if other == id.inTrash(true) || recoded && other != id && other.namespace == id.namespace && other.item == id.item {
-			c.assured, c.width = min(c.assured, kept.assured), max(c.width, kept.width)
-		}
-	}
 }
 
 // discardUnlessKept allows for an entry of the trash that a revived claim may become.

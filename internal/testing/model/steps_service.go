@@ -35,6 +35,7 @@ func (r *run) openRequests(namespace, item string) []claimID {
 
 // sendRequest creates a request, or replaces the one that the path names.
 func (r *run) sendRequest(s Step, path string) (id claimID, accepted bool) {
+	s.Min = s.Max // the API has one factor
 	options, req := r.prepare(s)
 	req.key = byRequest + s.Name
 	pin := serviceRequest{Cid: r.pool[s.Item].cid().String(), Meta: map[string]string{"holdfast-replication": fmt.Sprint(s.Max)}}

@@ -38,7 +38,9 @@ func tenantKinds() []kind {
 		{name: "allow", feature: denials, weight: 4, routes: []string{"DELETE /denylist/{cid}"}, draw: onItem, possible: isDenied, perform: (*run).allow},
 		{name: "take down", feature: denials, weight: 3, routes: []string{"DELETE /claims/{cid}"}, draw: onItem, possible: isDenied, perform: (*run).takeDown},
 		{name: "take down a shard", feature: denials, weight: 2, draw: clusterWide, perform: (*run).takeDownShard,
-			possible: func(r *run, _ Step) bool { return r.exists(func(_ claimID, c claim) bool { return c.width > 0 }) }},
+			possible: func(r *run, _ Step) bool {
+				return r.exists(func(_ claimID, c claim) bool { return c.forms.width() > 0 })
+			}},
 	}
 }
 
@@ -112,7 +114,7 @@ func (r *run) setDefaultCode(s Step) {
 		return ignore(r.admin("").UpdateNamespace(ctx, s.Namespace, change))
 	}, func() {
 		r.coded[s.Namespace] = true
-		r.update(func(id claimID, c claim) bool { return id.namespace == s.Namespace }, func(c *claim) { c.width = max(c.width, defaultCode.Width()) })
+		r.allowForms(func(id claimID, _ claim) bool { return id.namespace == s.Namespace }, formNamed(string(defaultCode)))
 	})
 }
 

@@ -76,6 +76,7 @@ func (r *run) restoreEntries(s Step) {
 func (m *promises) restoreEntry(id claimID) {
 	c := m.claims[id]
 	delete(m.claims, id)
+	m.mixForms(id, &c)
 	c.until, c.goneAt, c.replaced = c.restored, time.Time{}, false
 	if live, exists := m.claims[id.inTrash(false)]; exists {
 		entry := c

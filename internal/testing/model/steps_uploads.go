@@ -85,6 +85,7 @@ func (r *run) add(s Step) {
 
 func (r *run) uploadByURL(s Step) {
 	params, req := r.prepareAdd(s)
+	req.mayUnpin = false // the URL is a token of its own
 	r.writeClaim(req, func(ctx context.Context) error {
 		link, err := r.rest(s).CreateUploadURL(ctx, params, time.Hour)
 		if err != nil {
