@@ -50,14 +50,25 @@ func (r *run) endpoint() Endpoint {
 // rest returns a client for the actor and namespace of a step.
 func (r *run) rest(s Step) *client.Client { return r.restAt(r.endpoint(), s) }
 
+// login identifies a client. Clients are kept, because each new one would ask for the peer's capabilities.
+type login struct {
+	Endpoint
+	token string // empty for the operator
+}
+
 func (r *run) restAt(e Endpoint, s Step) *client.Client {
-	config := client.Config{Addrs: []string{e.REST}, HTTPClient: &http.Client{Transport: recorder{r, e.Transport, e.REST, ""}}}
-	if s.By == operator {
-		config.User, config.Password, config.Namespace = AdminUser, AdminPassword, s.Namespace
-	} else {
-		config.Token = r.tokens[s.Namespace][s.By].Secret
+	key := login{e, r.tokens[s.Namespace][s.By].Secret}
+	if r.clients[key] == nil {
+		config := client.Config{Addrs: []string{e.REST}, Token: key.token, HTTPClient: &http.Client{Transport: recorder{r, e.Transport, e.REST, ""}}}
+		if s.By == operator {
+			config.User, config.Password = AdminUser, AdminPassword
+		}
+		r.clients[key] = must(client.New(config))
 	}
-	return must(client.New(config))
+	if s.By == operator {
+		return r.clients[key].In(s.Namespace)
+	}
+	return r.clients[key]
 }
 
 // admin returns a client of the operator. namespace may be empty.

@@ -21,7 +21,7 @@ type Driver interface {
 
 // Clients gives access to the APIs. Its methods may run beside Machines.Inject.
 type Clients interface {
-	// Endpoint returns the APIs of one peer.
+	// Endpoint returns the APIs of one peer, always with the same transport.
 	Endpoint(Peer) Endpoint
 	// Balancer returns the APIs of a load balancer, if there is one with a live peer behind it.
 	Balancer() (Endpoint, bool)

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/client"
 )
 
 // Options adapts a run to its driver.
@@ -58,6 +59,7 @@ type run struct {
 	unnoticed  bool               // a disk has lost something that only a scrub finds
 	rotten     map[Peer][]cid.Cid // blocks that no read may have met yet
 
+	clients  map[login]*client.Client
 	tokens   map[string]map[actor]api.Token
 	offered  map[string]bool    // the items outside the cluster
 	requests map[claimID]string // the requestid of the Pinning Service API
@@ -74,7 +76,7 @@ func Run(driver Driver, plan Plan, options Options) (result Result) {
 		result:  Result{Plan: Plan{Setup: plan.Setup, Steps: []Step{}}, Reached: Coverage{}, seen: map[uint64]observation{}},
 		variant: plan.variant, unsure: map[claimID]bool{}, rng: rand.New(rand.NewPCG(plan.Seed, 0)),
 		live: driver.Peers(), lostDisks: map[int]int{}, rotten: map[Peer][]cid.Cid{}, tokens: map[string]map[actor]api.Token{},
-		offered: map[string]bool{}, requests: map[claimID]string{}, sites: newSites(), saved: newSaved()}
+		clients: map[login]*client.Client{}, offered: map[string]bool{}, requests: map[claimID]string{}, sites: newSites(), saved: newSaved()}
 	defer func() {
 		r.striking.Wait()
 		switch p := recover().(type) {

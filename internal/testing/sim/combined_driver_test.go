@@ -52,9 +52,10 @@ func optionsFor(s model.Setup) Options {
 
 // modelDriver lets the combined test use a simulated cluster.
 type modelDriver struct {
-	cluster *Cluster
-	nemesis nemesis
-	offered []cid.Cid
+	cluster    *Cluster
+	nemesis    nemesis
+	offered    []cid.Cid
+	transports map[model.Peer]*http.Transport
 }
 
 func (d *modelDriver) peer(p model.Peer) *Peer { return d.cluster.Peers()[p.Number] }
@@ -64,7 +65,10 @@ func (d *modelDriver) Endpoint(p model.Peer) model.Endpoint {
 		name, _, _ := strings.Cut(address, ":")
 		return d.peer(p).Dial(ctx, name)
 	}
-	return model.Endpoint{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true},
+	if d.transports[p] == nil {
+		d.transports[p] = &http.Transport{DialContext: dial, DisableKeepAlives: true}
+	}
+	return model.Endpoint{Transport: d.transports[p],
 		REST: "http://restapi", Proxy: "http://ipfsproxy", Pinning: "http://pinsvc", Gateway: "http://ipfs.gateway"}
 }
 

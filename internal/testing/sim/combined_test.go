@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -33,7 +34,7 @@ func runInBubble(t *testing.T, plan model.Plan) (result model.Result) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, optionsFor(plan.Setup))
 		defer c.Close()
-		driver := &modelDriver{cluster: c, nemesis: nemesis{world: c.world}}
+		driver := &modelDriver{cluster: c, nemesis: nemesis{world: c.world}, transports: map[model.Peer]*http.Transport{}}
 		defer driver.nemesis.undoAll()
 		if result = model.Run(driver, plan, model.Options{Patience: 25 * time.Minute, TempDir: cache}); result.Failure == nil {
 			c.until("equal pinsets", func() error { return c.checkHashes(c.members()) })
