@@ -140,7 +140,7 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		if err != nil {
 			return err
 		}
-		if pin.Stripe != nil && !siblings.Fit(d.State, pin, usable, live) && !givesWay(pin) {
+		if !siblings.Fit(d.State, pin, usable, live) && !givesWay(pin) {
 			return api.Errorf(api.CodeConflict, "cannot drain %s: %s", id, siblings.NoSpare(pin, owner.Of(d.State, pin).Cid))
 		}
 		if pin.IsEverywhere() || pin.ReplicationFactorMin <= len(usable) {
