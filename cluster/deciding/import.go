@@ -25,7 +25,7 @@ func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api
 		return c.planShardImport(ctx, line, set.Pin, now, by)
 	}
 	cmd, err := c.planImportedClaim(ctx, line, caller, set, now, by)
-	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.RootOnly() {
+	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.Sharding != nil {
 		form := state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, RequestID: line.RequestID, At: now}
 		form.Sharding, err = c.restoredForm(line, &form.Pin)
 		return form, err

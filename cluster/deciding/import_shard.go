@@ -106,10 +106,11 @@ func (c *Decider) importedForm(line *api.BulkLine, current api.Pin, next *api.Pi
 }
 
 // resumedForm gives a pin its saved layout again if an earlier import stopped before the shards, and the leader has
-// begun to build others. That build cannot end if some blocks must be decoded from the saved parity.
+// begun to build others. That build cannot end if some blocks must be decoded from the saved parity. Whole copies
+// that the pin has meanwhile stay until the saved layout is complete.
 func (c *Decider) resumedForm(saved api.Sharding, pin *api.Pin) (*state.ShardingChange, error) {
 	now := pin.Sharding
-	if now == nil || now.State != api.ShardsBuilding || now.Base != saved.Layout || now.Erasure != saved.Erasure {
+	if now == nil || now.Complete() || now.Base != saved.Layout || now.Erasure != saved.Erasure {
 		return nil, nil
 	}
 	if imported, err := c.countShards(saved.Layout); err != nil || imported >= saved.Shards {
@@ -119,7 +120,7 @@ func (c *Decider) resumedForm(saved api.Sharding, pin *api.Pin) (*state.Sharding
 	if err != nil {
 		return nil, err
 	}
-	if saved.State, saved.Next, saved.Base = api.ShardsBuilding, nil, ""; built > 0 {
+	if saved.State, saved.Next, saved.Base = now.State, nil, ""; built > 0 {
 		saved.Base = now.Layout
 	}
 	pin.Sharding = &saved

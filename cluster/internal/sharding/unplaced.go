@@ -16,12 +16,12 @@ import (
 const headroom = 10
 
 // whileUnplaced gives a new pin whole copies if the cluster has lost a peer that its code needs. It would otherwise have
-// no copy until that peer is replaced. A build with a Base stays, because an import may resume it.
+// no copy until that peer is replaced.
 func (l *Leader) whileUnplaced(pin api.Pin, declared uint64) (agreement.Command, error) {
 	candidates, undecided := l.Pins.Look(nil)
 	live := slices.DeleteFunc(slices.Clone(candidates), func(c allocator.Candidate) bool { return !c.Live })
 	now := *pin.Sharding
-	if now.State != api.ShardsBuilding || now.Base != "" || undecided || len(live) >= now.Erasure.Width() ||
+	if now.State != api.ShardsBuilding || undecided || len(live) >= now.Erasure.Width() ||
 		declared == 0 || declared > math.MaxInt64/headroom || !l.holdersHaveRoom(pin, headroom*declared) {
 		return nil, nil
 	}
