@@ -3,6 +3,7 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -78,6 +79,9 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 		cmd, err = l.toShards(ctx, next, decides, req.ShardSize, req.Erasure)
 	} else if decides {
 		cmd, err = l.toWhole(ctx, next)
+	}
+	if errors.Is(err, api.ErrConflict) && req.ShardSize == 0 && set.RecordsForms && set.Shared(by.In()) {
+		cmd, err = nil, nil // another namespace may have begun the present conversion; the leader starts this one after it
 	}
 	move, moves := cmd.(state.PinCommand)
 	switch {
