@@ -47,7 +47,8 @@ func (r *run) performAndCompare(s Step) bool {
 		s.Force = r.Property == Isolated // whatever the other namespace survives
 	}
 	unsure := r.unsure[s.id()] || r.unsure[claimID{namespace: s.Namespace, item: s.Old}]
-	unsure = unsure || s.Kind == "drain" && r.Property == Isolated && r.codeStopsDrain()
+	// The operator's steps also concern the other namespace's pins, which may be refused or lost. Those must not stop a drain.
+	unsure = unsure || r.Property == Isolated && s.Namespace == "" && (s.Kind != "drain" || r.codeStopsDrain())
 	if !r.perform(s) {
 		return !compares
 	}
@@ -138,6 +139,9 @@ func (r *run) view(id claimID, l listing) (v itemView) {
 	root := r.pool[id.item].cid()
 	var lines []string
 	for _, pin := range l.pins {
+		if r.Property == Isolated && id.namespace == api.DefaultNamespace {
+			pin.ReplicationFactorMax = 0 // a pin that only default has shows the holders of its code instead
+		}
 		if pin.Cid == root {
 			lines = append(lines, fmt.Sprintf("%s %s", pin.Type, describeOptions(pin.PinOptions)))
 		}
