@@ -113,11 +113,7 @@ func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state
 		return
 	}
 	cmd.Sharding = &state.ShardingChange{To: sharding.FromWholeCopies(now)}
-	switch {
-	case w.claim.Form != api.FormWhole:
-	case now.State == api.ShardsStored:
-		cmd.Sharding.To = sharding.Joining(now)
-	case now.Base == "" && now.Shards == 0:
+	if w.claim.Form == api.FormWhole && !now.Complete() && now.Base == "" && now.Shards == 0 {
 		if built, err := c.countShards(now.Layout); err == nil && built == 0 { // any shard may have the only copy of its blocks
 			cmd.Sharding.To = nil
 		}

@@ -121,9 +121,6 @@ func inState(s api.Sharding, state api.ShardingState) *api.Sharding {
 	return &s
 }
 
-// Joining returns the form in which complete shards stay until the holders have whole copies.
-func Joining(now api.Sharding) *api.Sharding { return inState(now, api.ShardsJoining) }
-
 // FromWholeCopies returns the form in which the holders keep whole copies until new shards are built from them. The
 // old shards may only be out of reach, so they stay until then.
 func FromWholeCopies(now api.Sharding) *api.Sharding {

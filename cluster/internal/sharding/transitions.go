@@ -84,5 +84,5 @@ func (l *Leader) toWhole(ctx context.Context, set claims.Set) (agreement.Command
 		}
 		pin.Allocations = decision.Allocations
 	}
-	return l.withSharding(pin, Joining(*pin.Sharding)), nil
+	return l.withSharding(pin, inState(*pin.Sharding, api.ShardsJoining)), nil
 }
