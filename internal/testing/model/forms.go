@@ -118,7 +118,7 @@ func (m *promises) chooseForm(r request, c *claim, mayKeepLess bool) {
 		c.forms |= kept
 	}
 	c.survives = c.promised()
-	if unchanged := r.merges && !r.namesCopies && named == 0; exists && !old.doubt && (unchanged || !mayKeepLess) {
+	if unchanged := r.merges && !r.namesCopies && named == 0; exists && !old.doubt && (c.direct || !old.direct) && (unchanged || !mayKeepLess) {
 		c.survives = max(c.survives, old.survives)
 	}
 	switch {

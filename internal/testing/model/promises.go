@@ -181,6 +181,7 @@ func (m *promises) write(r request, now time.Time) {
 	if m.put(r.claimID, c); m.coded[r.namespace] && r.want.forms == 0 {
 		m.allowForms(pinsOf(r.namespace, r.item), formNamed(string(defaultCode)))
 	}
+	old.takeForms(old.forms|c.forms, mayKeepLess) // an entry of the trash that it leaves may have either form
 	switch {
 	case !exists:
 	case c.direct && !old.direct || !later(c.until, old.until).Equal(c.until):
