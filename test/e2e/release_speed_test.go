@@ -58,11 +58,11 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	} {
 		b.Run(work.name, func(b *testing.B) {
 			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
-			ratios := make([]float64, 75)
+			ratios := make([]float64, 37)
 			for round := range ratios {
 				var took [2]time.Duration
-				for _, side := range []int{round % 2, 1 - round%2} {
-					took[side] = work.run(clusters[side], uint64(round))
+				for turn, side := range []int{0, 1, 1, 0} { // the trackers go on after a turn, so each side follows each once
+					took[side] += work.run(clusters[side], uint64(2*round+turn/2))
 				}
 				ratios[round] = float64(took[0]) / float64(took[1])
 			}
