@@ -71,22 +71,23 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		// fetch of the entire DAG.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
-	w := claimWrite{req: &req, set: &set, claim: &claim, had: form, trashed: trashed, by: by, now: now}
+	w := claimWrite{req: req, set: set, claim: claim, had: form, trashed: trashed, by: by, now: now}
 	cmd, err := c.planForm(ctx, &w)
 	if err != nil {
 		return state.ClaimCommand{}, err
 	}
-	merged := placedAs(&set, &cmd)
+	merged := placedAs(&w.set, &cmd)
 	merged.UserAllocations = prefer
-	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, set, claim, merged, have, by)
+	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, w.set, claim, merged, have, by)
 	return cmd, err
 }
 
-// claimWrite is a pin request whose claim has passed every check.
+// claimWrite is a pin request whose claim has passed every check. Its fields are values, because pointers would
+// cost each line of a bulk write three allocations.
 type claimWrite struct {
-	req     *api.PinRequest
-	set     *claims.Set
-	claim   *api.Claim
+	req     api.PinRequest
+	set     claims.Set
+	claim   api.Claim
 	had     api.Form // the form that its namespace has asked for so far, or ""
 	trashed overwrite
 	by      placer
@@ -96,7 +97,7 @@ type claimWrite struct {
 // command returns the command that stores the claim, and gives form to all claims of its namespace.
 func (w *claimWrite) command(form api.Form) state.ClaimCommand {
 	w.claim.Form = form
-	cmd := w.trashed.command(*w.set, withAdopters(*w.set, *w.claim, w.req), w.by.members, w.now)
+	cmd := w.trashed.command(w.set, withAdopters(w.set, w.claim, &w.req), w.by.members, w.now)
 	cmd.Action, cmd.By, cmd.RequestID = actionPin, w.req.By, w.req.RequestID
 	if w.req.Annotate && w.req.Revision != 0 {
 		cmd.Action = ""

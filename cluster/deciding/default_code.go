@@ -37,7 +37,7 @@ func (c *Decider) codeAt(w *claimWrite, size uint64) api.Form {
 		return ""
 	}
 	own := w.set.Of(namespace.Name)
-	options, _ := api.MergeClaims(append(slices.Clip(own), *w.claim))
+	options, _ := api.MergeClaims(append(slices.Clip(own), w.claim))
 	added := api.Claim{Namespace: namespace.Name, ID: w.claim.ID, Options: w.req.Options, Pending: true}
 	if !defaultcode.Gives(namespace, options, append(own, added), size, len(w.by.members())) {
 		return ""

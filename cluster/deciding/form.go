@@ -18,7 +18,7 @@ import (
 // planForm returns the command of a write, with the form that its claim asks for and any change to that of the pin.
 // It makes the changes that the write itself needs or allows. The leader's conversions make the others.
 func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimCommand, error) {
-	req, current := w.req, &w.set.Pin
+	req, current := &w.req, &w.set.Pin
 	if current.IsShard() {
 		return state.ClaimCommand{}, api.Errorf(api.CodeInvalid,
 			"%s is a shard, which takes its options from the pin that it belongs to; change that pin", req.Cid)
@@ -48,7 +48,7 @@ func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimComma
 // withFormOfBase returns the options of a request. The new version in a pin update is about as large as the old one,
 // so it also asks for the form that its namespace gave that one, and needs its layout.
 func (c *Decider) withFormOfBase(w *claimWrite) (asked api.PinOptions, layout string, _ error) {
-	req := w.req
+	req := &w.req
 	if !req.Options.PinUpdate.Defined() || w.had != "" || len(req.Allocations) > 0 || req.Shards != nil {
 		return req.Options, "", nil
 	}
@@ -69,9 +69,9 @@ func (c *Decider) withFormOfBase(w *claimWrite) (asked api.PinOptions, layout st
 
 // planShards is planForm for a write that asks for shards or has written them.
 func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOptions, baseLayout string) (state.ClaimCommand, error) {
-	req, current, namespace := w.req, w.set.Pin, w.claim.Namespace
+	req, current, namespace, holders := new(w.req), w.set.Pin, w.claim.Namespace, w.by.holders
 	form, own := promise.Sharded(asked.Erasure), w.had
-	chooses := asked.InShards() && mayRecode(req, w.set) // the default code of an add converts no existing pin
+	chooses := asked.InShards() && mayRecode(req, &w.set) // the default code of an add converts no existing pin
 	keeps := own != "" && (!chooses || asked.Erasure == "" && own.Code() != "")
 	if keeps {
 		form = own
@@ -81,8 +81,8 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 	cmd := w.command(form)
 	minimum := cmp.Or(req.Options.ReplicationFactorMin, cmd.Pin.ReplicationFactorMin)
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:    chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{*w.claim}, nil)...), form),
-		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return w.by.holders(ctx, current) }),
+		Owner:    chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
+		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
 		Replaces: func() bool { return c.replacesLayout(ctx, req, current, minimum) }}
 	change := r.Change()
 	if change != nil {

@@ -35,22 +35,23 @@ func (s *Set) fillForms() {
 }
 
 // asStored returns put as a command stores it. If a claim asks for another form than the pin has, the other claims
-// record theirs, and come first. While nothing has or asks for shards, no claim records a form.
+// record theirs, and come first. While nothing has or asks for shards, no claim records a form,
+// and it clears those in put.
 func (s Set) asStored(put, remove []api.Claim) []api.Claim {
 	present := promise.FormOf(s.Pin.Sharding)
 	differs := func(claim api.Claim) bool { return claim.Form != present }
 	switch {
 	case !s.RecordsForms:
+		put = slices.Clone(put) // the change is still derived from their forms
 	case slices.ContainsFunc(put, differs):
 		return append(except(s.Unrecorded(), slices.Concat(put, remove)), put...)
 	case s.Pin.Sharding != nil || slices.ContainsFunc(s.Claims, differs):
 		return put
 	}
-	stored := slices.Clone(put)
-	for i := range stored {
-		stored[i].Form = ""
+	for i := range put {
+		put[i].Form = ""
 	}
-	return stored
+	return put
 }
 
 // except returns the claims of all whose namespace and key are not in others. It modifies all.
