@@ -91,8 +91,10 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 		}
 		current.Sharding = change.To
 	}
-	if alone := !w.set.Shared(namespace); !w.set.RecordsForms || alone && (change != nil || !keeps) {
-		cmd = w.command(promise.FormOf(current.Sharding)) // what is not in effect now is refused, with a warning
+	// A sole namespace gets the form that results, with a warning, if its shards were replaced or could not be.
+	replaced, refused := keeps && change != nil, !keeps && change == nil
+	if !w.set.RecordsForms || (replaced || refused) && !w.set.Shared(namespace) {
+		cmd = w.command(promise.FormOf(current.Sharding))
 	}
 	if change == nil {
 		return cmd, nil
@@ -123,10 +125,10 @@ func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state
 	}
 }
 
-// needsAddedCopies reports whether the shards of a pin cannot supply every block, or have too few copies for an add
+// needsAddedCopies reports whether the shards of a pin are unfinished or cannot supply every block, or have too few copies for an add
 // that has written whole ones. A lost shard cannot be repaired from those copies, because its manifest is lost too.
 func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite, minimum int) bool {
-	if exceedsCode(minimum, w.set.Pin) {
+	if !w.set.Pin.Sharding.Complete() || exceedsCode(minimum, w.set.Pin) {
 		return true
 	}
 	needed := max(1, w.req.Options.ReplicationFactorMin)
