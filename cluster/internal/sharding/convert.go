@@ -80,8 +80,9 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	} else if decides {
 		cmd, err = l.toWhole(ctx, next)
 	}
-	if errors.Is(err, api.ErrConflict) && req.ShardSize == 0 && set.RecordsForms && set.Shared(by.In()) {
-		cmd, err = nil, nil // another namespace may have begun the present conversion; the leader starts this one after it
+	notNow := errors.Is(err, api.ErrConflict) && req.ShardSize == 0 || errors.Is(err, api.ErrNotEnoughPeers)
+	if notNow && set.RecordsForms && set.Shared(by.In()) {
+		cmd, err = nil, nil // the cause may be another namespace's conversion or replication; the leader tries later
 	}
 	move, moves := cmd.(state.PinCommand)
 	switch {
