@@ -384,7 +384,7 @@ func (d *Daemon) serveRPC(events rpc.Events, warnings drainwarning.Checker, read
 // openAdder builds the adder and the service for resumable uploads. The adder counts the quota that
 // unfinished uploads have reserved as used.
 func (d *Daemon) openAdder() (err error) {
-	var probe func(context.Context, peer.ID) error
+	probe := d.seams.Probe
 	if d.addresses != nil {
 		probe = d.addresses.Probe
 	}

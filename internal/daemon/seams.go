@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -54,6 +55,8 @@ type Seams struct {
 	CommandVersion uint32
 	// Refuses returns for how long a peer has been refusing connections.
 	Refuses func(peer.ID) time.Duration
+	// Probe stands in for the cluster swarm's check that a peer responds. It may be nil.
+	Probe func(context.Context, peer.ID) error
 	// Addresses returns the addresses at which other peers reach this one, without the /p2p suffix.
 	Addresses func() []multiaddr.Multiaddr
 	// Listen returns the listener of an HTTP API, by the prefix of its settings, or of the admin socket, "admin".

@@ -43,3 +43,17 @@ func (l rpcLink) guard(ctx context.Context, to peer.ID, do func(context.Context)
 	}
 	return err
 }
+
+// probe returns the check by which an add avoids a peer that is down. Only clusters with embedded nodes have it, so
+// that the other tests reach the failures that follow it.
+func (w *world) probe() func(context.Context, peer.ID) error {
+	if !w.options.Embedded {
+		return nil
+	}
+	return func(_ context.Context, to peer.ID) error {
+		if w.net.find(to) == nil {
+			return api.Errorf(api.CodeUnavailable, "peer %s does not answer", to)
+		}
+		return nil
+	}
+}
