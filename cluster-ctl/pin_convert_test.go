@@ -22,10 +22,15 @@ func runConverting(t *testing.T, args string, forms ...string) (code int, output
 	})
 	mux.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(&queries, r.URL.RawQuery)
-		if r.URL.Query().Get("erasure") == "2+1" {
-			w.Header().Set("X-Cluster-Warning", "too few zones")
+		code := r.URL.Query().Get("erasure")
+		sharding := fmt.Sprintf(`{"state":"splitting","erasure":%q}`, code)
+		if code == "2+1" {
+			w.Header().Set("X-Cluster-Warning", "pinned in another form")
 		}
-		fmt.Fprintf(w, `{"cid":%q}`, root)
+		if code == "2+1" || r.URL.Query().Get("to") == "whole" {
+			sharding = "null"
+		}
+		fmt.Fprintf(w, `{"cid":%q,"mode":"recursive","max_depth":-1,"sharding":%s}`, root, sharding)
 	})
 	mux.HandleFunc("GET /allocations/", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"cid":%q,"mode":"recursive","max_depth":-1,"sharding":%s}`, root, forms[0])
@@ -61,7 +66,7 @@ func TestErasureFlag(t *testing.T) {
 }
 
 func TestConvertShowsAWarning(t *testing.T) {
-	if code, output := runConverting(t, "pin convert --erasure 2+1"); code != exitOK || !strings.Contains(output, "few zones") {
+	if code, output := runConverting(t, "pin convert --wait --erasure 2+1"); code != exitOK || !strings.Contains(output, "another form") {
 		t.Errorf("exit code %d: %s", code, output)
 	}
 }

@@ -77,7 +77,13 @@ func (l *Leader) toWhole(ctx context.Context, set claims.Set) (agreement.Command
 		candidates, _ := l.Pins.Look(nil)
 		request := requestFor(pin.Cid.Cid, pin.PinOptions)
 		request.Bytes, request.Affinity = pin.Sharding.Bytes, pin.Allocations
-		request.Min = max(request.Min, min(request.Max, len(pin.Allocations))) // with fewer, the shards would stay for ever
+		holders := len(pin.Allocations)
+		for _, c := range candidates {
+			if pin.Sharding.Erasure == "" && !c.Live && pin.AllocatedTo(c.ID) { // the shards have no copy there either
+				holders--
+			}
+		}
+		request.Min = max(request.Min, min(request.Max, holders)) // with fewer, the shards would stay for ever
 		decision, err := allocator.NewPeers(candidates, l.Defaults.SpreadBy).Place(request)
 		if err != nil {
 			return nil, api.Errorf(api.CodeOf(err), "the pin stays sharded, because its whole copies cannot be placed: %w", err)
