@@ -34,16 +34,16 @@ func (s *Set) fillForms() {
 	}
 }
 
-// asStored returns put as a command stores it. If a claim asks for another form than the pin has, the other claims
-// record theirs, and come first. While nothing has or asks for shards, no claim records a form,
-// and it clears those in put.
+// asStored returns put as a command stores it. If a claim asks for another form than the pin has, or may make a coded
+// pin a shared one, the other claims record theirs, and come first. While nothing has or asks for shards, no
+// claim records a form, and it clears those in put.
 func (s Set) asStored(put, remove []api.Claim) []api.Claim {
 	present := promise.FormOf(s.Pin.Sharding)
 	differs := func(claim api.Claim) bool { return claim.Form != present }
 	switch {
 	case !s.RecordsForms:
 		put = slices.Clone(put) // the change is still derived from their forms
-	case slices.ContainsFunc(put, differs):
+	case slices.ContainsFunc(put, differs), len(put) > 0 && present.Code() != "":
 		return append(except(s.Unrecorded(), slices.Concat(put, remove)), put...)
 	case s.Pin.Sharding != nil || slices.ContainsFunc(s.Claims, differs):
 		return put
