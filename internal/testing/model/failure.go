@@ -32,6 +32,7 @@ type Failure struct {
 	Text   string
 
 	claim   claimID // as far as it is known
+	lost    bool    // the item's shards were lost, and it has not been added or restored since
 	revived bool    // the namespace follows a name beside versions that it has kept
 
 	grace time.Duration // for which the manual lets the cluster wait before it repairs this
@@ -42,7 +43,7 @@ func (f *Failure) Error() string {
 }
 
 func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
-	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id}
+	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, lost: r.isLost(id.item)}
 	for other := range r.claims {
 		if other.namespace == id.namespace {
 			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]

@@ -37,6 +37,7 @@ type itemView struct {
 	listed   string // its pin and its entries in the trash
 	pinned   bool   // the status on every holder, unless a lost peer of its code may show on one
 	survives int
+	status   string // for a failure; it is not compared
 }
 
 // performAndCompare carries out a step of a variant. It returns false if the variants have parted in a way that no
@@ -156,6 +157,7 @@ func (r *run) view(id claimID, l listing) (v itemView) {
 	for _, own := range r.ids(pinsOf(id.namespace, id.item)) {
 		if c := r.claims[own]; c.stored() && r.hasStatus(own, c) {
 			rep := r.report(own)
+			v.status = rep.text
 			v.pinned, v.survives = rep.pinned && !r.lacksPeersFor(c.forms), max(v.survives, min(rep.survives, c.survives))
 		}
 	}
