@@ -27,7 +27,7 @@ func pinConvertCommand(p *program) *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "the new `FORM`: shards, erasure or whole"},
 			&cli.StringFlag{Name: "erasure", Value: "4+2", Usage: "`K+M` data and parity shards in each stripe (implies --to erasure)"},
 			&cli.StringFlag{Name: "shard-size", DefaultText: "128MiB", Usage: "with --to shards or erasure, the `BYTES` in each shard"},
-			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the pin has the new form"},
+			&cli.BoolFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait until the pin has the new form, unless another namespace needs the present one"},
 			waitTimeoutFlag(),
 		},
 		Action: p.convertPin,

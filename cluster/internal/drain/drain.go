@@ -95,6 +95,9 @@ func (d *Drainer) withOwners(problems []api.DrainProblem) []api.DrainProblem {
 		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && layout.Of(pin).IsPart() {
 			root := owner.Of(d.State, pin)
 			problems[i] = api.DrainProblem{Cid: root.Cid, Name: root.Name, Error: fmt.Sprintf("shard %s: %s", one.Cid, one.Error)}
+			if staying, _, _ := d.othersThan(""); claims.GivesWay(d.State, pin, staying) {
+				problems[i].Error = "its erasure code needs more peers than remain, so it gets another form first; 'cluster-ctl status' shows the progress"
+			}
 		}
 	}
 	return problems

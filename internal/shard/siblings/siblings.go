@@ -65,7 +65,7 @@ func Fit(pinset Pinset, pin api.Pin, usable, live []peer.ID) bool {
 // NoSpare gives the cause and the remedy if the stripe of pin, a shard of root, does not Fit.
 func NoSpare(pin api.Pin, root api.Cid) string {
 	return fmt.Sprintf("there is no spare peer for its shards of %s, whose erasure code %s needs %d peers. "+
-		"Add a peer, start those that are down, or give the pin a narrower code with 'cluster-ctl pin convert'",
+		"Add a peer, start those that are down, or give the pin a narrower code or replicas with 'cluster-ctl pin convert'",
 		root, pin.Stripe.Erasure, len(pin.Stripe.Shards))
 }
 
@@ -84,7 +84,7 @@ func NoSpareForUnbuilt(roots iter.Seq2[api.Pin, error], usable int) (string, err
 		}
 		if target := root.Sharding.Target(); target != nil && target.Shards == 0 && target.Erasure.Width() > usable {
 			return fmt.Sprintf("there is no spare peer for the shards of %s that are still being built, and its erasure code %s needs %d peers. "+
-				"Add a peer, start those that are down, or give the pin a narrower code once it is complete", root.Cid, target.Erasure, target.Erasure.Width()), nil
+				"Add a peer, start those that are down, or give the pin a narrower code or replicas once it is complete", root.Cid, target.Erasure, target.Erasure.Width()), nil
 		}
 	}
 	return "", nil
