@@ -199,8 +199,7 @@ func TestErasureThroughBalancer(t *testing.T) {
 		soon shards '.erasure == "2+1" and .shards == 3 and .survives == 1'; count 1 pin ls`)
 	d.Outside.Kill()
 	d.Bob.Shell(sh + `count 0 pin ls; says 'not pinned' cluster-ctl pin convert --to whole $root
-		cluster-ctl pin add --wait $root; shards '.erasure == "2+1"'
-		says 'only an administrator' cluster-ctl pin convert --to whole $root`)
+		cluster-ctl pin add --wait $root; soon shards '. == null'`) // three peers could not repair the code
 	d.Alice.Shell(sh + `cluster-ctl pin rm --no-status $root`)
 	for _, form := range []struct {
 		to     string

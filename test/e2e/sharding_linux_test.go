@@ -116,7 +116,7 @@ func TestShardsThroughBalancer(t *testing.T) {
 	}
 	d.Bob.Shell(sh + `count 0 pin ls; says 'not pinned' cluster-ctl pin convert --to whole $root
 		cluster-ctl pin add --wait $root; shards '.state == "sharded"'
-		says 'only an administrator' cluster-ctl pin convert --to whole $root`)
+		says 'another form' cluster-ctl pin convert --wait --to whole $root; shards '.state == "sharded"'`)
 	d.Alice.Shell(sh + `cluster-ctl pin rm --no-status $root`)
 	collect()
 

@@ -77,7 +77,7 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	}
 	if decides := Decides(by, next, form); form != api.FormWhole {
 		cmd, err = l.toShards(ctx, next, decides, req.ShardSize, req.Erasure)
-	} else if decides {
+	} else if decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())) { // otherwise the shards stay if they serve all claims
 		cmd, err = l.toWhole(ctx, next)
 	}
 	notNow := errors.Is(err, api.ErrConflict) && req.ShardSize == 0 || errors.Is(err, api.ErrNotEnoughPeers)
