@@ -111,7 +111,8 @@ func (l *Leader) everyStripe(ctx context.Context, layout api.Sharding, ok func(c
 func (l *Leader) stripesReady(ctx context.Context, pin api.Pin, layout api.Sharding) (bool, error) {
 	needed := layout.Erasure.Parity()
 	if layout.State == api.ShardsBuilding {
-		members, _ := l.Pins.Look(nil) // after an import there may be fewer than the code needs
+		members, undecided := l.Pins.Look(nil) // after an import or a loss there may be fewer than the code needs
+		members = slices.DeleteFunc(members, func(c allocator.Candidate) bool { return !c.Live && !undecided })
 		needed = min(needed, max(1, pin.ReplicationFactorMin-1), max(0, len(members)-layout.Erasure.Data()))
 	} else if !layout.Verified {
 		return false, nil
