@@ -80,15 +80,16 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	} else if decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())) { // otherwise the shards stay if they serve all claims
 		cmd, err = l.toWhole(ctx, next)
 	}
+	present := promise.FormOf(set.Pin.Sharding)
 	notNow := errors.Is(err, api.ErrConflict) && req.ShardSize == 0 || errors.Is(err, api.ErrNotEnoughPeers)
-	if notNow && set.RecordsForms && set.Shared(by.In()) {
+	if notNow && set.RecordsForms && set.Pin.Claimed && (set.Shared(by.In()) || cmp.Or(set.FormOf(by.In()), present) != present) {
 		cmd, err = nil, nil // the cause may be another namespace's conversion or replication; the leader tries later
 	}
 	move, moves := cmd.(state.PinCommand)
 	switch {
 	case err != nil:
 		return nil, err
-	case !set.RecordsForms && !moves && promise.FormOf(set.Pin.Sharding) != form:
+	case !set.RecordsForms && !moves && present != form:
 		return nil, api.Errorf(api.CodeForbidden, "only an administrator can change the form in which %s is stored", req.Cid)
 	case !set.Pin.Claimed || len(put) == 0:
 		return cmd, nil
