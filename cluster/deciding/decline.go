@@ -159,6 +159,9 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 		if !exists || pin.IsEverywhere() || !pin.AllocatedTo(req.Peer) {
 			return nil, agreement.ErrNothingToDo
 		}
+		if sharded := c.shardsInstead(ctx, pin); sharded != nil { // before failed copies have filled the other peers too
+			return sharded, nil
+		}
 		request := c.requestFor(pin)
 		unable := c.unablePeers(ctx, pin, &request, req.Peer, attempts)
 		cmd, err := c.reallocate(ctx, pin, unable)
@@ -172,9 +175,6 @@ func (c *Decider) Decline(ctx context.Context, req api.DeclineRequest) error {
 			c.overReplicated.trackCommand(cmd)
 		}
 		if errors.Is(err, api.ErrNotEnoughPeers) || errors.Is(err, agreement.ErrNothingToDo) {
-			if sharded := c.shardsInstead(ctx, pin); sharded != nil {
-				return sharded, nil
-			}
 			err = cmp.Or(c.noSpaceError(pin, unable), err)
 		}
 		return cmd, err

@@ -158,8 +158,8 @@ func placedAs(set *claims.Set, cmd *state.ClaimCommand) api.Pin {
 	return pin
 }
 
-// shardsInstead returns the command that builds the shards which a claim asks for, if whole copies of pin fit on
-// no peer. Otherwise it returns nil.
+// shardsInstead returns the command that builds the shards which a claim asks for, if a holder has no room for
+// a whole copy and none has one. Otherwise it returns nil.
 func (c *Decider) shardsInstead(ctx context.Context, pin api.Pin) agreement.Command {
 	set, err := claims.Load(c.deps.State, pin.Cid, pin)
 	wanted := set.Wanted().InShards

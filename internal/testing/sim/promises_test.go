@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -159,7 +160,16 @@ func TestPromisedShardsHoldWhatFitsNowhereElse(t *testing.T) {
 		d.pinIn(api.DefaultNamespace, inSmallShards(api.PinOptions{}))
 		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
 		time.Sleep(10 * time.Minute)
-		d.expectCopies(1) // after a GC, which frees the space of the failed copies
+		d.until("the shards", func() error {
+			time.Sleep(15 * time.Second)
+			for _, p := range d.members() { // the failed whole copies take space
+				d.on(p, collectAll)
+			}
+			if root, _ := d.stored(); !root.Sharding.Complete() {
+				return fmt.Errorf("the pin has %+v", root.Sharding)
+			}
+			return nil
+		})
 		if claims, err := d.pinset().ClaimsOf("b", d.root.Cid); err != nil || claims[0].Form != api.FormWhole {
 			c.t.Errorf("the first claim no longer asks for whole copies: %+v, %v", claims, err)
 		}
