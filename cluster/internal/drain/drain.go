@@ -95,7 +95,7 @@ func (d *Drainer) withOwners(problems []api.DrainProblem) []api.DrainProblem {
 		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && layout.Of(pin).IsPart() {
 			root := owner.Of(d.State, pin)
 			problems[i] = api.DrainProblem{Cid: root.Cid, Name: root.Name, Error: fmt.Sprintf("shard %s: %s", one.Cid, one.Error)}
-			if staying, _, _ := d.othersThan(""); claims.GivesWay(d.State, pin, staying) {
+			if _, live := d.othersThan(""); claims.GivesWay(d.State, pin, len(live)) {
 				problems[i].Error = "its erasure code needs more peers than remain, so it gets another form first; 'cluster-ctl status' shows the progress"
 			}
 		}
@@ -126,8 +126,8 @@ func (d *Drainer) noEverywherePinSince(index uint64) bool {
 
 // checkPlacement returns an error if the other peers cannot give every pin of id its minimum replicas.
 func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
-	staying, usable, live := d.othersThan(id)
-	givesWay := func(pin api.Pin) bool { return claims.GivesWay(d.State, pin, staying) }
+	usable, live := d.othersThan(id)
+	givesWay := func(pin api.Pin) bool { return claims.GivesWay(d.State, pin, len(usable)) }
 	if len(usable) == 0 {
 		return api.Errorf(api.CodeConflict,
 			"no other peer can take the pins of %s; see 'cluster-ctl peers ls' for the reasons, or add peers first", id)
@@ -173,22 +173,22 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
 }
 
-// othersThan counts the other peers that are not draining. Of those, usable can take new replicas, and live can serve
-// their current ones.
-func (d *Drainer) othersThan(id peer.ID) (staying int, usable, live []peer.ID) {
+// othersThan returns the other peers that can take new replicas, and those that can serve their current ones. It omits
+// those that are draining.
+func (d *Drainer) othersThan(id peer.ID) (usable, live []peer.ID) {
 	candidates, _ := d.Pins.Look(nil)
 	for _, candidate := range candidates {
 		if candidate.ID == id || candidate.Leaving {
 			continue
 		}
-		if staying++; candidate.Usable {
+		if candidate.Usable {
 			usable = append(usable, candidate.ID)
 		}
 		if candidate.Live {
 			live = append(live, candidate.ID)
 		}
 	}
-	return staying, usable, live
+	return usable, live
 }
 
 // except yields the pins that do not match, and the errors.

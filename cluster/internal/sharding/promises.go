@@ -17,7 +17,7 @@ func (l *Leader) clusterFor(pin api.Pin) (cluster promise.Cluster) {
 	for _, c := range candidates {
 		if member, _, _ := l.State.Member(c.ID); member.Draining {
 			cluster.Draining++
-		} else if cluster.Staying++; c.Live || undecided {
+		} else if c.Live || undecided {
 			cluster.Live++
 		}
 	}
@@ -29,7 +29,7 @@ func (l *Leader) clusterFor(pin api.Pin) (cluster promise.Cluster) {
 }
 
 // needsOtherForm reports whether the claims on a sharded pin need another form than it has or is converted to, or
-// will if a peer is lost.
+// may if a peer is lost.
 func (l *Leader) needsOtherForm(pin api.Pin) bool {
 	set, err := claims.Load(l.State, pin.Cid, pin)
 	wanted, present := set.Wanted(), promise.FormOf(pin.Sharding)
@@ -39,7 +39,7 @@ func (l *Leader) needsOtherForm(pin api.Pin) bool {
 	case wanted.Form == "" || present == api.FormShards && wanted.InShards.Form == present:
 		return false
 	}
-	return wanted.Form != present || wanted.Narrowed(l.clusterFor(pin), present).Form != present
+	return wanted.Form != present || l.clusterFor(pin).Draining > 0
 }
 
 // towardPromises returns the command that starts the conversion of a sharded pin to the form that its claims need.

@@ -16,7 +16,7 @@ func claim(form api.Form, lo, hi int) api.Claim {
 func TestForms(t *testing.T) {
 	coded, whole := claim("4+2", 1, 2), claim(api.FormWhole, 1, 2)
 	direct := api.Claim{Form: api.FormWhole, Options: api.PinOptions{Mode: api.ModeDirect, ReplicationFactorMax: 9}}
-	seven := Cluster{Staying: 7, Live: 7}
+	seven := Cluster{Live: 7}
 	for _, test := range []struct {
 		name    string
 		claims  []api.Claim
@@ -31,12 +31,12 @@ func TestForms(t *testing.T) {
 		{"no code keeps both", []api.Claim{coded, claim("2+1", 1, 2)}, seven, false, "4+2", Promise{api.FormShards, 3}},
 		{"whole copies stay", []api.Claim{coded, whole}, seven, false, api.FormWhole, Promise{api.FormWhole, 3}},
 		{"a code serves replicas", []api.Claim{coded, whole}, seven, false, "4+2", Promise{"4+2", 3}},
-		{"unless it has no spare peer", []api.Claim{coded, whole}, Cluster{Staying: 7, Live: 6}, false, "4+2", Promise{api.FormWhole, 3}},
+		{"unless it has no spare peer", []api.Claim{coded, whole}, Cluster{Live: 6}, false, "4+2", Promise{api.FormWhole, 3}},
 		{"or too few zones", []api.Claim{coded, whole}, seven, true, "4+2", Promise{api.FormWhole, 3}},
 		{"a code leaves with its claim", []api.Claim{whole}, seven, false, "4+2", Promise{api.FormWhole, 2}},
-		{"a drain narrows a code", []api.Claim{coded}, Cluster{Staying: 5, Draining: 1, Live: 5}, false, "4+2", Promise{"3+2", 3}},
-		{"a loss does not", []api.Claim{coded}, Cluster{Staying: 5, Live: 5}, false, "4+2", Promise{"4+2", 3}},
-		{"it stays narrow", []api.Claim{coded}, Cluster{Staying: 5, Live: 5}, false, "3+2", Promise{"3+2", 3}},
+		{"a drain narrows a code", []api.Claim{coded}, Cluster{Draining: 1, Live: 5}, false, "4+2", Promise{"3+2", 3}},
+		{"a loss does not", []api.Claim{coded}, Cluster{Live: 5}, false, "4+2", Promise{"4+2", 3}},
+		{"it stays narrow", []api.Claim{coded}, Cluster{Live: 5}, false, "3+2", Promise{"3+2", 3}},
 		{"until peers join", []api.Claim{coded}, seven, false, "3+2", Promise{"4+2", 3}},
 	} {
 		test.cluster.Spreads = func(api.Erasure) bool { return !test.crowded }
@@ -59,8 +59,7 @@ func TestEveryClaimKeepsItsPromise(t *testing.T) {
 			claims[i] = claim(randomForm(), lo, lo+rng.IntN(3))
 		}
 		spreads := rng.IntN(2) == 0
-		cluster := Cluster{Staying: 1 + rng.IntN(14), Draining: rng.IntN(2), Spreads: func(api.Erasure) bool { return spreads }}
-		cluster.Live = cluster.Staying - rng.IntN(2)
+		cluster := Cluster{Live: 1 + rng.IntN(14), Draining: rng.IntN(2), Spreads: func(api.Erasure) bool { return spreads }}
 		wanted := Derive(claims)
 		got := wanted.On(cluster, randomForm())
 		code := got.Form.Code()
