@@ -49,7 +49,11 @@ func (w *shardWriter) beginStripe(ctx context.Context) error {
 		return nil
 	}
 	placement, err := w.place(ctx)
-	if silent := w.unresponsive(ctx, placement.Peers); len(silent) > 0 { // the leader takes seconds to notice
+	for known := len(w.failed); err == nil; { // the leader takes seconds to notice
+		silent := w.unresponsive(ctx, placement.Peers)
+		if silent = slices.DeleteFunc(silent, func(id peer.ID) bool { return slices.Contains(w.failed[known:], id) }); len(silent) == 0 {
+			break
+		}
 		w.failed = append(w.failed, silent...)
 		placement, err = w.place(ctx)
 	}

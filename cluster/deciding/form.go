@@ -131,7 +131,7 @@ func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite, minimum i
 	if !w.set.Pin.Sharding.Complete() || exceedsCode(minimum, w.set.Pin) {
 		return true
 	}
-	needed := max(1, w.req.Options.ReplicationFactorMin)
+	needed := max(1, minimum)
 	if w.had == "" || w.had == api.FormWhole { // its namespace has not asked for these shards
 		needed = writeack.Wanted(w.claim.Options)
 	}

@@ -148,6 +148,9 @@ func (r *run) view(id claimID, l listing) (v itemView) {
 		}
 	}
 	for _, entry := range l.entries {
+		if r.Property == Isolated && id.namespace == api.DefaultNamespace {
+			entry.Options.ReplicationFactorMax = 0 // as for its pin
+		}
 		if entry.Cid == root {
 			lines = append(lines, "trash "+describeOptions(entry.Options))
 		}
