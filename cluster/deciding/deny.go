@@ -50,7 +50,7 @@ func (c *Decider) TakeDown(ctx context.Context, id api.Cid, by api.Caller) (remo
 				return removed, err
 			}
 		}
-		_, err = c.Decide(ctx, id, func(context.Context) (agreement.Command, error) { return c.planTakedown(set, batch, by) })
+		_, err = c.Decide(ctx, id, func(ctx context.Context) (agreement.Command, error) { return c.planTakedown(ctx, set, batch, by) })
 		if err == nil {
 			removed = append(removed, batch...)
 		} else if !errors.Is(err, agreement.ErrNothingToDo) && !errors.Is(err, api.ErrNotFound) {
@@ -60,14 +60,13 @@ func (c *Decider) TakeDown(ctx context.Context, id api.Cid, by api.Caller) (remo
 }
 
 // planTakedown returns the command that removes some claims of set, or ErrNothingToDo if set is out of date.
-func (c *Decider) planTakedown(set claims.Set, batch []api.Claim, by api.Caller) (agreement.Command, error) {
+func (c *Decider) planTakedown(ctx context.Context, set claims.Set, batch []api.Claim, by api.Caller) (agreement.Command, error) {
 	switch current, _, err := c.deps.State.Get(set.Cid.Cid); {
 	case err != nil:
 		return nil, err
 	case current.Revision != set.Pin.Revision:
 		return nil, agreement.ErrNothingToDo
 	}
-	cmd := set.Change(nil, batch, c.members, c.deps.Wall())
-	cmd.Action, cmd.By = api.ActionTakedown, by
-	return c.encode(&set, &cmd), nil
+	cmd, err := c.planRemoval(ctx, removal{set: set, claims: batch, action: api.ActionTakedown, by: by, now: c.deps.Wall()})
+	return c.encode(&set, &cmd), err
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
-// removal is the decision to remove some claims of one namespace on a CID.
+// removal is the decision to remove some claims on a CID. Except in a takedown, they are of one namespace.
 type removal struct {
-	set      claims.Set
-	claims   []api.Claim
-	by       api.Caller
-	replaced bool // newer versions take their place
-	force    bool // remove them even if the trash must keep them and cannot
-	now      time.Time
-	holders  func(context.Context, api.Pin) api.GlobalPinInfo
+	set     claims.Set
+	claims  []api.Claim
+	by      api.Caller
+	action  string // for the audit log
+	force   bool   // remove them even if the trash must keep them and cannot
+	now     time.Time
+	holders func(context.Context, api.Pin) api.GlobalPinInfo
 }
 
 // retention returns how long the trash of a namespace keeps a pin, or 0 if it is off.
@@ -30,11 +30,15 @@ func (c *Decider) retention(name string) time.Duration {
 	return trash.Retention(namespace)
 }
 
-// planRemoval returns the command that removes claims and puts those that can be restored into the trash
-// (INV-TRASH). It has no action and no request ID.
-func (c *Decider) planRemoval(ctx context.Context, r removal) (state.ClaimCommand, error) {
-	entries, err := c.trashEntries(ctx, r)
+// planRemoval returns the command that removes claims. An unpin and a replacement put those that can be restored
+// into the trash (INV-TRASH); every other action is meant to free the space. The command has no request ID.
+func (c *Decider) planRemoval(ctx context.Context, r removal) (_ state.ClaimCommand, err error) {
+	var entries []api.Claim
+	if r.action == actionUnpin || r.action == claims.ActionReplaced {
+		entries, err = c.trashEntries(ctx, r)
+	}
 	cmd := r.set.Change(entries, slices.Concat(r.claims, r.set.Crowded(entries)), c.members, r.now)
+	cmd.Action, cmd.By = r.action, r.by
 	cmd.NoQuota = len(entries) > 0 // no quota refuses an unpin
 	return cmd, err
 }
@@ -49,8 +53,9 @@ func (c *Decider) trashEntries(ctx context.Context, r removal) (entries []api.Cl
 		return nil, err
 	}
 	reports := sync.OnceValue(func() copies.Summary { return copies.Of(r.set.Pin, r.holders(ctx, r.set.Pin)) })
+	replaced := r.action == claims.ActionReplaced
 	for _, claim := range r.claims {
-		if !claims.Restorable(claim, r.replaced) || r.replaced && r.set.KeptBySuccessor(claim, r.now.Add(retention)) {
+		if !claims.Restorable(claim, replaced) || replaced && r.set.KeptBySuccessor(claim, r.now.Add(retention)) {
 			continue
 		}
 		claim, stored := measured(claims.WithSuccessor(claim, api.ClaimID{}), reports)

@@ -94,7 +94,7 @@ func (c *Decider) planUnpin(ctx context.Context, req api.UnpinRequest, current a
 	case req.After != nil:
 		return c.planReplace(req, set, selected, now)
 	default:
-		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, by: req.By, force: req.Force, now: now, holders: by.holders})
+		cmd, err = c.planRemoval(ctx, removal{set: set, claims: selected, action: actionUnpin, by: req.By, force: req.Force, now: now, holders: by.holders})
 	}
 	cmd.Action, cmd.By, cmd.RequestID = actionUnpin, req.By, req.RequestID
 	if cmd.Pin != nil {
@@ -118,7 +118,7 @@ func (c *Decider) admitUnpin(req api.UnpinRequest, revision uint64, protected, l
 
 // RemoveClaim removes a claim for one of the leader's loops and records action in the audit log. It
 // does nothing, and returns false, if the claim is gone or its owner has changed it since it was read.
-// Only a replaced claim goes to the trash.
+// The claim of a plain pin is its state.PlainClaim.
 func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error) {
 	if action != claims.ActionReplaced && (claim.Pending || claim.ReplacedBy.Defined()) {
 		if err := c.releasePredecessors(ctx, claim); err != nil {
@@ -134,16 +134,13 @@ func (c *Decider) RemoveClaim(ctx context.Context, claim api.Claim, action strin
 		if !exists || !current.Created.Equal(claim.Created) || !sameClaim(current, claim) {
 			return nil, agreement.ErrNothingToDo
 		}
-		cmd := set.Change(nil, []api.Claim{current}, c.members, c.deps.Wall())
-		if action == claims.ActionReplaced {
-			cmd, err = c.planRemoval(ctx, removal{set: set, claims: []api.Claim{current}, replaced: true, now: cmd.At, holders: c.holderStatuses})
-		}
-		cmd.Action, cmd.By = action, api.Caller{Namespace: claim.Namespace}
+		cmd, err := c.planRemoval(ctx, removal{set: set, claims: []api.Claim{current}, action: action,
+			by: api.Caller{Namespace: claim.Namespace}, now: c.deps.Wall(), holders: c.holderStatuses})
 		if err == nil && action == claims.ActionReplaced && claim.Fallback {
 			err = c.requireSuccessor(&cmd, claim)
 		}
 		c.overReplicated.trackCommand(cmd)
-		return cmd, err
+		return c.encode(&set, &cmd), err
 	})
 	if errors.Is(err, agreement.ErrNothingToDo) {
 		return false, nil
