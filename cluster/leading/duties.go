@@ -1,6 +1,7 @@
 package leading
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -80,7 +81,8 @@ type Proofs interface {
 
 // Claims removes claims, the namespaces' requests to pin a CID.
 type Claims interface {
-	// RemoveClaim removes a claim unless it has changed, and records action in the audit log.
+	// RemoveClaim removes a claim unless it has changed, and records action in the audit log. The claim of a
+	// pin without claim records is its state.PlainClaim.
 	RemoveClaim(ctx context.Context, claim api.Claim, action string) (removed bool, err error)
 	// Restoring reports whether claims are being restored from a backup.
 	Restoring() bool
@@ -161,7 +163,7 @@ func New(cfg Config, deps Deps) *Duties {
 		policy: &policy.Enforcer{Defaults: cfg.Defaults, State: deps.State, Pins: deps.Pins,
 			Peers: deps.Peers, Agreement: deps.Agreement, Relocator: relocator, Logger: deps.Logger},
 		expiry: &expiry.Expirer{State: deps.State, Agreement: deps.Agreement, Clock: deps.Clock, Logger: deps.Logger,
-			Claims: deps.Claims, AuditRetention: cfg.AuditRetention},
+			Claims: cmp.Or[Claims](deps.Claims, plainPins{&deps}), AuditRetention: cfg.AuditRetention},
 	}
 }
 

@@ -2,6 +2,7 @@ package expiry
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -15,29 +16,36 @@ import (
 // working when it expires, not when it is removed.
 const housekeepingInterval = time.Minute
 
-// expireClaims removes each expired claim (pin request) in a goroutine of group.
-func (e *Expirer) expireClaims(ctx context.Context, group *errgroup.Group, now time.Time) error {
-	if e.Claims == nil || !e.State.HasClaims() {
-		return nil
+// eachExpired calls each with the expired claims (pin requests), first those of plain pins, until ctx ends.
+func (e *Expirer) eachExpired(ctx context.Context, now time.Time, each func(api.Claim)) error {
+	failed := e.State.Expired(now, func(pin api.Pin) bool {
+		each(state.PlainClaim(pin))
+		return ctx.Err() == nil
+	})
+	if !e.State.HasClaims() {
+		return failed
 	}
 	for claim, err := range e.State.ExpiredClaims(now) {
 		if err != nil || ctx.Err() != nil {
-			return err
+			return errors.Join(failed, err)
 		}
-		group.Go(func() error {
-			action := actionExpire
-			if claim.Trashed != nil {
-				action = actionTrashExpire
-			}
-			removed, err := e.Claims.RemoveClaim(ctx, claim, action)
-			if err != nil {
-				return fmt.Errorf("unpin %s in namespace %s: %w", claim.ID, claim.Namespace, err)
-			}
-			if removed && claim.Trashed == nil {
-				e.Logger.Info("pin expired", "cid", claim.ID.Cid, "namespace", claim.Namespace, "expire_at", claim.Options.ExpireAt)
-			}
-			return nil
-		})
+		each(claim)
+	}
+	return failed
+}
+
+// remove removes an expired claim unless it has changed meanwhile.
+func (e *Expirer) remove(ctx context.Context, claim api.Claim) error {
+	action := actionExpire
+	if claim.Trashed != nil {
+		action = actionTrashExpire
+	}
+	removed, err := e.Claims.RemoveClaim(ctx, claim, action)
+	if err != nil && !errors.Is(err, api.ErrConflict) && !errors.Is(err, api.ErrNotFound) {
+		return fmt.Errorf("unpin %s in namespace %s: %w", claim.ID, claim.Namespace, err)
+	}
+	if removed && claim.Trashed == nil {
+		e.Logger.Info("pin expired", "cid", claim.ID.Cid, "namespace", claim.Namespace, "expire_at", claim.Options.ExpireAt)
 	}
 	return nil
 }

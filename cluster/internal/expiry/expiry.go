@@ -3,7 +3,6 @@ package expiry
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -39,7 +38,7 @@ type Claims interface {
 
 // Expirer removes expired pins, claims, tokens and audit records on the leader.
 type Expirer struct {
-	Claims         Claims        // if nil, claims do not expire
+	Claims         Claims
 	AuditRetention time.Duration // audit records are kept for ever unless it is positive
 
 	State     *state.Pinset
@@ -75,11 +74,8 @@ func (e *Expirer) Expire(ctx context.Context) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxParallel)
-	err := e.State.Expired(now, func(pin api.Pin) bool {
-		group.Go(func() error { return e.unpin(ctx, pin, now) })
-		return ctx.Err() == nil
-	})
-	if err = errors.Join(err, e.expireClaims(ctx, group, now)); err != nil {
+	err := e.eachExpired(ctx, now, func(claim api.Claim) { group.Go(func() error { return e.remove(ctx, claim) }) })
+	if err != nil {
 		e.Logger.Error("cannot list expired pins", "err", err)
 	}
 	if err := group.Wait(); err != nil {
@@ -87,20 +83,4 @@ func (e *Expirer) Expire(ctx context.Context) error {
 		return err
 	}
 	return err
-}
-
-// unpin removes a pin unless it changed meanwhile. The command is never retried, so it has no request ID.
-func (e *Expirer) unpin(ctx context.Context, pin api.Pin, now time.Time) error {
-	cmd := state.UnpinCommand{Cid: pin.Cid.Cid, Expect: pin.Revision, At: now}
-	if e.State.Version() >= api.NamespacesSince {
-		cmd.Action = actionExpire
-	}
-	_, err := e.Agreement.Propose(ctx, cmd)
-	switch {
-	case err == nil:
-		e.Logger.Info("pin expired", "cid", pin.Cid, "expire_at", pin.ExpireAt)
-	case !errors.Is(err, api.ErrConflict) && !errors.Is(err, api.ErrNotFound):
-		return fmt.Errorf("unpin %s: %w", pin.Cid, err)
-	}
-	return nil
 }
