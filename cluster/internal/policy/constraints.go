@@ -88,7 +88,7 @@ func (s *constraintSource) tasks(ctx context.Context, unmet *violations) iter.Se
 // handles reports whether a pin has constraints or is a coded shard, whose stripe survives the loss of a failure
 // domain only if it is spread evenly. A shard with an absent or suspected holder is left to repair.
 func (s *constraintSource) handles(pin api.Pin) bool {
-	if form := layout.Of(pin); !form.Coded() {
+	if form := layout.Of(pin); form.PlacedByPolicy() || !form.Constrained() {
 		return form.Constrained()
 	}
 	return !s.Peers.Suspected(pin.Cid, pin.Allocations) && !slices.ContainsFunc(pin.Allocations, func(id peer.ID) bool {

@@ -128,7 +128,7 @@ func (src *source) tasks(ctx context.Context, order api.RebalanceOrder, balance 
 		left += toGo + s.leaving
 		err = src.forEachMovable(ctx, share.Peer, order, s, toGo, func(pin api.Pin, bytes uint64) (gone, more bool) {
 			// A stripe excludes many peers. Its shards must not use up the share in every round without moving.
-			if layout.Of(pin).Coded() && len(pin.Allocations) == 1 && !balance.canGive(src.allocationRequest(pin), share.Peer, bytes) {
+			if layout.Of(pin).SettledInStripe() && !balance.canGive(src.allocationRequest(pin), share.Peer, bytes) {
 				return false, true
 			}
 			tasks = append(tasks, mover.Task{Pin: pin, Live: relocate.LowPriority + len(pin.Allocations), Bytes: bytes})

@@ -40,7 +40,7 @@ type Relocator struct {
 // PinCommand returns a command that writes pin if its revision is still expect. A coded shard with one
 // holder loses the priority that repair gave its rebuild.
 func (r *Relocator) PinCommand(pin api.Pin, expect uint64) state.PinCommand {
-	if pin.Priority == api.PriorityHigh && len(pin.Allocations) == 1 && layout.Of(pin).Coded() {
+	if pin.Priority == api.PriorityHigh && layout.Of(pin).SettledInStripe() {
 		pin.Priority = owner.Of(r.State, pin).Priority
 	}
 	return state.PinCommand{Pin: pin, Expect: expect, RequestID: agreement.NewRequestID(), At: r.Wall()}

@@ -164,7 +164,7 @@ func (e *excessSource) recheck(pin api.Pin) {
 // lost holders do not count, because drain and repair remove them. away reports that a holder is
 // absent but not lost yet, so the pin must be checked again.
 func (e *excessSource) surplus(pin api.Pin) (holders []peer.ID, spare int, away bool) {
-	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || pin.Places() && !layout.Of(pin).Coded() {
+	if pin.IsEverywhere() || len(pin.Allocations) <= pin.ReplicationFactorMax || layout.Of(pin).PlacedByPolicy() {
 		return nil, 0, false // package policy handles pins with constraints
 	}
 	if e.underChallenge(pin) { // it is not known yet which replicas are good

@@ -24,17 +24,7 @@ import (
 // than a restart of its sources.
 const failingAttempts = 5
 
-// keepsFailing reports whether a pin is a coded shard that each of its reachable holders has repeatedly failed to get.
-// Those that gave up make no more attempts, so they are not waited for.
-func keepsFailing(s copies.Summary) bool {
-	failing := func(h copies.Holder) bool {
-		return h.AttemptCount >= failingAttempts && (h.State() == copies.Failed || h.Reason != "")
-	}
-	return layout.Of(s.Pin).Coded() && s.Any(failing) &&
-		s.Count(func(h copies.Holder) bool { return failing(h) || h.GaveUp() })+s.Unreachable == s.Total()
-}
-
-// setFailingShards publishes the stuck pins for which keepsFailing holds.
+// setFailingShards publishes the stuck pins whose rebuild keeps failing.
 func (r *Repairer) setFailingShards(stuck map[api.Cid]stuckPin) {
 	failing := map[api.Cid]bool{}
 	for c, pin := range stuck {
@@ -62,7 +52,7 @@ func (r *Repairer) failingTasks() (tasks []mover.Task) {
 		if len(tasks) == relocate.BatchSize {
 			break
 		}
-		if pin, _, err := r.State.Get(c.Cid); err == nil && layout.Of(pin).Coded() {
+		if pin, exists, err := r.State.Get(c.Cid); err == nil && exists {
 			tasks = append(tasks, mover.Task{Pin: pin, Live: r.survivalOf(pin, lost).Margin()})
 		}
 	}
@@ -76,7 +66,7 @@ func (s *unprovenSource) replaceFailing(ctx context.Context, task mover.Task, sp
 	pin := task.Pin
 	info, err := s.Relocator.Status(ctx, pin)
 	summary := copies.Of(pin, info)
-	if err != nil || !keepsFailing(summary) {
+	if err != nil || !layout.Of(pin).RebuildFails(summary.Reports, failingAttempts) {
 		return cmp.Or(err, agreement.ErrNothingToDo)
 	}
 	rebuildable, err := layout.Rebuildable(ctx, s.State, s.Relocator.Ask, []api.Pin{pin})

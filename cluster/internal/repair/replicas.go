@@ -336,7 +336,8 @@ func (r *replicaSource) withStatus(lost losses, tasks taskList) taskList {
 				r.markCopied(ctx, lost, batch)
 				candidates, _ := r.Pins.Look(nil)
 				for _, task := range batch {
-					if (lost.canDropLost(task) || needsReplicas(task.Pin, lost.live(task.Pin), candidates) || needsPriority(task)) && !yield(task, nil) {
+					first := layout.Of(task.Pin).NeedsPriority(task.Live)
+					if (lost.canDropLost(task) || needsReplicas(task.Pin, lost.live(task.Pin), candidates) || first) && !yield(task, nil) {
 						return false
 					}
 				}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
-	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
@@ -44,11 +43,6 @@ func (r *replicaSource) shardDue(pin api.Pin, lost losses) (margin int, due bool
 	return health.Margin(), health.Urgent() || lost.live(pin) > 0 || !slices.ContainsFunc(pin.Allocations, inGrace)
 }
 
-// needsPriority reports whether a task is a rebuild of a stripe without margin that does not go first yet.
-func needsPriority(task mover.Task) bool {
-	return layout.Of(task.Pin).Coded() && task.Live == 0 && task.Pin.Priority != api.PriorityHigh
-}
-
 // replaceShard is Pins.Replace for a coded shard. A new holder of a stripe without margin fetches it first.
 func (r *replicaSource) replaceShard(ctx context.Context, pin api.Pin, lost losses, copied bool) (agreement.Command, error) {
 	health := r.survivalOf(pin, lost)
@@ -66,7 +60,7 @@ func (r *replicaSource) replaceShard(ctx context.Context, pin api.Pin, lost loss
 	} else if !errors.Is(err, agreement.ErrNothingToDo) {
 		return nil, err
 	}
-	if health.Margin() == 0 && len(pin.Allocations) > 1 && pin.Priority != api.PriorityHigh {
+	if len(pin.Allocations) > 1 && layout.Of(pin).NeedsPriority(health.Margin()) {
 		pin.Priority = api.PriorityHigh // until it has one holder again
 	} else if err != nil {
 		return nil, err

@@ -71,18 +71,19 @@ const stuckShare = "(stuck)"
 type stuckPin struct {
 	requested int64   // Unix seconds
 	tenant    bool    // only a tenant can change that
-	failing   bool    // see keepsFailing
+	failing   bool    // see Layout.RebuildFails
 	root      api.Cid // of the user's pin, if this is its shard
 }
 
 // judgeStuck records whether a pin is stuck or an incomplete coded shard, and stops watching it when no holder
 // has trouble with it.
 func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, incomplete map[api.Cid]bool, polls *watch.Subscription, u watch.Update) {
-	c, summary := u.Pin.Cid, u.Copies()
+	c, summary, form := u.Pin.Cid, u.Copies(), layout.Of(u.Pin)
 	r.Relocator.NoteSize(u)
 	failing := summary.Any(func(h copies.Holder) bool { return h.State() == copies.Failed || h.Reason != "" })
 	is := failing && summary.Stuck(r.Relocator.Wall().Add(-time.Since(u.Asked)))
-	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status), failing: keepsFailing(summary)}
+	pin := stuckPin{requested: u.Pin.Timestamp.Unix(), tenant: is && tenantfault.Pin(r.State, u.Status),
+		failing: form.RebuildFails(summary.Reports, failingAttempts)}
 	if root := owner.Of(r.State, u.Pin).Cid; root != c {
 		pin.root = root
 	}
@@ -94,7 +95,7 @@ func (r *Repairer) judgeStuck(stuck map[api.Cid]stuckPin, incomplete map[api.Cid
 	if is {
 		stuck[c] = pin
 	}
-	if layout.Of(u.Pin).Coded() && !summary.Any(copies.Holder.MayBeComplete) {
+	if form.Missing(summary.Reports) {
 		incomplete[c] = true
 	}
 }

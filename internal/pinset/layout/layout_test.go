@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 func in(state api.ShardingState, code api.Erasure) api.Pin {
@@ -63,5 +65,51 @@ func TestSurvival(t *testing.T) {
 	}
 	if Of(api.Pin{}).OfHolders(1).Urgent() {
 		t.Error("the last whole copy ends the grace period")
+	}
+}
+
+func TestPlacementAndPriority(t *testing.T) {
+	stripe, one := &api.Stripe{}, []peer.ID{"a"}
+	rules, high := api.PinOptions{SpreadBy: []string{"zone"}}, api.PinOptions{Priority: api.PriorityHigh}
+	everywhere := rules
+	everywhere.ReplicationFactorMin, everywhere.ReplicationFactorMax = api.Everywhere, api.Everywhere
+	type answers struct{ constrained, byPolicy, settled, first bool }
+	for name, test := range map[string]struct {
+		pin  api.Pin
+		want answers
+	}{
+		"one copy":          {api.Pin{Allocations: one}, answers{}},
+		"with rules":        {api.Pin{PinOptions: rules}, answers{constrained: true, byPolicy: true}},
+		"everywhere":        {api.Pin{PinOptions: everywhere}, answers{}},
+		"coded, with rules": {api.Pin{PinOptions: rules, Stripe: stripe, Allocations: one}, answers{constrained: true, settled: true, first: true}},
+		"coded, in repair":  {api.Pin{PinOptions: high, Stripe: stripe, Allocations: []peer.ID{"a", "b"}}, answers{constrained: true}},
+	} {
+		l := Of(test.pin)
+		if got := (answers{l.Constrained(), l.PlacedByPolicy(), l.SettledInStripe(), l.NeedsPriority(0)}); got != test.want || l.NeedsPriority(1) {
+			t.Errorf("%s: %+v, priority with a margin %t", name, got, l.NeedsPriority(1))
+		}
+	}
+}
+
+func TestFailedRebuilds(t *testing.T) {
+	once, often := api.PinInfoShort{Status: api.StatusPinError, AttemptCount: 1}, api.PinInfoShort{Status: api.StatusPinError, AttemptCount: 5}
+	away, pinned := api.PinInfoShort{Status: api.StatusClusterError}, api.PinInfoShort{Status: api.StatusPinned}
+	for name, test := range map[string]struct {
+		a, b           api.PinInfoShort
+		missing, fails bool
+	}{
+		"both keep failing":     {often, often, true, true},
+		"one has attempts left": {often, once, true, false},
+		"one has it":            {often, pinned, false, false},
+		"one does not answer":   {often, away, false, true},
+		"none answers":          {away, away, false, false},
+	} {
+		reports := copies.In(api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{"a": test.a, "b": test.b}})
+		if l := Of(api.Pin{Stripe: &api.Stripe{}}); l.Missing(reports) != test.missing || l.RebuildFails(reports, 5) != test.fails {
+			t.Errorf("%s: missing %t, fails %t", name, l.Missing(reports), l.RebuildFails(reports, 5))
+		}
+		if l := Of(api.Pin{}); l.Missing(reports) || l.RebuildFails(reports, 5) {
+			t.Errorf("%s: a whole copy is taken for a coded shard", name)
+		}
 	}
 }

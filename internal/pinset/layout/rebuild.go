@@ -78,3 +78,23 @@ func (l Layout) Builder(reports copies.Reports) string {
 	}
 	return ""
 }
+
+// Missing reports whether the pin's stripe must do without it, because no holder can have all of it.
+func (l Layout) Missing(reports copies.Reports) bool {
+	return l.Coded() && !reports.Any(copies.Holder.MayBeComplete)
+}
+
+// NeedsPriority reports whether the pin is in a stripe without margin, and its rebuild does not go first yet.
+func (l Layout) NeedsPriority(margin int) bool {
+	return l.Coded() && margin == 0 && l.pin.Priority != api.PriorityHigh
+}
+
+// RebuildFails reports whether each reachable holder of a coded shard has failed a number of attempts to get it.
+// Those that gave up make no more attempts, so they are not waited for.
+func (l Layout) RebuildFails(reports copies.Reports, attempts int) bool {
+	failing := func(h copies.Holder) bool {
+		return h.AttemptCount >= attempts && (h.State() == copies.Failed || h.Reason != "")
+	}
+	return l.Coded() && reports.Any(failing) &&
+		reports.Count(func(h copies.Holder) bool { return failing(h) || h.GaveUp() })+reports.Unreachable == reports.Total()
+}
