@@ -91,9 +91,9 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 		}
 		current.Sharding = change.To
 	}
-	// A sole namespace gets the form that results, with a warning, if its shards were replaced or could not be.
-	replaced, refused := keeps && change != nil, !keeps && change == nil
-	if !w.set.RecordsForms || (replaced || refused) && !w.set.Shared(namespace) {
+	// Any other claim keeps its form, and the leader converts the pin when it can.
+	cannotSplit := !keeps && change == nil && !w.set.Shared(namespace) && (cmd.Pin.IsEverywhere() || current.IsFiles())
+	if !w.set.RecordsForms || cannotSplit {
 		cmd = w.command(promise.FormOf(current.Sharding))
 	}
 	if change == nil {

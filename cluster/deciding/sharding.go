@@ -56,13 +56,13 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 	switch whole := pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining; {
 	case whole && asked.InShards():
-		return fmt.Sprintf("%s stays in whole copies. An administrator can shard it with 'cluster-ctl pin convert'.", pin.Cid)
+		return fmt.Sprintf("%s stays in whole copies for now. 'cluster-ctl pin convert' shards it, or says why it cannot.", pin.Cid)
 	case whole:
 	case pin.IsEverywhere():
 		return fmt.Sprintf("%s is sharded, so only its root goes on every peer, and its shards keep their replication. "+
 			"'cluster-ctl pin convert --to whole' makes whole copies.", pin.Cid)
 	case asked.Erasure != "" && asked.Erasure != pin.Sharding.Target().Erasure:
-		return fmt.Sprintf("%s keeps its present shards. 'cluster-ctl pin convert' gives it erasure code %s, or says why it cannot.", pin.Cid, asked.Erasure)
+		return fmt.Sprintf("%s keeps its present shards for now. 'cluster-ctl pin convert' gives it erasure code %s, or says why it cannot.", pin.Cid, asked.Erasure)
 	case pin.Sharding.Erasure != "" && asked.ReplicationFactorMin > pin.Sharding.Erasure.Copies():
 		return fmt.Sprintf("%s has erasure code %s, and will be converted to a form that is as safe as %d replicas.",
 			pin.Cid, pin.Sharding.Erasure, asked.ReplicationFactorMin)

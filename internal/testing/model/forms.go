@@ -112,13 +112,10 @@ func (m *promises) chooseForm(r request, c *claim, mayKeepLess bool) {
 	if c.forms = cmp.Or(named, kept); c.direct {
 		c.forms |= kept
 	}
-	shared := m.exists(func(id claimID, c claim) bool {
-		return id.item == r.item && id.namespace != r.namespace && needsForm(id, c)
-	})
 	protected := !r.force && m.exists(func(id claimID, c claim) bool {
 		return pinsOf(r.namespace, r.item)(id, c) && (c.protected || id.is(byName))
 	})
-	declined := named != 0 && r.warned && (!shared || protected) && m.exists(func(id claimID, _ claim) bool { return id.item == r.item })
+	declined := named != 0 && r.warned && protected
 	if declined { // the namespace is told that its form has no effect
 		c.forms |= kept
 	}
