@@ -105,6 +105,12 @@ func (w *claimWrite) command(form api.Form) state.ClaimCommand {
 	return cmd
 }
 
+// awaited returns the options whose copies the write waits for: those of all claims of its namespace, and of no other.
+func (w *claimWrite) awaited() api.PinOptions {
+	options, _ := api.MergeClaims(w.set.With(w.claim).Of(w.claim.Namespace))
+	return options
+}
+
 // placeClaim chooses the holders of pin, which is derived from claim and the other claims in set.
 func (c *Decider) placeClaim(ctx context.Context, req api.PinRequest, set claims.Set, claim api.Claim, pin api.Pin,
 	have []peer.ID, by placer) ([]peer.ID, error) {

@@ -79,11 +79,11 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 		form = promise.FormOf(req.Shards)
 	}
 	cmd := w.command(form)
-	minimum := cmp.Or(req.Options.ReplicationFactorMin, cmd.Pin.ReplicationFactorMin)
+	awaited := w.awaited()
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
 		Owner:    chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
 		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
-		Replaces: func() bool { return c.replacesLayout(ctx, req, current, minimum) }}
+		Replaces: func() bool { return c.replacesLayout(ctx, req, current, awaited) }}
 	change := r.Change()
 	if change != nil {
 		if current.Revision == 0 {
@@ -111,7 +111,7 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 // So it never waits for the code of another namespace.
 func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state.ClaimCommand) {
 	now := *w.set.Pin.Sharding
-	if !c.needsAddedCopies(ctx, w, cmp.Or(w.req.Options.ReplicationFactorMin, cmd.Pin.ReplicationFactorMin)) {
+	if !c.needsAddedCopies(ctx, w) {
 		return
 	}
 	cmd.Sharding = &state.ShardingChange{To: sharding.FromWholeCopies(now)}
@@ -127,13 +127,14 @@ func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state
 
 // needsAddedCopies reports whether the shards of a pin are unfinished or cannot supply every block, or have too few copies for an add
 // that has written whole ones. A lost shard cannot be repaired from those copies, because its manifest is lost too.
-func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite, minimum int) bool {
-	if !w.set.Pin.Sharding.Complete() || exceedsCode(minimum, w.set.Pin) {
+func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite) bool {
+	awaited := w.awaited()
+	if !w.set.Pin.Sharding.Complete() || exceedsCode(awaited.ReplicationFactorMin, w.set.Pin) {
 		return true
 	}
-	needed := max(1, minimum)
+	needed := max(1, awaited.ReplicationFactorMin)
 	if w.had == "" || w.had == api.FormWhole { // its namespace has not asked for these shards
-		needed = writeack.Wanted(w.claim.Options)
+		needed = writeack.Wanted(awaited)
 	}
 	info, err := c.deps.Statuses.Status(ctx, w.set.Cid, false)
 	return err == nil && info.Sharding != nil && info.Sharding.Survives+1 < needed

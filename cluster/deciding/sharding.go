@@ -31,7 +31,7 @@ func (c *Decider) checkShardOptions(options *api.PinOptions) error {
 
 // replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
-func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin, minimum int) bool {
+func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin, awaited api.PinOptions) bool {
 	wanted := writeack.Wanted(current.PinOptions)
 	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
 		if err != nil || len(shard.Allocations)+req.Shards.Erasure.Parity() < wanted {
@@ -43,10 +43,10 @@ func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, curre
 		wanted = built.Copies()
 	case built != "": // a stripe is written with at least k+1 shards
 		wanted = 2
-	case current.RootOnly() && exceedsCode(minimum, current):
+	case current.RootOnly() && exceedsCode(awaited.ReplicationFactorMin, current):
 		return true
 	case old != "": // while it is readable, it is repaired
-		wanted = 1
+		wanted = max(1, awaited.ReplicationFactorMin)
 	}
 	info, err := c.deps.Statuses.Status(ctx, current.Cid, false)
 	return err == nil && (info.Sharding == nil || info.Sharding.Survives+1 < wanted)
