@@ -16,10 +16,13 @@ func (l *Leader) clusterFor(pin api.Pin) (cluster promise.Cluster) {
 	candidates, undecided := l.Pins.Look(nil)
 	for _, c := range candidates {
 		if member, _, _ := l.State.Member(c.ID); member.Draining {
-			cluster.Draining++
+			cluster.Shrinks = true
 		} else if c.Live || undecided {
 			cluster.Live++
 		}
+	}
+	if target := pin.Sharding.Target(); target.Shards == 0 && !target.Complete() && target.Erasure.Width() > len(candidates) {
+		cluster.Shrinks = true // its build could not end even if every member returned
 	}
 	cluster.Spreads = func(code api.Erasure) bool {
 		_, crowded := NewDomains(l.State, candidates, l.Defaults.SpreadBy).ofNextStripe(pin, code)
@@ -39,7 +42,7 @@ func (l *Leader) needsOtherForm(pin api.Pin) bool {
 	case wanted.Form == "" || present == api.FormShards && wanted.InShards.Form == present:
 		return false
 	}
-	return wanted.Form != present || l.clusterFor(pin).Draining > 0
+	return wanted.Form != present || l.clusterFor(pin).Shrinks
 }
 
 // towardPromises returns the command that starts the conversion of a sharded pin to the form that its claims need.

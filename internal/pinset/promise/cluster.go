@@ -4,8 +4,8 @@ import "github.com/holdfast-ipfs/holdfast/api"
 
 // Cluster is what the choice of a form depends on.
 type Cluster struct {
-	Live     int // members that are neither lost nor draining
-	Draining int
+	Live    int  // members that are neither lost nor draining
+	Shrinks bool // the pin cannot expect the peers that its code lacks
 	// Spreads reports whether a stripe of a code survives the loss of each zone that replicas would.
 	Spreads func(api.Erasure) bool
 }
@@ -21,10 +21,10 @@ func (w Wanted) On(cluster Cluster, present api.Form) Promise {
 	return w.Narrowed(cluster, present)
 }
 
-// Narrowed returns p with fewer data shards if its code is too wide for the cluster. A pin keeps such a code while no
-// peer drains, because a peer that was lost is usually replaced.
+// Narrowed returns p with fewer data shards if its code is too wide for the cluster. A pin keeps such a code unless
+// the cluster shrinks, because a peer that was lost is usually replaced.
 func (p Promise) Narrowed(cluster Cluster, present api.Form) Promise {
-	if p.Form.Code().Width() <= cluster.Live || p.Form == present && cluster.Draining == 0 {
+	if p.Form.Code().Width() <= cluster.Live || p.Form == present && !cluster.Shrinks {
 		return p
 	}
 	return onPeers(cluster.Live, p.Copies)

@@ -34,7 +34,7 @@ func TestForms(t *testing.T) {
 		{"unless it has no spare peer", []api.Claim{coded, whole}, Cluster{Live: 6}, false, "4+2", Promise{api.FormWhole, 3}},
 		{"or too few zones", []api.Claim{coded, whole}, seven, true, "4+2", Promise{api.FormWhole, 3}},
 		{"a code leaves with its claim", []api.Claim{whole}, seven, false, "4+2", Promise{api.FormWhole, 2}},
-		{"a drain narrows a code", []api.Claim{coded}, Cluster{Draining: 1, Live: 5}, false, "4+2", Promise{"3+2", 3}},
+		{"a drain narrows a code", []api.Claim{coded}, Cluster{Shrinks: true, Live: 5}, false, "4+2", Promise{"3+2", 3}},
 		{"a loss does not", []api.Claim{coded}, Cluster{Live: 5}, false, "4+2", Promise{"4+2", 3}},
 		{"it stays narrow", []api.Claim{coded}, Cluster{Live: 5}, false, "3+2", Promise{"3+2", 3}},
 		{"until peers join", []api.Claim{coded}, seven, false, "3+2", Promise{"4+2", 3}},
@@ -59,7 +59,7 @@ func TestEveryClaimKeepsItsPromise(t *testing.T) {
 			claims[i] = claim(randomForm(), lo, lo+rng.IntN(3))
 		}
 		spreads := rng.IntN(2) == 0
-		cluster := Cluster{Live: 1 + rng.IntN(14), Draining: rng.IntN(2), Spreads: func(api.Erasure) bool { return spreads }}
+		cluster := Cluster{Live: 1 + rng.IntN(14), Shrinks: rng.IntN(2) == 1, Spreads: func(api.Erasure) bool { return spreads }}
 		wanted := Derive(claims)
 		got := wanted.On(cluster, randomForm())
 		code := got.Form.Code()
