@@ -276,7 +276,7 @@ func parseUploadRoot(header http.Header) (api.AddedOutput, error) {
 	// The size and the number of copies are only informational, so parse errors are ignored.
 	size, _ := strconv.ParseUint(header.Get(api.HeaderUploadSize), 10, 64)
 	copies, _ := strconv.Atoi(header.Get(api.HeaderUploadCopies))
-	return api.AddedOutput{Cid: root, Size: size, Copies: copies}, nil
+	return api.AddedOutput{Cid: root, Size: size, Copies: copies, Warning: header.Get("X-Cluster-Warning")}, nil
 }
 
 // chunk is the body of one request: a range of the file.

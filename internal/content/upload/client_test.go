@@ -84,7 +84,7 @@ func TestClientResumesAfterFaults(t *testing.T) {
 				return strings.HasPrefix(r.URL.Path, basePath) && random.IntN(3) == 0
 			}}
 			root, err := n.client(t, "http://down", "http://a").AddResumable(t.Context(), resumableOf(data), api.NewAddParams())
-			if err != nil || root.Cid != cidOf(data) || root.Name != "f" || root.Copies != 2 || root.Size != uint64(len(data)) {
+			if err != nil || root.Cid != cidOf(data) || root.Name != "f" || root.Copies != 2 || root.Warning != "keeps its form" || root.Size != uint64(len(data)) {
 				t.Fatalf("seed %d: %+v, %v", seed, root, err)
 			}
 			if n.sent != len(data)+failedAdds || len(w.added) != 1 || w.added[0].by.In() != "acme" {

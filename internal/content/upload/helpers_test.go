@@ -119,7 +119,7 @@ func (w *world) Add(ctx context.Context, body *multipart.Reader, params api.AddP
 	w.mu.Lock()
 	w.added = append(w.added, a)
 	w.mu.Unlock()
-	return emit(api.AddedOutput{Name: a.names[0], Cid: cidOf(a.data), Size: uint64(len(a.data)), Copies: 2})
+	return emit(api.AddedOutput{Name: a.names[0], Cid: cidOf(a.data), Size: uint64(len(a.data)), Copies: 2, Warning: "keeps its form"})
 }
 
 // inBubble is synctest.Test, with time at the end for the goroutine that tusd keeps after a request.

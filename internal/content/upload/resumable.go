@@ -69,7 +69,7 @@ func (s *Service) serveLocal(w http.ResponseWriter, r *http.Request, id string, 
 }
 
 // describe sets the response headers that tusd cannot: the upload's location and expiry and, once
-// it is added, its CID, size and copies.
+// it is added, its CID, size, copies and warning.
 func describe(h http.Header, r *http.Request, e *entry) {
 	if r.Method == http.MethodDelete {
 		return
@@ -86,6 +86,7 @@ func describe(h http.Header, r *http.Request, e *entry) {
 		h.Set(api.HeaderUploadCid, root.Cid.String())
 		h.Set(api.HeaderUploadSize, strconv.FormatUint(root.Size, 10))
 		h.Set(api.HeaderUploadCopies, strconv.Itoa(root.Copies))
+		route.Warn(h, root.Warning)
 	}
 }
 
