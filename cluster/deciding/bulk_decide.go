@@ -130,7 +130,7 @@ func (d *bulkDecision) round(ctx context.Context, open []int) (again []int, err 
 	}
 	now := d.c.deps.Wall()
 	// Members may have changed since the last round.
-	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), d.c.batchHolderStatuses(current)}
+	d.place = placer{d.c.placeMany(), sync.OnceValue(d.c.members), d.c.batchHolderStatuses(current), d.c.batchUnreadable(current)}
 	var proposed, unchanged []int
 	var commands [][]byte
 	created, unpinned := 0, 0

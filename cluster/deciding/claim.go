@@ -76,6 +76,9 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	if err != nil {
 		return state.ClaimCommand{}, err
 	}
+	if cmd.Sharding == nil {
+		cmd.Sharding = w.refetch(ctx)
+	}
 	merged := placedAs(&w.set, &cmd)
 	merged.UserAllocations = prefer
 	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, w.set, claim, merged, have, by)

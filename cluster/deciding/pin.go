@@ -38,7 +38,7 @@ func (c *Decider) decidePin(ctx context.Context, req api.PinRequest) (_ api.PinR
 			return nil, err
 		}
 		var cmd agreement.Command
-		if cmd, isNew, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses}); err == nil {
+		if cmd, isNew, err = c.planPin(ctx, req, current, c.deps.Wall(), placer{c.place, c.members, c.holderStatuses, c.unreadable}); err == nil {
 			c.overReplicated.trackCommand(cmd)
 			if req.Revision == 0 && len(req.Allocations) == 0 { // neither a change of a stored pin nor an add, whose blocks are on the holders
 				c.noteReceiver(req.Cid, req.By)

@@ -129,6 +129,8 @@ type placer struct {
 	members func() []peer.ID
 	// holders returns the holders' statuses for an existing pin.
 	holders func(context.Context, api.Pin) api.GlobalPinInfo
+	// unreadable reports whether the finished shards of a pin are known to lack some block now.
+	unreadable func(context.Context, api.Pin) bool
 }
 
 func (c *Decider) ask() statusquery.Asker { return statusquery.Over(c.deps.Statuses) }

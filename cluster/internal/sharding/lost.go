@@ -3,6 +3,7 @@ package sharding
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -51,6 +52,20 @@ func (l *Leader) lostShard(ctx context.Context, pin api.Pin, layout api.Sharding
 	waited := time.Since(since)
 	return waited >= importPatience ||
 		waited >= holderPatience && !missing && (layout.Erasure == "" || l.checkPeers(ctx, pin, layout.Erasure) == nil), nil
+}
+
+// Refetched returns the form in which a finished layout is built again, from any node that has the content. Its
+// shards may only be out of reach, so they stay in use until the new ones are complete (INV-FORM).
+func Refetched(now api.Sharding) *api.Sharding {
+	return withTarget(now, *newLayout(now.ShardSize, now.Erasure))
+}
+
+// refetchIsNeedless reports whether the old shards of a pin that is being Refetched can be read again. Their repair
+// moves fewer bytes than the rest of the build.
+func (l *Leader) refetchIsNeedless(ctx context.Context, pin api.Pin) bool {
+	next := pin.Sharding.Next
+	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && slices.ContainsFunc(l.Ask.Durability(ctx, pin),
+		func(info api.GlobalPinInfo) bool { return info.Sharding != nil && info.Sharding.Unavailable == 0 })
 }
 
 // outlivedOldForm reports whether the stripes of a conversion have been the only readable form of their pin for

@@ -120,6 +120,9 @@ func (l *Leader) nextForm(ctx context.Context, pin api.Pin) (to *api.Sharding, r
 	if target.Complete() {
 		return nil, false, nil
 	}
+	if l.refetchIsNeedless(ctx, pin) {
+		return inState(now, now.State), true, nil
+	}
 	if ready, err := l.shardsReady(ctx, pin, target); err != nil || ready {
 		target.Base = ""
 		return inState(target, api.ShardsStored), ready, err

@@ -26,7 +26,7 @@ func DescribeSharding(s *api.Sharding) string {
 		text = "erasure-coded " + string(s.Erasure)
 	}
 	if s.Next != nil {
-		text += ", " + conversion(s.Target())
+		text += ", " + conversion(s)
 	}
 	return text
 }
@@ -38,8 +38,12 @@ func targetName(s *api.Sharding) string {
 	return "erasure code " + string(s.Erasure)
 }
 
-func conversion(target *api.Sharding) string {
+func conversion(s *api.Sharding) string {
+	target := s.Target()
 	text := "converting to " + targetName(target)
+	if s.Next != nil && target.Erasure == s.Erasure {
+		text = "fetching the content again"
+	}
 	if target.Erasure != "" && target.Shards > 0 && !target.Verified {
 		text += ", test-decoding the parity"
 	}
@@ -71,7 +75,7 @@ func DescribeShards(s api.ShardStatus) string {
 		text += "; some of it cannot be read"
 	}
 	if s.Next != nil {
-		text += fmt.Sprintf("; %s: %s so far", conversion(s.Target()), english.Plural(int(s.NextFound), "new shard", ""))
+		text += fmt.Sprintf("; %s: %s so far", conversion(&s.Sharding), english.Plural(int(s.NextFound), "new shard", ""))
 	}
 	if problem := s.Target().Problem; problem != "" {
 		text += "; the last attempt failed: " + problem

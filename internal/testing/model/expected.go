@@ -14,7 +14,6 @@ type knownFault struct {
 // knownFaults lists the expected failures. An entry must match as little as it can.
 func knownFaults() []knownFault {
 	return []knownFault{
-		{"lost-shards-fail-a-pin-by-cid", func(f *Failure, _ []Step) bool { return f.Violation == Different && f.lost }},
 		{"restore-to-a-removed-holder", func(f *Failure, _ []Step) bool {
 			return f.Violation == Unrestored && strings.Contains(f.Text, "is not a peer of this cluster")
 		}},

@@ -32,7 +32,6 @@ type Failure struct {
 	Text   string
 
 	claim   claimID // as far as it is known
-	lost    bool    // the item's shards were lost, and it has not been added or restored since
 	revived bool    // the namespace follows a name beside versions that it has kept
 
 	grace time.Duration // for which the manual lets the cluster wait before it repairs this
@@ -43,7 +42,7 @@ func (f *Failure) Error() string {
 }
 
 func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
-	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id, lost: r.isLost(id.item)}
+	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id}
 	for other := range r.claims {
 		if other.namespace == id.namespace {
 			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]

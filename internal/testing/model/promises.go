@@ -144,6 +144,7 @@ type request struct {
 	merges, namesCopies bool
 	mayUnpin, force     bool
 	stores              int  // complete copies that the cluster reported; 0 for a pin by CID
+	peers               int  // that are running
 	warned              bool // the answer says that something is not in effect
 	offered             bool // a node outside the cluster has the item
 	calm                bool // no fault or loss keeps the cluster from placing it as it likes
@@ -172,7 +173,8 @@ func (m *promises) write(r request, now time.Time) {
 	if r.offered && c.source == nowhere {
 		c.source, c.spare = outside, 0
 	}
-	if r.stores == 0 && c.source != complete && m.isLost(r.item) { // only an upload or a restore replaces lost shards
+	if r.stores == 0 && c.source != complete && m.isLost(r.item) && (m.losses > 0 || c.forms.width() > r.peers) {
+		// A pin by CID replaces only the shards whose loss is known, and its own code needs its peers.
 		c.source, c.lost = nowhere, true
 	}
 	c.zoned = r.calm && !r.warned && c.survives > 0 && !m.exists(func(id claimID, _ claim) bool { return id.item == r.item })

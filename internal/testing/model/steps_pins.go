@@ -85,7 +85,10 @@ func (r *run) offer() []multiaddr.Multiaddr {
 }
 
 // record applies an acknowledged request to the model.
-func (r *run) record(req request) { r.promises.write(req, r.began) }
+func (r *run) record(req request) {
+	req.peers = len(r.live)
+	r.promises.write(req, r.began)
+}
 
 // writeClaim is write for a request that makes a claim, which no denied item may get.
 func (r *run) writeClaim(req *request, do func(context.Context) error) bool {
