@@ -139,17 +139,20 @@ func (o observation) isSureOf(namespace string) bool {
 func (r *run) view(id claimID, l listing) (v itemView) {
 	root := r.pool[id.item].cid()
 	var lines []string
+	// A coded pin that only default has stores the holders of its root as its maximum.
+	ignoresMax := r.Property == Isolated && id.namespace == api.DefaultNamespace && (r.coded[id.namespace] ||
+		slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool { return s.Namespace == id.namespace && s.code() != "" }))
 	for _, pin := range l.pins {
-		if r.Property == Isolated && id.namespace == api.DefaultNamespace {
-			pin.ReplicationFactorMax = 0 // a pin that only default has shows the holders of its code instead
+		if ignoresMax {
+			pin.ReplicationFactorMax = 0
 		}
 		if pin.Cid == root {
 			lines = append(lines, fmt.Sprintf("%s %s", pin.Type, describeOptions(pin.PinOptions)))
 		}
 	}
 	for _, entry := range l.entries {
-		if r.Property == Isolated && id.namespace == api.DefaultNamespace {
-			entry.Options.ReplicationFactorMax = 0 // as for its pin
+		if ignoresMax {
+			entry.Options.ReplicationFactorMax = 0
 		}
 		if entry.Cid == root {
 			lines = append(lines, "trash "+describeOptions(entry.Options))
