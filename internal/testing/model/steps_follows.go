@@ -116,7 +116,7 @@ func (r *run) awaitVersion(namespace string) {
 		}
 		return nil
 	})
-	r.promises.write(request{claimID: id, want: claim{copies: 2, survives: 1}, mayUnpin: true, offered: true}, time.Now())
+	r.promises.write(request{claimID: id, want: claim{copies: 2, survives: 1}, mayUnpin: true, offered: true, peers: len(r.live)}, time.Now())
 	r.offered[id.item] = true
 }
 

@@ -24,6 +24,7 @@ func tenantKinds() []kind {
 		{name: "remove namespace", feature: tenants, weight: 1, routes: []string{"DELETE /namespaces/{name}", "POST /namespaces/{name}"},
 			draw: onNamespace, possible: isCustomer, perform: (*run).recreateNamespace},
 		{name: "default code", feature: tenants, weight: 2, draw: onNamespace, perform: (*run).setDefaultCode},
+		{name: "forbid codes", feature: tenants, weight: 2, possible: isCustomer, perform: (*run).forbidCodes},
 		{name: "suspend", feature: tenants, weight: 1, routes: []string{"POST /namespaces/{name}/suspend", "POST /namespaces/{name}/resume"},
 			possible: isCustomer, perform: (*run).suspend},
 		{name: "replace token", feature: tenants, weight: 1, routes: []string{"DELETE /tokens/{id}", "POST /tokens"},
@@ -116,6 +117,26 @@ func (r *run) setDefaultCode(s Step) {
 		r.coded[s.Namespace] = true
 		r.allowForms(func(id claimID, _ claim) bool { return id.namespace == s.Namespace }, formNamed(string(defaultCode)))
 	})
+}
+
+// forbidCodes checks that a customer gets no code that the operator has excluded. Its pins must keep theirs.
+func (r *run) forbidCodes(s Step) {
+	allow := func(codes string) {
+		r.insist(func(ctx context.Context) error {
+			return ignore(r.admin("").UpdateNamespace(ctx, s.Namespace, api.NamespaceChange{ErasureAllowed: &codes}))
+		})
+		r.awaitLeader()
+	}
+	allow(api.NoErasure)
+	s.By = program
+	if _, err := r.send(func(ctx context.Context) error {
+		return ignore(r.rest(s).Pin(ctx, r.pool[s.Item].cid(), api.PinOptions{Erasure: "2+2"}))
+	}); err == nil {
+		r.fail(Permitted, s.id(), "%s was pinned with a code that is not allowed", s.id())
+	}
+	time.Sleep(3 * time.Second) // the leader reviews forms every second
+	allow(api.AnyErasure)
+	r.result.Reached[stepPrefix+s.Kind]++
 }
 
 // expectRefusal checks that a token can no longer unpin. Every peer must know that within seconds.
