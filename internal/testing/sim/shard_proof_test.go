@@ -14,8 +14,9 @@ func TestProofCoversShards(t *testing.T) {
 	for name, code := range map[string]api.Erasure{"replicas": "", "a code": "2+2"} {
 		t.Run(name, func(t *testing.T) {
 			withCodedFile(t, "a", code, nil, func(ctx context.Context, f shardedFile) {
+				nonce := "of the auditor"
 				prove := func() (api.Proof, []api.Proven) {
-					report, err := f.users.Prove(ctx, api.Challenge{Cid: f.pin.Cid, Nonce: "of the auditor"})
+					report, err := f.users.Prove(ctx, api.Challenge{Cid: f.pin.Cid, Nonce: nonce})
 					f.must(err)
 					proven, err := proof.Verify(report)
 					f.must(err)
@@ -30,18 +31,21 @@ func TestProofCoversShards(t *testing.T) {
 				if roots, err := proof.Verify(report); err != nil || len(roots) != len(f.pin.Allocations) || roots[0].Error != "" || roots[0].Partly == "" {
 					t.Errorf("the proof of the root: %+v, %v", roots, err)
 				}
-				report, _ = prove()
 				var lost *Peer
-				for _, block := range report.Content.Blocks {
-					for _, p := range f.Peers() {
-						holds := slices.ContainsFunc(block.Peers, func(one api.PeerProof) bool { return one.Peer == p.ID })
-						if holds && p != f.Leader() && (lost == nil || f.pin.AllocatedTo(lost.ID)) {
-							lost = p
+				for try := 0; lost == nil && try < 50; try++ { // only the leader may have the blocks of one sample
+					nonce += "."
+					report, _ = prove()
+					for _, block := range report.Content.Blocks {
+						for _, p := range f.Peers() {
+							holds := slices.ContainsFunc(block.Peers, func(one api.PeerProof) bool { return one.Peer == p.ID })
+							if holds && p != f.Leader() && (lost == nil || f.pin.AllocatedTo(lost.ID)) {
+								lost = p
+							}
 						}
 					}
 				}
 				if lost == nil {
-					t.Skip("with this seed, only the leader has the sampled blocks")
+					t.Fatal("no sample reaches a follower")
 				}
 				lost.Crash(0)
 				_, proven = prove()
