@@ -26,7 +26,7 @@ func pinKinds() []kind {
 			draw:     func(g generator, s *Step) { drawPin(g, s); s.Old = oneOf(g.rng, g.Items...) },
 			possible: func(_ *run, s Step) bool { return s.Old != s.Item }},
 		{name: "ipfs pin add", feature: apis, weight: 1, routes: []string{"proxy POST /api/v0/pin/add"}, perform: (*run).proxyPin,
-			possible: func(r *run, s Step) bool { return r.covers(s.Item) && !r.denied[s.Item] }},
+			possible: func(r *run, s Step) bool { return r.covers(s.Item) && !r.denied[s.Item] && !r.minimumNeedsPeers(s) }},
 		{name: "ipfs pin rm", feature: apis, weight: 1, routes: []string{"proxy POST /api/v0/pin/rm"}, possible: mayUnpinAll, perform: (*run).proxyUnpin},
 		{name: "ipfs pin update", feature: apis, weight: 3, routes: []string{"proxy POST /api/v0/pin/update"},
 			draw: func(g generator, s *Step) { s.Old = oneOf(g.rng, g.Items...) }, possible: mayUpdate, perform: (*run).proxyUpdate},
@@ -192,6 +192,14 @@ func (r *run) bulk(s Step) {
 }
 
 // The proxy reports a refusal like any other error, so its steps send only what must succeed.
+
+// minimumNeedsPeers reports whether a namespace's own code may stay below its minimum until a lost peer is replaced.
+// A write that brings no blocks must then not be acknowledged (INV-COPIES).
+func (r *run) minimumNeedsPeers(s Step) bool {
+	return r.exists(func(id claimID, c claim) bool {
+		return pinsOf(s.Namespace, s.Item)(id, c) && c.needs > 1 && r.lacksPeersFor(c.forms)
+	})
+}
 
 func (r *run) proxyPin(s Step) {
 	_, req := r.prepare(s)
