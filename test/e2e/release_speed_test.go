@@ -16,7 +16,8 @@ import (
 
 // BenchmarkAgainstRelease reports the speed of this tree as a multiple of the newest release's. Two
 // clusters of three take turns in short rounds, so that changes in the machine's speed affect both.
-// Requests go to all peers in turn, as through a load balancer.
+// Requests go to all peers in turn, as through a load balancer. A turn begins when the trackers have finished the
+// last one, and cpu-ratio includes their work.
 func BenchmarkAgainstRelease(b *testing.B) {
 	pin := func(p *testPeer, n uint64) error {
 		_, err := p.rest.Pin(p.t.Context(), inlineCid(p.t, 4, n), api.PinOptions{})
@@ -51,18 +52,19 @@ func BenchmarkAgainstRelease(b *testing.B) {
 		}
 	}
 	for _, work := range []workload{
-		{"bulk/pin", 1, 1, bulk(false)}, {"bulk/pin-unpin", 1, 1, bulk(false, true)},
+		{"bulk/pin", 1, 3, bulk(false)}, {"bulk/pin-unpin", 1, 3, bulk(false, true)},
 		{"pin/clients=1", 1, 150, pin}, {"pin/clients=64", 64, 2000, pin},
 		{"add-16KiB/clients=1", 1, 30, add(16 << 10)}, {"add-16KiB/clients=16", 16, 240, add(16 << 10)},
 		{"add-16MiB/clients=1", 1, 3, add(16 << 20)},
 	} {
 		b.Run(work.name, func(b *testing.B) {
 			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
-			ratios := make([]float64, 37)
+			ratios := make([]float64, 21)
 			for round := range ratios {
 				var took [2]time.Duration
-				for turn, side := range []int{0, 1, 1, 0} { // the trackers go on after a turn, so each side follows each once
+				for turn, side := range []int{0, 1, 1, 0} {
 					took[side] += work.run(clusters[side], uint64(2*round+turn/2))
+					clusters[side].awaitIdle()
 				}
 				ratios[round] = float64(took[0]) / float64(took[1])
 			}
@@ -70,8 +72,20 @@ func BenchmarkAgainstRelease(b *testing.B) {
 			b.ReportMetric(ratios[len(ratios)/4], "p25-ratio")
 			b.ReportMetric(ratios[len(ratios)/2], "p50-ratio")
 			b.ReportMetric(ratios[len(ratios)*3/4], "p75-ratio")
+			b.ReportMetric(float64(clusters[0].cpuTime())/float64(clusters[1].cpuTime()), "cpu-ratio")
 			b.ReportMetric(0, "ns/op")
 		})
+	}
+}
+
+// awaitIdle waits until the peers use at most a tenth of a core, or for ten seconds.
+func (c *testCluster) awaitIdle() {
+	const period = 100 * time.Millisecond
+	for range 100 {
+		before := c.cpuTime()
+		if pause(c.t.Context(), period); c.cpuTime()-before <= period/10 {
+			return
+		}
 	}
 }
 
