@@ -72,6 +72,9 @@ func (r *run) performAndCompare(s Step) bool {
 func (r *run) compare(s Step) bool {
 	seen := observation{answers: r.answers}
 	r.awaitExpiries()
+	if len(r.dead) > 0 && r.exists(func(id claimID, _ claim) bool { return id.is(byFiles) }) {
+		time.Sleep(skipTime) // a tree has no status to wait for, and its fetch may first ask a lost peer
+	}
 	r.settle()
 	for _, p := range r.live {
 		seen.peers = append(seen.peers, p.Number)
