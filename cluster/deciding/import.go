@@ -123,6 +123,7 @@ func (c *Decider) planImportedClaim(ctx context.Context, line *api.BulkLine, cal
 		claim = chargeNew(ctx, by, set, namespace, claim, entry, 0)
 	case namespace.Name == api.DefaultNamespace:
 		claim = claims.Completed(claim, 0)
+		claim.Pending = saved.Pending && (!exists || old.Pending) && set.RecordsForms && namespace.Erasure != "" // see needsSize
 	case exists && !old.Pending && old.Options.Mode == pin.Mode:
 		claim = claims.Completed(claim, old.Bytes)
 	}

@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -137,5 +138,22 @@ func TestNamespaceCodeWaitsForAPeer(t *testing.T) {
 		c.Start(p)
 		time.Sleep(2 * time.Minute)
 		n.expect(api.ShardsStored, id)
+	})
+}
+
+func TestNamespaceCodeAppliesToAnImportedPendingClaim(t *testing.T) {
+	simulate(t, Options{Peers: 3}, func(c *Cluster) {
+		n, data := c.newCodedNamespace(api.DefaultNamespace), newDataset(c.world.report, "abcd")
+		ctx, via := n.request()
+		c.must(c.Origin.PutBlocks(ctx, data.blocks))
+		line := api.BulkLine{Cid: data.root, Options: api.PinOptions{Origins: c.Origin.addresses()},
+			Import: &api.Import{Claim: &api.Claim{Namespace: n.name, ID: api.ClaimID{Cid: data.root}, Pending: true}}}
+		for result := range via.Cluster().Bulk(ctx, slices.Values([]api.BulkLine{line})) {
+			if result.Err != nil {
+				c.t.Fatal(result.Err)
+			}
+		}
+		time.Sleep(time.Minute)
+		n.expect(api.ShardsStored, data.root)
 	})
 }
