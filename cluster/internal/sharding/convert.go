@@ -119,7 +119,7 @@ func (l *Leader) convertedClaims(by api.Caller, set claims.Set, form api.Form) (
 			continue
 		case isOwn:
 			needed = claim.Options.ReplicationFactorMin
-		case !by.May(api.ScopeAdmin) || had.And(promise.Of(&api.Claim{Form: form})).Form == form:
+		case !by.May(api.ScopeAdmin) || had.And(promise.Least(form)).Form == form:
 			continue
 		}
 		if code != "" && needed > code.Copies() {

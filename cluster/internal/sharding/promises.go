@@ -60,7 +60,7 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 			return recording(set, cmd), nil
 		}
 		if next = wanted.InShards; next.Form == "" { // the shards stay, and must be safe enough
-			next = promise.Of(&api.Claim{Form: present}).WithCopies(wanted.Copies)
+			next = promise.Least(present).WithCopies(wanted.Copies)
 		}
 		if next = next.Narrowed(cluster, present); next.Form == present {
 			return nil, nil

@@ -44,6 +44,14 @@ func Of(claim *api.Claim) Promise {
 	return Promise{api.FormWhole, max(1, claim.Options.ReplicationFactorMax)}
 }
 
+// Least returns the weakest promise in a form.
+func Least(form api.Form) Promise {
+	if code := form.Code(); code != "" {
+		return Promise{form, code.Copies()}
+	}
+	return Promise{form, 1}
+}
+
 // onPeers returns the code with width shards that equals a number of copies, or replicated shards if there is none.
 func onPeers(width, copies int) Promise {
 	code, _ := api.ParseErasure(fmt.Sprintf("%d+%d", width-copies+1, copies-1)) // empty if it is impossible
