@@ -37,7 +37,7 @@ type Sharding struct {
 
 	Erasure  Erasure `json:"erasure,omitempty"`  // the code of the stripes; absent if each shard has replicas instead
 	Verified bool    `json:"verified,omitempty"` // a conversion has test-decoded the stored parity
-	// Next is a layout with another code, or with none, which replaces this one when it is complete.
+	// Next replaces this layout when it is complete. It has another code or none, unless this one has lost shards.
 	Next *NextLayout `json:"next,omitempty"`
 }
 

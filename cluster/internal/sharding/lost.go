@@ -3,7 +3,6 @@ package sharding
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -64,8 +63,17 @@ func Refetched(now api.Sharding) *api.Sharding {
 // moves fewer bytes than the rest of the build.
 func (l *Leader) refetchIsNeedless(ctx context.Context, pin api.Pin) bool {
 	next := pin.Sharding.Next
-	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && slices.ContainsFunc(l.Ask.Durability(ctx, pin),
-		func(info api.GlobalPinInfo) bool { return info.Sharding != nil && info.Sharding.Unavailable == 0 })
+	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && l.copiesOf(ctx, pin) > 0
+}
+
+// copiesOf returns the complete copies that the present shards of a pin are known to amount to.
+func (l *Leader) copiesOf(ctx context.Context, pin api.Pin) int {
+	for _, info := range l.Ask.Durability(ctx, pin) {
+		if info.Sharding != nil {
+			return info.Sharding.Survives + 1
+		}
+	}
+	return 0
 }
 
 // outlivedOldForm reports whether the stripes of a conversion have been the only readable form of their pin for

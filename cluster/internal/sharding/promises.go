@@ -21,8 +21,9 @@ func (l *Leader) clusterFor(pin api.Pin) (cluster promise.Cluster) {
 			cluster.Live++
 		}
 	}
-	if target := pin.Sharding.Target(); target.Shards == 0 && !target.Complete() && target.Erasure.Width() > len(candidates) {
-		cluster.Shrinks = true // its build could not end even if every member returned
+	if target := pin.Sharding.Target(); target.State == api.ShardsSplitting && target.Shards == 0 &&
+		target.Erasure.Width() > len(candidates) && l.State.Version() >= api.PromisesSince { // only a claim can bring the code back
+		cluster.Shrinks = true // the conversion could not end even if every member returned
 	}
 	cluster.Spreads = func(code api.Erasure) bool {
 		_, crowded := NewDomains(l.State, candidates, l.Defaults.SpreadBy).ofNextStripe(pin, code)
@@ -55,6 +56,10 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 	if next.Form == "" || next.Form == present {
 		return nil, nil
 	}
+	needed, unreadable := l.needsNext(ctx, pin)
+	if needed {
+		return nil, nil
+	}
 	if next.Form == api.FormWhole && now.State != api.ShardsBuilding {
 		if cmd, err := l.toWhole(ctx, set); err == nil {
 			return recording(set, cmd), nil
@@ -69,7 +74,9 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 	var to *api.Sharding
 	switch code := next.Form.Code(); now.State {
 	case api.ShardsStored:
-		to = recode(now, *newLayout(now.Target().ShardSize, code))
+		if to = recode(now, *newLayout(now.Target().ShardSize, code)); unreadable && to.Next == nil {
+			to = Refetched(now)
+		}
 	case api.ShardsJoining:
 		if now.Erasure != code {
 			return nil, nil // see nextStep
@@ -79,7 +86,7 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 		now.Erasure = code
 		to = restarted(now)
 	default: // a build goes on while it can, because whole copies of an unknown size may fit nowhere
-		if now.Shards > 0 || now.Erasure == "" || !errors.Is(l.checkPeers(ctx, pin, now.Erasure), api.ErrNotEnoughPeers) {
+		if now.Shards > 0 || l.hasPeersFor(ctx, pin, now.Erasure) {
 			return nil, nil
 		}
 		if to = FromWholeCopies(now); next.Form != api.FormWhole {
@@ -91,6 +98,22 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, next.Copies)
 	}
 	return recording(set, l.withSharding(pin, to)), nil
+}
+
+// needsNext reports whether the next layout of a pin must be finished although the claims want another form, because
+// the present shards are below the pin's minimum (INV-FORM). unreadable is about those shards.
+func (l *Leader) needsNext(ctx context.Context, pin api.Pin) (needed, unreadable bool) {
+	next := pin.Sharding.Next
+	if next == nil {
+		return false, false
+	}
+	have := l.copiesOf(ctx, pin)
+	canEnd := have == 0 && next.Shards > 0 || l.hasPeersFor(ctx, pin, next.Erasure)
+	return have < max(1, pin.ReplicationFactorMin) && canEnd, have == 0
+}
+
+func (l *Leader) hasPeersFor(ctx context.Context, pin api.Pin, code api.Erasure) bool {
+	return code == "" || !errors.Is(l.checkPeers(ctx, pin, code), api.ErrNotEnoughPeers)
 }
 
 // recording makes a change of form that the claims in set did not ask for also store the forms that they did.

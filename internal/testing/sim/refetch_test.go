@@ -14,16 +14,21 @@ func (c *Cluster) loseShards(options api.PinOptions) (d movedDAG, layout string,
 	d = c.withCustomers()
 	d.pinIn("b", options)
 	d.expectCode(options.Erasure)
+	layout, restart = d.crashTwoHolders()
+	return d, layout, restart
+}
+
+func (d movedDAG) crashTwoHolders() (layout string, restart func()) {
 	time.Sleep(20 * time.Second) // until all voters are chosen
 	root, shards := d.stored()
 	lost := slices.Concat(shards[0].Allocations, shards[len(shards)-1].Allocations)[:2]
 	for _, id := range lost {
-		c.ByID(id).Crash(0)
+		d.ByID(id).Crash(0)
 	}
 	time.Sleep(20 * time.Second)
-	return d, root.Sharding.Layout, func() {
+	return root.Sharding.Layout, func() {
 		for _, id := range lost {
-			c.Start(c.ByID(id))
+			d.Start(d.ByID(id))
 		}
 	}
 }
@@ -58,5 +63,23 @@ func TestPinByCIDKeepsShardsThatReturn(t *testing.T) {
 		}
 		restart()
 		d.expectCode("3+1")
+	})
+}
+
+// INV-FORM: the next layout may have the only copy of some blocks.
+func TestPinByCIDKeepsItsBuildWhenAClaimLeaves(t *testing.T) {
+	simulate(t, Options{Peers: 5}, func(c *Cluster) {
+		d, _, restart := c.loseShards(api.PinOptions{Erasure: "2+1"})
+		defer restart()
+		c.must(c.Origin.GC(context.Background(), nil))
+		d.pinIn("a", api.PinOptions{Shard: true})
+		time.Sleep(10 * time.Second)
+		d.pinIn("b", api.PinOptions{})
+		before, _ := d.stored()
+		d.unpinIn("a")
+		time.Sleep(30 * time.Second)
+		if after, _ := d.stored(); after.Sharding.Next == nil || after.Sharding.Next.Layout != before.Sharding.Target().Layout {
+			c.t.Errorf("the build %+v has become %+v", before.Sharding.Next, after.Sharding.Next)
+		}
 	})
 }
