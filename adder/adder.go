@@ -338,8 +338,9 @@ func (a *Adder) pin(ctx context.Context, s *sink, holders []peer.ID, roots []api
 		result := new(api.PinResult)
 		pinned[root.Cid.Cid] = result
 		group.Go(func() error {
-			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(), Written: s.written,
-				Size: a.sizeOf(ctx, s, root, len(roots)), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
+			request := api.PinRequest{Cid: root.Cid, Options: s.pinOptions(root.Cid), Allocations: holders, Failed: s.failed(),
+				Written: max(s.written, 1), // the block of an empty file counts too
+				Size:    a.sizeOf(ctx, s, root, len(roots)), Keep: true, Affinity: s.affinity, Shards: s.sharding(root.Cid.Cid)}
 			if root.Missing != nil { // an ordinary pin: its holders stay from part to part, fetch the blocks, and measure them
 				request.Allocations = nil
 			}

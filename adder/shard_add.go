@@ -46,7 +46,7 @@ func errSeveralRoots() error {
 // retryAdvice says how to give a pin the copies that an add has waited for in vain.
 func retryAdvice(pin api.Pin) string {
 	if pin.RootOnly() && pin.Sharding.Erasure != "" {
-		return "add the content again with --erasure " + string(pin.Sharding.Erasure)
+		return "add the content again with --erasure " + string(pin.Sharding.Erasure) + ", or without a code if that needs too many peers"
 	}
 	if pin.RootOnly() {
 		return "add the content again with --shard and at least the replication that it had"

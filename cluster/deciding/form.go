@@ -81,9 +81,10 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 	cmd := w.command(form)
 	awaited := w.awaited()
 	r := sharding.Request{Current: current, Built: req.Shards, Erasure: asked.Erasure, ShardSize: max(asked.ShardLimit(), sharding.MinSize(req.By)),
-		Owner:    chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
-		Holders:  sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
-		Replaces: func() bool { return c.replacesLayout(ctx, req, current, awaited) }}
+		Owner:   chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
+		Holders: sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
+		Needed:  sync.OnceValue(func() bool { return c.needsAddedShards(ctx, req, current, awaited) }),
+		Enough:  func() bool { return c.addedEnough(req, current) }}
 	change := r.Change()
 	if change != nil {
 		if current.Revision == 0 {
@@ -99,10 +100,10 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 	if change == nil {
 		return cmd, nil
 	}
-	if cmd.Sharding = change; change.To.Target().Erasure == "" || change.To.Target().Shards > 0 {
-		return cmd, nil
-	}
 	code := change.To.Target().Erasure
+	if cmd.Sharding = change; code == "" || code != form.Code() || req.Shards != nil || change.To.Target().Shards > 0 {
+		return cmd, nil // the write needs no new stripes
+	}
 	decision, err := w.by.place(ctx, sharding.StripeRequest(req.Cid, cmd.Pin.PinOptions, code))
 	return cmd, sharding.CheckStripe(code, decision, err)
 }

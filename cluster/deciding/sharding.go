@@ -29,20 +29,26 @@ func (c *Decider) checkShardOptions(options *api.PinOptions) error {
 	return cmp.Or(sharding.CheckMembers(options.Erasure, len(c.members())), options.Validate())
 }
 
-// replacesLayout implements sharding.Request.Replaces. The old shards may only be out of reach, so each new one
+// addedEnough implements sharding.Request.Enough. The old shards may only be out of reach, so each new one
 // must have as many holders as a write to the pin waits for.
-func (c *Decider) replacesLayout(ctx context.Context, req *api.PinRequest, current api.Pin, awaited api.PinOptions) bool {
+func (c *Decider) addedEnough(req *api.PinRequest, current api.Pin) bool {
 	wanted := writeack.Wanted(current.PinOptions)
 	for shard, err := range c.deps.State.Shards(req.Shards.Layout) {
 		if err != nil || len(shard.Allocations)+req.Shards.Erasure.Parity() < wanted {
 			return false
 		}
 	}
+	return true
+}
+
+// needsAddedShards implements sharding.Request.Needed.
+func (c *Decider) needsAddedShards(ctx context.Context, req *api.PinRequest, current api.Pin, awaited api.PinOptions) bool {
+	wanted := writeack.Wanted(current.PinOptions)
 	switch old, built := current.Sharding.Erasure, req.Shards.Erasure; {
 	case built != "" && built == old:
 		wanted = built.Copies()
 	case built != "": // a stripe is written with at least k+1 shards
-		wanted = 2
+		wanted = max(2, min(awaited.ReplicationFactorMin, built.Copies()))
 	case current.RootOnly() && exceedsCode(awaited.ReplicationFactorMin, current):
 		return true
 	case old != "": // while it is readable, it is repaired

@@ -46,20 +46,21 @@ type Request struct {
 	ShardSize uint64
 	Erasure   api.Erasure   // empty asks for replicated shards, but leaves a coded pin as it is
 	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
-	// Replaces reports whether Built may take the place of the pin's finished layout: that has fewer copies than the
-	// add promises, and the add has made enough.
-	Replaces func() bool
+	Needed    func() bool   // the pin's finished layout has fewer copies than the add promises
+	Enough    func() bool   // Built has as many copies as any write to the pin waits for
 }
 
 // Change returns the new form of the pin, or nil if it stays. No change gives up a form that may be complete for
 // one that is not (INV-FORM). An add whose shards are not taken verifies the copies of the existing form.
 func (r Request) Change() *state.ShardingChange {
 	change := state.ShardingChange{}
-	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Replaces()) {
+	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Enough() && r.Needed()) {
 		change.To, change.Leased = r.afterAdd(), true
 	} else if now != nil && r.Owner && r.Erasure != "" && r.Erasure != now.Target().Erasure {
 		change.To = recode(*now, *cmp.Or(r.Built, newLayout(r.ShardSize, r.Erasure)))
 		change.Leased = r.Built != nil && change.To != nil && change.To.Next != nil
+	} else if r.Built != nil && now.State == api.ShardsStored && (now.Next == nil || now.Next.Shards == 0) && r.Needed() {
+		change.To, change.Leased = withTarget(*now, *r.Built), true // repair adds the copies that the other claims need
 	} else {
 		change.To = r.afterRequest()
 	}

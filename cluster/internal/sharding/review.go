@@ -155,7 +155,9 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 	}
 	ready, found, err := l.everyReplacement(ctx, layout.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
 		shard = shard.For(inherit(shard.Pin, pin.PinOptions))
-		return shard, whole, mayReplaceStripes(shard, pin.Sharding.Erasure)
+		// The shards that a next layout replaces may only be out of reach.
+		enough := pin.Sharding.Next == nil || shard.Complete >= min(2, shard.Pin.ReplicationFactorMax)
+		return shard, whole, enough && mayReplaceStripes(shard, pin.Sharding.Erasure)
 	})
 	return ready && found >= layout.Shards && ctx.Err() == nil, err
 }

@@ -237,3 +237,29 @@ func TestTakedownOfAShardNamesItsPin(t *testing.T) {
 		}
 	})
 }
+
+func TestAddWithFewerCopiesThanAnotherNamespacesLostShards(t *testing.T) {
+	for form, options := range map[string]api.PinOptions{"shards": inLargeShards(""), "stripes": {Erasure: "2+1"}} {
+		t.Run(form, func(t *testing.T) {
+			simulate(t, Options{Peers: 5}, func(c *Cluster) {
+				d := c.newAddedDAG()
+				d.add(api.DefaultNamespace, options)
+				_, restart := d.crashTwoHolders()
+				defer restart()
+				d.add("other", api.PinOptions{Shard: true, ReplicationFactorMin: 1, ReplicationFactorMax: 1})
+			})
+		})
+	}
+}
+
+func TestCodedAddIgnoresAWiderPendingCode(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.newAddedDAG()
+		d.pinIn(api.DefaultNamespace, askFor("2+2")) // nobody has the content
+		down := c.others(c.Leader())[0]
+		down.Crash(0)
+		defer c.Start(down)
+		time.Sleep(30 * time.Second)
+		d.add("other", api.PinOptions{Erasure: "2+1"})
+	})
+}

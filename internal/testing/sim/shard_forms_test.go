@@ -195,13 +195,10 @@ func TestAddsOfShardedContent(t *testing.T) {
 			defer c.Start(c.ByID(id))
 		}
 		time.Sleep(20 * time.Second)
-		if layout, err := add("other", inSmallShards(replicas(1, 1))); err == nil || layout != first {
-			c.t.Fatalf("shards that are out of reach were replaced by %q, or the add succeeded: %v", layout, err)
-		}
-		if layout, err := add("other", inSmallShards(replicas(1, 2))); err != nil || layout == first {
+		if layout, err := add("other", inSmallShards(replicas(1, 1))); err != nil || layout == first {
 			c.t.Fatalf("the add did not repair the pin: %v", err)
 		}
-		c.must(content.checkCopies(c.members(), 2))
+		c.must(content.checkCopies(c.members(), 2)) // which default asks for, although the add has written one
 	})
 }
 
