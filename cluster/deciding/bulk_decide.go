@@ -220,7 +220,7 @@ func (d *bulkDecision) request(line *api.BulkLine) api.PinRequest {
 }
 
 func (d *bulkDecision) planPin(ctx context.Context, line *api.BulkLine, set claims.Set, now time.Time) (agreement.Command, error) {
-	cmd, err := d.c.planClaim(ctx, d.request(line), set, now, d.place)
+	cmd, err := d.c.planClaim(ctx, d.request(line), set, now, d.place, true)
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,6 @@ func (c *Decider) CheckPlacement(ctx context.Context, by api.Caller, options api
 		return c.place(ctx, req)
 	}
 	_, err := c.planClaim(ctx, api.PinRequest{Cid: empty, Options: options, By: by}, claims.Set{Cid: empty}, c.deps.Wall(),
-		placer{probe, c.members, c.holderStatuses, c.unreadable})
+		placer{probe, c.members, c.holderStatuses, c.unreadable}, false)
 	return err
 }

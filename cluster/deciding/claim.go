@@ -22,8 +22,9 @@ const (
 )
 
 // planClaim returns the command that stores the caller's claim (its request to pin the CID), as its
-// last Put, and the pin that satisfies all claims on that CID.
-func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer) (state.ClaimCommand, error) {
+// last Put, and the pin that satisfies all claims on that CID. A bulk line that repeats a claim does not make it
+// the newest of its namespace, whether or not the pin changes.
+func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.Set, now time.Time, by placer, bulk bool) (state.ClaimCommand, error) {
 	namespace, err := c.admitOptions(req.By, req.Options, req.Revision == 0)
 	if err != nil {
 		return state.ClaimCommand{}, err
@@ -52,7 +53,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	version := c.deps.State.Version()
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
-	if exists && req.Claim != "" {
+	if exists && (req.Claim != "" || bulk && len(set.Of(namespace.Name)) > 1 && old.Options.Same(options)) {
 		claim.Created, claim.Creator = old.Created, old.Creator
 	}
 	if req.Revision == 0 {

@@ -82,7 +82,7 @@ func (c *Decider) planPin(ctx context.Context, req api.PinRequest, current api.P
 		cmd, err := c.planReallocation(ctx, req, set, now, by)
 		return cmd, false, err
 	}
-	cmd, err := c.planClaim(ctx, req, set, now, by)
+	cmd, err := c.planClaim(ctx, req, set, now, by, false)
 	if err != nil {
 		return nil, false, err
 	}
