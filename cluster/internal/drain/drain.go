@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster/mover"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/siblings"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -162,7 +163,8 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 			continue
 		}
 		if unplaceable++; len(examples) < relocate.MaxExamples {
-			examples = append(examples, fmt.Sprintf("%s (needs %d)", owner.Of(d.State, pin).Cid, pin.ReplicationFactorMin))
+			root := owner.Of(d.State, pin).Cid
+			examples = append(examples, fmt.Sprintf("%s (needs %d%s)", root, pin.ReplicationFactorMin, d.claimant(root, places)))
 		}
 	}
 	if unplaceable == 0 {
@@ -171,6 +173,21 @@ func (d *Drainer) checkPlacement(ctx context.Context, id peer.ID) error {
 	return api.Errorf(api.CodeConflict, "draining %s would leave %d pins below their minimum replicas, "+
 		"because only %d other peers can take them: %s%s. Add peers, or pin these again with a lower --replication-min",
 		id, unplaceable, len(usable), strings.Join(examples, ", "), relocate.AndMore(unplaceable-len(examples)))
+}
+
+// claimant says where the operator finds a claim that needs more than a number of replicas. It returns "" for a plain pin.
+func (d *Drainer) claimant(root api.Cid, replicas int) string {
+	all, _ := d.State.ClaimsOn(root.Cid) // the refusal stands without them
+	for _, claim := range all {
+		switch {
+		case claim.Options.ReplicationFactorMin <= replicas:
+		case claim.Trashed != nil:
+			return " until it leaves the trash of namespace " + trash.Owner(claim.Namespace)
+		default:
+			return " in namespace " + claim.Namespace
+		}
+	}
+	return ""
 }
 
 // othersThan returns the other peers that can take new replicas, and those that can serve their current ones. It omits

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -220,5 +221,18 @@ func TestPromisedCodeStartsWhenThePinIsComplete(t *testing.T) {
 		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
 		time.Sleep(10 * time.Minute)
 		d.expectCode("2+1")
+	})
+}
+
+func TestRefusedDrainNamesTheNamespace(t *testing.T) {
+	simulate(t, Options{Peers: 3}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("a", replicas(2, 2))
+		d.pinIn("b", replicas(3, 3))
+		d.expectWhole(3)
+		err := c.requestDrain(api.DrainRequest{Peer: c.Follower().ID, Begin: true}, nil)
+		if !strings.Contains(fmt.Sprint(err), "(needs 3 in namespace b)") {
+			c.t.Errorf("the drain: %v", err)
+		}
 	})
 }
