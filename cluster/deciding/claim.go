@@ -73,7 +73,13 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 		return state.ClaimCommand{}, api.Errorf(api.CodeForbidden, "%s cannot be pinned by CID under a quota; upload the content instead", req.Cid)
 	}
 	w := claimWrite{req: req, set: set, claim: claim, had: form, trashed: trashed, by: by, now: now}
-	cmd, err := c.planForm(ctx, &w)
+	return c.planStorage(ctx, &w, prefer, have)
+}
+
+// planStorage returns the command of a write with the form and the holders of its pin. prefer are the holders that
+// the request names, and have those to start from.
+func (c *Decider) planStorage(ctx context.Context, w *claimWrite, prefer, have []peer.ID) (state.ClaimCommand, error) {
+	cmd, err := c.planForm(ctx, w)
 	if err != nil {
 		return state.ClaimCommand{}, err
 	}
@@ -82,7 +88,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	merged := placedAs(&w.set, &cmd)
 	merged.UserAllocations = prefer
-	cmd.Pin.Allocations, err = c.placeClaim(ctx, req, w.set, claim, merged, have, by)
+	cmd.Pin.Allocations, err = c.placeClaim(ctx, w.req, w.set, w.claim, merged, have, w.by)
 	return cmd, err
 }
 
