@@ -247,6 +247,7 @@ func (r *run) proxyUpdate(s Step) {
 	oldID := claimID{namespace: s.Namespace, item: s.Old}
 	old := r.claims[oldID]
 	req.want.copies, req.want.minimum, req.want.needs, req.want.forms, req.stores = old.copies, old.minimum, old.needs, old.forms, 1
+	req.want.forms |= r.formsOf(entriesOf(s.Namespace, s.Item)) // an update names no form, so that of the trash stays
 	r.once(func(ctx context.Context) error {
 		args := url.Values{"arg": {r.pool[s.Old].cid().String(), r.pool[s.Item].cid().String()}}
 		return ignore(r.ipfs(ctx, r.endpoint(), s, "pin/update", args, nil))
