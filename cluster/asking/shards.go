@@ -66,7 +66,7 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 		return info
 	}
 	shards := copies.NewShards(*pin.Sharding, info)
-	shards.Minimum = pin.ReplicationFactorMin
+	shards.Minimum = s.c.minimumOfContent(pin)
 	var err error
 	if pin.Sharding.Erasure == "" {
 		err = s.each(ctx, pin.Sharding.Layout, shards.Add)
@@ -91,6 +91,20 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 		info.Sharding = nil // the shards are for another namespace's claim
 	}
 	return info
+}
+
+// minimumOfContent returns the copies that the stripes of a pin must equal. A direct claim adds only holders of the root.
+func (c *Statuses) minimumOfContent(pin api.Pin) (minimum int) {
+	if code := pin.Sharding.Erasure; code == "" || pin.ReplicationFactorMin <= code.Copies() {
+		return pin.ReplicationFactorMin
+	}
+	claims, _ := c.state.ClaimsOn(pin.Cid.Cid) // without them, the pin's minimum is the safe answer
+	for _, claim := range claims {
+		if claim.Options.Mode != api.ModeDirect {
+			minimum = max(minimum, claim.Options.ReplicationFactorMin)
+		}
+	}
+	return cmp.Or(minimum, pin.ReplicationFactorMin)
 }
 
 // withLocalShards is withShards for info that has only this peer's report. It gives the peer the status that it has
