@@ -1,6 +1,7 @@
 package receiver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -8,7 +9,10 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore/wire"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // copiesForEverywhere is the replication of the shards of a pin on every peer.
@@ -86,6 +90,9 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 		}
 		var pins importer.Lines
 		for _, line := range lines {
+			if like.Revision != 0 {
+				keepSavedForms(&line.Record, like)
+			}
 			line.Record.Pin.Sharding = sharding
 			if err := pins.AddRecord(line.Record); err != nil {
 				return err
@@ -97,4 +104,16 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 		return err
 	})
 	return result, err
+}
+
+// keepSavedForms makes the claims of a record name their forms, which they would otherwise take from the current pin.
+// Another namespace may have chosen that one.
+func keepSavedForms(record *backup.Record, current api.Pin) {
+	saved := promise.FormOf(record.Pin.Sharding)
+	if len(record.Claims) == 0 && current.Claimed && !record.Pin.Timestamp.IsZero() {
+		record.Claims = []api.Claim{state.PlainClaim(record.Pin)}
+	}
+	for i := range record.Claims {
+		record.Claims[i].Form = cmp.Or(record.Claims[i].Form, saved)
+	}
 }
