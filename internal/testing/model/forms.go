@@ -32,6 +32,16 @@ func (f formSet) names() []string {
 
 func (f formSet) codes() formSet { return f &^ (whole | sharded) }
 
+// weakerCodes returns the codes that have less parity than each of the forms.
+func (f formSet) weakerCodes() (weaker formSet) {
+	for _, code := range (^formSet(0)).codes().names() {
+		if !slices.ContainsFunc(f.names(), func(name string) bool { return api.Erasure(name).Parity() <= api.Erasure(code).Parity() }) {
+			weaker |= formNamed(code)
+		}
+	}
+	return weaker
+}
+
 // width returns the peers that the widest code needs, or 0 without one.
 func (f formSet) width() (peers int) {
 	for _, name := range f.codes().names() {
@@ -117,7 +127,7 @@ func (m *promises) chooseForm(r request, c *claim, mayKeepLess bool) {
 	})
 	declined := named != 0 && r.warned && protected
 	if declined { // the namespace is told that its form has no effect
-		c.forms |= kept
+		c.forms |= kept &^ named.weakerCodes()
 	}
 	c.survives = c.promised()
 	if unchanged := r.merges && !r.namesCopies && named == 0; exists && !old.doubt && (c.direct || !old.direct) && (unchanged || !mayKeepLess) {

@@ -50,6 +50,8 @@ func (r *run) performAndCompare(s Step) bool {
 	unsure := r.unsure[s.id()] || r.unsure[claimID{namespace: s.Namespace, item: s.Old}]
 	// The operator's steps also concern the other namespace's pins, which may be refused or lost. Those must not stop a drain.
 	unsure = unsure || r.Property == Isolated && s.Namespace == "" && (s.Kind != "drain" || r.codeStopsDrain())
+	// A namespace's own code is accepted without its peers only until the leader notices their loss.
+	unsure = unsure || s.Kind == "ipfs pin update" && r.lacksPeersFor(r.formsOf(pinsOf(s.Namespace, s.Old)))
 	if !r.perform(s) {
 		return !compares
 	}
