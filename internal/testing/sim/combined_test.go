@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -80,6 +81,8 @@ type seeds struct {
 func (s *seeds) run(t *testing.T, newPlan func(seed uint64) model.Plan, wanted func(n uint64) bool) {
 	first, tries := envNumber(t, "SIM_SEED", 1), int(envNumber(t, "SIM_SHRINK", 0))
 	features, began := strings.Fields(os.Getenv("SIM_FEATURES")), time.Now()
+	// A stopped cluster can outlive a collection. With GOGC at 400, each heap goal would then exceed the last.
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(1+runtime.GOMAXPROCS(0)) << 30))
 	var taken atomic.Uint64
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
