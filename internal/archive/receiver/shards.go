@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore/wire"
-	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/state"
@@ -91,7 +90,7 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 		var pins importer.Lines
 		for _, line := range lines {
 			if like.Revision != 0 {
-				keepSavedForms(&line.Record, like)
+				keepSavedForms(&line, like)
 			}
 			line.Record.Pin.Sharding = sharding
 			if err := pins.AddRecord(line.Record); err != nil {
@@ -106,9 +105,10 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	return result, err
 }
 
-// keepSavedForms makes the claims of a record name their forms, which they would otherwise take from the current pin.
+// keepSavedForms makes the claims of a line name their forms, which they would otherwise take from the current pin.
 // Another namespace may have chosen that one.
-func keepSavedForms(record *backup.Record, current api.Pin) {
+func keepSavedForms(line *importer.Line, current api.Pin) {
+	record := &line.Record
 	saved := promise.FormOf(record.Pin.Sharding)
 	if len(record.Claims) == 0 && current.Claimed && !record.Pin.Timestamp.IsZero() {
 		record.Claims = []api.Claim{state.PlainClaim(record.Pin)}
