@@ -78,10 +78,11 @@ type claim struct {
 	restored  time.Time // for an entry of the trash, until of the pin
 	successor claimID   // it must be removed once this claim is complete
 
-	doubt    bool // it may or may not exist, so nothing is promised
-	loose    bool // it may be deeper than it says
-	deepened bool // an import may have made it deeper, with blocks that no node has
-	replaced bool // an entry of the trash that may not be listed while a pin keeps its content
+	doubt      bool // it may or may not exist, so nothing is promised
+	mayProtect bool // it may be protected although it does not say so
+	loose      bool // it may be deeper than it says
+	deepened   bool // an import may have made it deeper, with blocks that no node has
+	replaced   bool // an entry of the trash that may not be listed while a pin keeps its content
 
 	source source
 	spare  int  // further losses that the content survives now
@@ -124,8 +125,8 @@ func either(a, b claim) claim {
 		forms: a.forms | b.forms, inherits: a.inherits || b.inherits, serial: min(a.serial, b.serial),
 		until: earlier(a.until, b.until), goneAt: later(a.goneAt, b.goneAt), restored: earlier(a.restored, b.restored),
 		doubt: a.doubt || b.doubt, loose: a.loose || b.loose || a.direct != b.direct, replaced: a.replaced || b.replaced,
-		deepened: a.deepened || b.deepened,
-		source:   min(a.source, b.source), spare: min(a.spare, b.spare), lost: a.lost || b.lost, zoned: a.zoned && b.zoned}
+		deepened: a.deepened || b.deepened, mayProtect: a.mayProtect || b.mayProtect || a.protected != b.protected,
+		source: min(a.source, b.source), spare: min(a.spare, b.spare), lost: a.lost || b.lost, zoned: a.zoned && b.zoned}
 	if a.successor == b.successor {
 		c.successor = a.successor
 	}

@@ -123,7 +123,7 @@ func (m *promises) chooseForm(r request, c *claim, mayKeepLess bool) {
 		c.forms |= kept
 	}
 	protected := !r.force && m.exists(func(id claimID, c claim) bool {
-		return pinsOf(r.namespace, r.item)(id, c) && (c.protected || id.is(byName))
+		return pinsOf(r.namespace, r.item)(id, c) && (c.protected || c.mayProtect || id.is(byName))
 	})
 	declined := named != 0 && r.warned && protected
 	if declined { // the namespace is told that its form has no effect

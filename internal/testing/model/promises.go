@@ -197,6 +197,7 @@ func (m *promises) write(r request, now time.Time) {
 // rewritten returns the options of a claim that is written again.
 func rewritten(old claim, r request, mayKeepLess bool) claim {
 	c := r.want
+	c.mayProtect = old.mayProtect || old.protected && old.doubt
 	switch {
 	case r.merges && !r.namesCopies && old.doubt:
 		c.copies, c.needs = min(c.copies, old.copies), old.needs
