@@ -13962,7 +13962,7 @@ components:
           type: string
         next:
           $ref: '#/components/schemas/NextLayout'
-          description: a layout with another code, or with none, which replaces this one when it is complete
+          description: replaces this layout when it is complete. It has another code or none, unless this one has lost shards
         next_found:
           description: shards of the next layout in the pinset
           minimum: 0
@@ -14033,7 +14033,7 @@ components:
           type: string
         next:
           $ref: '#/components/schemas/NextLayout'
-          description: a layout with another code, or with none, which replaces this one when it is complete
+          description: replaces this layout when it is complete. It has another code or none, unless this one has lost shards
         problem:
           description: why the last attempt at splitting failed
           type: string
