@@ -166,7 +166,7 @@ func (r *run) view(id claimID, l listing) (v itemView) {
 	slices.Sort(lines)
 	v.listed = fmt.Sprintf("%q", lines)
 	for _, own := range r.ids(pinsOf(id.namespace, id.item)) {
-		if c := r.claims[own]; c.stored() && r.hasStatus(own, c) {
+		if c := r.claims[own]; r.hasStatus(own, c) { // it may have been completed since the last check
 			rep := r.report(own)
 			v.status = rep.text
 			v.pinned, v.survives = rep.pinned && !r.lacksPeersFor(c.forms), max(v.survives, min(rep.survives, c.survives))
