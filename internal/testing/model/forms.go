@@ -178,6 +178,8 @@ func (m *promises) convert(s Step) {
 		},
 			func(c *claim) { c.takeForms(forms|c.forms.codes(), false) })
 	}
+	// A follow may pin a removed version again only after the conversion.
+	m.allowForms(func(id claimID, c claim) bool { return id.item == s.Item && id.is(byFollow) && c.doubt }, whole)
 }
 
 // lacksPeersFor reports whether one of the forms is a code that a loss may have left without its peers. Only a drain

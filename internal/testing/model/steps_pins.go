@@ -134,6 +134,7 @@ func (r *run) unpinAll(s Step) {
 		case s.By == uploader, c.protected && !s.Force && !c.doubt, id.is(byName):
 		case id.is(byFollow), id.is(byKeeping) && r.sites.followers[s.Namespace]: // the next check pins it again
 			c.doubt = true
+			c.takeForms(c.forms|whole, true)
 			r.claims[id] = c
 		default:
 			r.unpin(id, r.began)

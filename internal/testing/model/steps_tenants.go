@@ -200,6 +200,7 @@ func (r *run) takeDown(s Step) {
 	for _, id := range r.ids(func(id claimID, _ claim) bool { return id.item == s.Item && !id.is(byFiles) }) {
 		if c := r.claims[id]; r.mayReturn(id) {
 			c.doubt, c.source = true, nowhere
+			c.takeForms(c.forms|whole, true)
 			r.claims[id] = c
 		} else {
 			delete(r.claims, id)
