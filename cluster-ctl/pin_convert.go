@@ -59,7 +59,7 @@ func (p *program) convertPin(c *cli.Context) error {
 	}
 	if err == nil && pin.Mode.MaxDepth() < 0 && !leadsTo(pin.Sharding.Target(), form) { // there is no conversion to wait for
 		if form.To != ops.ToErasure { // only that call returns the cluster's warning
-			p.warn(fmt.Sprintf("%s is also pinned in another form, so it keeps one that is as safe as both.", id))
+			p.warn(fmt.Sprintf("The request is recorded, but %s keeps another form while a different namespace or a repair needs that.", id))
 		}
 	} else if err == nil && wait.wait {
 		pin, err = p.awaitConversion(c.Context, id, form, wait)

@@ -84,6 +84,7 @@ func (c *Decider) planShards(ctx context.Context, w *claimWrite, asked api.PinOp
 		Owner:   chooses && !cmd.Pin.IsEverywhere() && sharding.Decides(req.By, w.set.With(w.set.InForm(namespace, form, []api.Claim{w.claim}, nil)...), form),
 		Holders: sync.OnceValue(func() api.GlobalPinInfo { return holders(ctx, current) }),
 		Needed:  sync.OnceValue(func() bool { return c.needsAddedShards(ctx, req, current, awaited) }),
+		Short:   func() bool { return sharding.CopiesOf(ctx, c.ask(), current) < max(1, current.ReplicationFactorMin) },
 		Enough:  func() bool { return c.addedEnough(req, current) }}
 	change := r.Change()
 	if change != nil {

@@ -43,7 +43,7 @@ func (l *Leader) convert(ctx context.Context, req ops.ConvertRequest) (ops.Conve
 	view.Allocations = append([]peer.ID{}, view.Allocations...) // never null in JSON
 	warning := SpreadWarning(l.State, l.Pins, l.Defaults.SpreadBy, view)
 	if view.Mode.MaxDepth() < 0 && promise.FormOf(view.Sharding) != formOf(req) {
-		warning = fmt.Sprintf("%s is also pinned in another form. It gets one that is as safe as both, which may differ from the requested one.", req.Cid)
+		warning = fmt.Sprintf("The request is recorded, but %s keeps another form while a different namespace or a repair needs that.", req.Cid)
 	}
 	return ops.ConvertResult{Pin: view, Warning: warning}, err
 }
@@ -75,9 +75,14 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	if !set.Pin.Claimed {
 		next.Pin.PinOptions, next.Pin.Inherited = next.Claims[0].Options, next.Claims[0].Inherited
 	}
-	if decides := Decides(by, next, form); form != api.FormWhole {
+	waits, _ := l.needsNext(ctx, set.Pin)
+	switch decides := Decides(by, next, form); {
+	case waits && set.RecordsForms: // the leader converts it afterwards
+	case waits:
+		err = api.Errorf(api.CodeConflict, "%s needs its new shards, because the old ones have too few copies; convert it when those are complete", req.Cid)
+	case form != api.FormWhole:
 		cmd, err = l.toShards(ctx, next, decides, req.ShardSize, req.Erasure)
-	} else if decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())) { // otherwise the shards stay if they serve all claims
+	case decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())): // otherwise the shards stay if they serve all claims
 		cmd, err = l.toWhole(ctx, next)
 	}
 	present := promise.FormOf(set.Pin.Sharding)
@@ -91,7 +96,7 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 		return nil, err
 	case !set.RecordsForms && !moves && present != form:
 		return nil, api.Errorf(api.CodeForbidden, "only an administrator can change the form in which %s is stored", req.Cid)
-	case !set.Pin.Claimed || len(put) == 0:
+	case !set.Pin.Claimed && !waits || len(put) == 0:
 		return cmd, nil
 	}
 	change := set.Change(put, nil, nil, l.Wall()) // the members are needed only if the replication changes from every peer

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
 )
 
 const (
@@ -63,12 +64,12 @@ func Refetched(now api.Sharding) *api.Sharding {
 // moves fewer bytes than the rest of the build.
 func (l *Leader) refetchIsNeedless(ctx context.Context, pin api.Pin) bool {
 	next := pin.Sharding.Next
-	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && l.copiesOf(ctx, pin) > 0
+	return next != nil && next.Erasure == pin.Sharding.Erasure && next.Shards == 0 && CopiesOf(ctx, l.Ask, pin) > 0
 }
 
-// copiesOf returns the complete copies that the present shards of a pin are known to amount to.
-func (l *Leader) copiesOf(ctx context.Context, pin api.Pin) int {
-	for _, info := range l.Ask.Durability(ctx, pin) {
+// CopiesOf returns the complete copies that the present shards of a pin are known to amount to.
+func CopiesOf(ctx context.Context, ask statusquery.Asker, pin api.Pin) int {
+	for _, info := range ask.Durability(ctx, pin) {
 		if info.Sharding != nil {
 			return info.Sharding.Survives + 1
 		}

@@ -103,11 +103,10 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 // needsNext reports whether the next layout of a pin must be finished although the claims want another form, because
 // the present shards are below the pin's minimum (INV-FORM). unreadable is about those shards.
 func (l *Leader) needsNext(ctx context.Context, pin api.Pin) (needed, unreadable bool) {
-	next := pin.Sharding.Next
-	if next == nil {
+	if pin.Sharding == nil || pin.Sharding.Next == nil {
 		return false, false
 	}
-	have := l.copiesOf(ctx, pin)
+	next, have := pin.Sharding.Next, CopiesOf(ctx, l.Ask, pin)
 	canEnd := have == 0 && next.Shards > 0 || l.hasPeersFor(ctx, pin, next.Erasure)
 	return have < max(1, pin.ReplicationFactorMin) && canEnd, have == 0
 }

@@ -48,6 +48,7 @@ type Request struct {
 	Built     *api.Sharding // the shards into which an add has written all blocks, or nil
 	Needed    func() bool   // the pin's finished layout has fewer copies than the add promises
 	Enough    func() bool   // Built has as many copies as any write to the pin waits for
+	Short     func() bool   // the finished layout has fewer copies than the pin's minimum, so a next one must stay
 }
 
 // Change returns the new form of the pin, or nil if it stays. No change gives up a form that may be complete for
@@ -56,7 +57,7 @@ func (r Request) Change() *state.ShardingChange {
 	change := state.ShardingChange{}
 	if now := r.Current.Sharding; r.Built != nil && (now == nil || now.Shards == 0 || r.Enough() && r.Needed()) {
 		change.To, change.Leased = r.afterAdd(), true
-	} else if now != nil && r.Owner && r.Erasure != "" && r.Erasure != now.Target().Erasure {
+	} else if now != nil && r.Owner && r.Erasure != "" && r.Erasure != now.Target().Erasure && (now.Next == nil || !r.Short()) {
 		change.To = recode(*now, *cmp.Or(r.Built, newLayout(r.ShardSize, r.Erasure)))
 		change.Leased = r.Built != nil && change.To != nil && change.To.Next != nil
 	} else if r.Built != nil && now.State == api.ShardsStored && (now.Next == nil || now.Next.Shards == 0) && r.Needed() {

@@ -2,7 +2,6 @@ package sharding
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 
@@ -32,8 +31,7 @@ func (l *Leader) whileUnplaced(pin api.Pin, declared uint64) (agreement.Command,
 // room for all unfinished pins, since those of one import fail together. They then fetch its blocks while these exist.
 func (l *Leader) needsWholeCopies(ctx context.Context, pin api.Pin) bool {
 	now := pin.Sharding
-	if now.State != api.ShardsBuilding || now.Erasure == "" || now.Bytes == 0 ||
-		!errors.Is(l.checkPeers(ctx, pin, now.Erasure), api.ErrNotEnoughPeers) {
+	if now.State != api.ShardsBuilding || now.Bytes == 0 || l.hasPeersFor(ctx, pin, now.Erasure) {
 		return false
 	}
 	if shards, err := l.shardsOf(now.Layout); err != nil || uint64(len(shards)) < now.Shards {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 )
 
 // loseShards pins a DAG in the namespace b, and crashes two peers without which it cannot be read.
@@ -82,4 +84,44 @@ func TestPinByCIDKeepsItsBuildWhenAClaimLeaves(t *testing.T) {
 			c.t.Errorf("the build %+v has become %+v", before.Sharding.Next, after.Sharding.Next)
 		}
 	})
+}
+
+// INV-FORM: the next layout has the only readable copy. The requested form follows it.
+func TestRequestKeepsTheLayoutThatReplacesLostShards(t *testing.T) {
+	for name, test := range map[string]struct {
+		request func(movedDAG)
+		form    api.Form
+	}{
+		"convert back":      {func(d movedDAG) { d.must(d.requestForm(ops.ToErasure, "2+1")) }, "2+1"},
+		"convert to whole":  {func(d movedDAG) { d.must(d.requestForm(ops.ToWhole, "")) }, api.FormWhole},
+		"convert to a code": {func(d movedDAG) { d.must(d.requestForm(ops.ToErasure, "3+1")) }, "3+1"},
+		"pin again":         {func(d movedDAG) { d.pinAs(d.root, api.PinOptions{Erasure: "2+1"}) }, "2+1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Options{Peers: 6}, func(c *Cluster) {
+				d := c.newAddedDAG()
+				d.add(api.DefaultNamespace, api.PinOptions{Erasure: "2+1"})
+				time.Sleep(20 * time.Second) // until all voters are chosen
+				_, shards := d.stored()
+				d.add(api.DefaultNamespace, api.PinOptions{Erasure: "4+2"})
+				for _, shard := range shards[:2] {
+					c.ByID(shard.Allocations[0]).Crash(0)
+					defer c.Start(c.ByID(shard.Allocations[0]))
+				}
+				time.Sleep(20 * time.Second)
+				before, _ := d.stored()
+				test.request(d.movedDAG)
+				time.Sleep(time.Minute)
+				if after, _ := d.stored(); after.Sharding == nil || after.Sharding.Target().Layout != before.Sharding.Next.Layout {
+					c.t.Fatalf("the next layout %+v has become %+v", before.Sharding.Next, after.Sharding.Target())
+				}
+				time.Sleep(10 * time.Minute)
+				d.awaitForm(test.form != api.FormWhole)
+				if root, _ := d.stored(); promise.FormOf(root.Sharding) != test.form {
+					t.Errorf("the pin ends as %+v", root.Sharding)
+				}
+				d.wantCopies(2)
+			})
+		})
+	}
 }
