@@ -51,16 +51,20 @@ func (p *Peers) Verify(ctx context.Context, e Existing) (int, error) {
 		v.results[replica{e.Root, id}] = intact
 	}
 	for progressed, best := time.Now(), 0; ; {
-		needed, others, err := v.parts()
+		forms, others, err := v.parts()
 		if err != nil {
 			return 0, err
 		}
-		v.survey(ctx, slices.Concat(needed, others))
-		copies, repairing := v.count(needed)
+		v.survey(ctx, append(slices.Concat(forms...), others...))
+		copies, repairing := 0, false
+		for _, form := range forms {
+			have, more := v.count(form)
+			copies, repairing = max(copies, have), repairing || more
+		}
 		if found := v.countIntact(); found > best {
 			progressed, best = time.Now(), found
 		}
-		if !repairing || time.Since(progressed) >= repairPatience {
+		if !repairing || copies == e.Wanted || time.Since(progressed) >= repairPatience {
 			return copies, context.Cause(ctx)
 		}
 		if !backoff.Sleep(ctx, repairPoll) {
@@ -92,20 +96,25 @@ type verification struct {
 	results map[replica]outcome
 }
 
-// parts returns the pins that store the content, and those of the form that a conversion will give it.
-func (v *verification) parts() (needed, others []api.Pin, err error) {
+// parts returns the pins of each form that stores the content, and the shards that a conversion will give it.
+func (v *verification) parts() (forms [][]api.Pin, others []api.Pin, err error) {
 	pin, exists, err := v.peers.Pinset.Get(v.Root.Cid)
 	if err != nil || !exists {
 		return nil, nil, cmp.Or[error](err, api.Errorf(api.CodeConflict, "%s was unpinned by another request", v.Root))
 	}
-	needed = []api.Pin{pin}
-	if pin.RootOnly() {
-		needed, err = v.shardsOf(pin.Sharding.Layout)
+	if !pin.RootOnly() {
+		forms = append(forms, []api.Pin{pin})
+	}
+	if pin.RootOnly() || pin.Sharding.Complete() {
+		var shards []api.Pin
+		if shards, err = v.shardsOf(pin.Sharding.Layout); pin.RootOnly() || uint64(len(shards)) >= max(1, pin.Sharding.Shards) {
+			forms = append(forms, shards)
+		}
 	}
 	if target := pin.Sharding.Target(); err == nil && target != nil && target.State == api.ShardsSplitting && target.Layout != v.Layout {
 		others, err = v.shardsOf(target.Layout)
 	}
-	return needed, others, err
+	return forms, others, err
 }
 
 func (v *verification) shardsOf(layout string) (shards []api.Pin, _ error) {

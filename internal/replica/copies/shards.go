@@ -100,7 +100,8 @@ func outlook(shard Summary) api.TrackerStatus {
 func (s *Shards) Missing() uint64 { return s.status.Shards - min(s.status.Shards, s.status.Found) }
 
 // Apply returns info, the reports of the pin's own holders, with the state of the shards. A pin that is only in
-// shards has no more complete copies than its weakest shard or stripe. info is not modified.
+// shards has no more complete copies than its weakest shard or stripe, and keeps those while it gets whole copies.
+// info is not modified.
 func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	own, status := In(info), s.status
 	status.Peers, status.Unavailable = len(s.peers), status.Unavailable+s.Missing()
@@ -124,6 +125,7 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	}
 	lost := allowed == 0 && lack.Status == api.StatusPinError
 	stored, complete := status.State == api.ShardsStored, 0
+	inShards := status.Survives + 1 - own.Complete // the copies that no whole one stands for yet
 	for _, holder := range own.Holders() {
 		if holder.Complete() {
 			complete++
@@ -134,6 +136,9 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 			info.PeerMap[holder.Peer] = restate(holder, api.PinInfoShort{Status: api.StatusPinning})
 		case stored && (allowed == 0 || state == Complete && complete > allowed):
 			info.PeerMap[holder.Peer] = restate(holder, lack)
+		case status.State == api.ShardsJoining && (state == Fetching || state == Waiting) && inShards > 0:
+			holder.Blocks, holder.Bytes, inShards = status.Blocks, status.Bytes, inShards-1
+			info.PeerMap[holder.Peer] = restate(holder, api.PinInfoShort{Status: api.StatusPinned})
 		case status.Complete() && state == Failed && own.Possible() == 0 && !lost: // clients delete a failed pin
 			info.PeerMap[holder.Peer] = restate(holder,
 				api.PinInfoShort{Status: api.StatusPinQueued, Error: holder.Error + "; the shards keep the content"})

@@ -38,8 +38,8 @@ func TestStripesLimitTheCopies(t *testing.T) {
 		{api.ShardsStored, "ccc", "cccc fffu", 0, -1, api.ServicePinning, "complete so far"},
 		{api.ShardsStored, "ccc", "uuuu ceee", 0, -1, api.ServiceFailed, "only 1 of the 2"},
 		{api.ShardsStored, "ccc", "cccc", 0, -1, api.ServiceFailed, "lacks 4 of its 8 shards; add the content again with --erasure 2+2"},
-		{api.ShardsJoining, "cf", "cccc -cccc", 1, 2, api.ServicePinning, ""},
-		{api.ShardsJoining, "cf", "-cccc -cccc", 1, 3, api.ServicePinning, ""},
+		{api.ShardsJoining, "cf", "cccc -cccc", 2, 2, api.ServicePinned, ""},
+		{api.ShardsJoining, "cf", "-cccc -cccc", 2, 3, api.ServicePinned, ""},
 		{api.ShardsSplitting, "cc", "cccc --uuuu", 2, 1, api.ServicePinned, "converting to erasure code 2+2, test-decoding"},
 	} {
 		root, all := spelled(tc.root), strings.Fields(tc.stripes)
