@@ -92,7 +92,11 @@ func (c *Decider) keptCopiesWarning(req *api.PinRequest, result *api.PinResult) 
 func pinWarning(asked *api.PinOptions, result *api.PinResult) string {
 	if result.Claim != nil && result.Claim.Form == api.FormWhole && !asked.InShards() { // its shards are another namespace's
 		whole := *result
-		whole.Pin.Sharding, result = nil, &whole
+		if whole.Pin.Sharding = nil; result.Pin.IsEverywhere() && result.Pin.RootOnly() {
+			return strings.TrimSpace(fmt.Sprintf("%s is stored in shards, and gets a whole copy on every peer once each has room for one. %s",
+				whole.Pin.Cid, pinWarning(asked, &whole)))
+		}
+		result = &whole
 	}
 	if asked.Erasure != "" || result.Pin.Sharding.RootHolders() > 0 { // the code sets the factors
 		if warning := shardWarning(asked, &result.Pin); warning != "" {

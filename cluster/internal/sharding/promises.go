@@ -40,7 +40,7 @@ func (l *Leader) needsOtherForm(pin api.Pin) bool {
 	switch {
 	case err != nil:
 		return true
-	case wanted.Form == "" || present == api.FormShards && wanted.InShards.Form == present:
+	case wanted.Form == "" || present == api.FormShards && wanted.InShards.Form == present && !wanted.Everywhere:
 		return false
 	}
 	return wanted.Form != present || l.clusterFor(pin).Shrinks
@@ -61,7 +61,7 @@ func (l *Leader) towardPromises(ctx context.Context, set claims.Set) (agreement.
 		return nil, nil
 	}
 	if next.Form == api.FormWhole && now.State != api.ShardsBuilding {
-		if cmd, err := l.toWhole(ctx, set); err == nil {
+		if cmd, err := l.toWhole(ctx, set); err == nil && (!pin.IsEverywhere() || l.holdersHaveRoom(pin, now.Bytes)) {
 			return recording(set, cmd), nil
 		}
 		if next = wanted.InShards; next.Form == "" { // the shards stay, and must be safe enough

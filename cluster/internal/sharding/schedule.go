@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 // maxReviewPause is the longest pause between two reviews of a pin that waits for something other than its holders.
@@ -164,6 +165,9 @@ func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 		for _, claim := range claims {
 			options.ReplicationFactorMin = max(options.ReplicationFactorMin, claim.Options.ReplicationFactorMin)
 			options.ReplicationFactorMax = max(options.ReplicationFactorMax, claim.Options.ReplicationFactorMax)
+			if claim.Form == api.FormWhole { // its whole copies may not fit
+				options.ReplicationFactorMax = max(options.ReplicationFactorMax, writeack.Wanted(claim.Options))
+			}
 		}
 	}
 	if err == nil && exists && !options.Same(shard.PinOptions) {

@@ -13,7 +13,7 @@ type Cluster struct {
 // On returns the form for a pin that has the form present. Shards that one namespace asks for also serve those that
 // ask for whole copies, as long as a lost peer can be replaced and a lost zone is survived.
 func (w Wanted) On(cluster Cluster, present api.Form) Promise {
-	if w.Form == api.FormWhole && present != api.FormWhole && w.InShards.Form != "" {
+	if w.Form == api.FormWhole && !w.Everywhere && present != api.FormWhole && w.InShards.Form != "" {
 		if code := w.InShards.Form.Code(); code == "" || cluster.Live > code.Width() && cluster.Spreads(code) {
 			return w.InShards
 		}

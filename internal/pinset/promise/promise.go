@@ -87,6 +87,8 @@ type Wanted struct {
 	Promise
 	// InShards is the same without whole copies. Its Form is empty if no claim asks for shards.
 	InShards Promise
+	// Everywhere says that a claim asks for a whole copy on every peer, which no shards equal.
+	Everywhere bool
 }
 
 // Derive returns what claims need together, in whatever order they came.
@@ -98,6 +100,8 @@ func Derive(claims []api.Claim) (w Wanted) {
 		p := Of(&claims[i])
 		if w.Promise = w.And(p); p.Form != api.FormWhole {
 			w.InShards = w.InShards.And(p)
+		} else if claims[i].Options.ReplicationFactorMin == api.Everywhere {
+			w.Everywhere = true
 		}
 	}
 	w.InShards = w.InShards.WithCopies(w.Copies)

@@ -33,6 +33,7 @@ func TestForms(t *testing.T) {
 		{"a code serves replicas", []api.Claim{coded, whole}, seven, false, "4+2", Promise{"4+2", 3}},
 		{"unless it has no spare peer", []api.Claim{coded, whole}, Cluster{Live: 6}, false, "4+2", Promise{api.FormWhole, 3}},
 		{"or too few zones", []api.Claim{coded, whole}, seven, true, "4+2", Promise{api.FormWhole, 3}},
+		{"or they are on every peer", []api.Claim{coded, claim(api.FormWhole, -1, -1)}, seven, false, "4+2", Promise{api.FormWhole, 3}},
 		{"a code leaves with its claim", []api.Claim{whole}, seven, false, "4+2", Promise{api.FormWhole, 2}},
 		{"a drain narrows a code", []api.Claim{coded}, Cluster{Shrinks: true, Live: 5}, false, "4+2", Promise{"3+2", 3}},
 		{"a loss does not", []api.Claim{coded}, Cluster{Live: 5}, false, "4+2", Promise{"4+2", 3}},

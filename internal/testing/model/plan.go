@@ -128,6 +128,9 @@ type Step struct {
 	Outside  bool          `json:",omitempty"` // a node outside the cluster offers the item
 	For      time.Duration `json:",omitempty"` // until the expiry, of a trash, or to wait
 
+	// Everywhere asks for a copy on every peer. The model expects only the default replication of it.
+	Everywhere bool `json:",omitempty"`
+
 	// Fault begins at a random time during or shortly after the step, and lasts until a step needs it to end.
 	Fault string `json:",omitempty"`
 	Seed  uint64 // for the choices that are left, such as the peer that gets the request

@@ -62,6 +62,9 @@ func (r *run) prepare(s Step) (api.PinOptions, request) {
 	if s.Direct {
 		o.Mode = api.ModeDirect
 	}
+	if s.Everywhere {
+		o.ReplicationFactorMin, o.ReplicationFactorMax = api.Everywhere, api.Everywhere
+	}
 	if s.Form != "" && s.By == operator {
 		o.ShardSize = smallestShard
 	}
