@@ -143,6 +143,7 @@ func (w *shardWriter) seal(ctx context.Context) error {
 	if err != nil {
 		return notPinned(err)
 	}
+	pin.ReplicationFactorMin = min(pin.ReplicationFactorMin, w.options.ReplicationFactorMin) // that of another claim is left to repair
 	write := writeack.Write{Pin: pin, Stored: s.close(), Failed: s.failed(), Bytes: s.written}
 	result, err := writeack.Await(ctx, w.adder.deps.Cluster.(writeack.Cluster), write)
 	if err != nil {

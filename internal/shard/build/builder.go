@@ -29,6 +29,7 @@ import (
 type Pinset interface {
 	Applied() uint64
 	Get(cid.Cid) (api.Pin, bool, error)
+	ClaimsOn(cid.Cid) ([]api.Claim, error)
 	Shards(layout string) iter.Seq2[api.Pin, error]
 	ShardedPins() iter.Seq2[api.Pin, error]
 }
@@ -141,7 +142,7 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 	})
 	err := b.Index.Load(ctx, pin.Sharding.Layout, func() {})
 	if err == nil {
-		err = b.Store(ctx, pin, t.blocks(ctx))
+		err = b.Store(ctx, b.withLowestMinimum(pin), t.blocks(ctx))
 	}
 	if err == nil {
 		report := ops.BuildReport{Layout: pin.Sharding.Layout}
@@ -159,6 +160,18 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 		b.reportUnplaced(ctx, t, err)
 	}
 	return storageError(err)
+}
+
+// withLowestMinimum returns pin with the lowest minimum replication of the claims that need its shards. Too few peers
+// for one namespace then do not stop the build for another (INV-ISOLATED). Repair adds the missing replicas.
+func (b *Builder) withLowestMinimum(pin api.Pin) api.Pin {
+	claims, _ := b.Pinset.ClaimsOn(pin.Cid.Cid) // without them, the pin's minimum stands
+	for _, claim := range claims {
+		if claim.Options.Mode.MaxDepth() < 0 {
+			pin.ReplicationFactorMin = min(pin.ReplicationFactorMin, claim.Options.ReplicationFactorMin)
+		}
+	}
+	return pin
 }
 
 // reportUnplaced tells the leader the size of a pin that has too few peers, so that it can have whole copies meanwhile.

@@ -175,6 +175,9 @@ func TestPlans(t *testing.T) {
 			if reportPlan(t, result); result.Expected() != "" && !chosen {
 				t.Error("the plan no longer reaches its end")
 			}
+			if chosen && !t.Failed() {
+				t.Log(strings.Join(result.Trace, "\n"))
+			}
 			if tries := int(envNumber(t, "SIM_SHRINK", 0)); result.Failure != nil && tries > 0 {
 				shrink(t, result, tries)
 			}
