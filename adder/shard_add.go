@@ -69,7 +69,7 @@ func (a *Adder) storeSharded(ctx context.Context, upload *multipart.Reader, s *s
 	}
 	placement, err := a.deps.Cluster.Allocate(ctx, s.plan.options()) // checks the options for the caller, and applies the defaults
 	if err != nil {
-		return api.Errorf(api.CodeOf(err), "allocate peers for the shards: %w", err)
+		return err
 	}
 	options := s.placementOptions()
 	options.ReplicationFactorMin = max(options.ReplicationFactorMin, placement.Min, 1)

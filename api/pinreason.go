@@ -23,7 +23,12 @@ const (
 	ReasonTimeout     PinReason = "timeout"      // the IPFS node did not respond in time
 	ReasonNodeDown    PinReason = "node_down"    // the IPFS node is unavailable
 	ReasonInternal    PinReason = "internal"     // any other failure; see the error message
+
+	ReasonNotEnoughPeers PinReason = "not_enough_peers" // too few peers can take the shards of the pin
 )
+
+// NoCapacity reports whether a pin has failed because the cluster lacks the space or the peers to store it.
+func (r PinReason) NoCapacity() bool { return r == ReasonDiskFull || r == ReasonNotEnoughPeers }
 
 // SizeLimit says which limit a pin with ReasonTooLarge exceeds.
 type SizeLimit uint8
@@ -37,7 +42,7 @@ const (
 // PinReasons returns all pin failure reasons.
 func PinReasons() []PinReason {
 	return []PinReason{ReasonNoProviders, ReasonNoProgress, ReasonIncomplete, ReasonBadBlock, ReasonUndecodable, ReasonTooLarge,
-		ReasonDiskFull, ReasonDenied, ReasonTimeout, ReasonNodeDown, ReasonInternal, ReasonUnanswered}
+		ReasonDiskFull, ReasonDenied, ReasonTimeout, ReasonNodeDown, ReasonInternal, ReasonUnanswered, ReasonNotEnoughPeers}
 }
 
 // ReasonOfSilence returns the reason for a fetch that stalled, given how many blocks of the pin are

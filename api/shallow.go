@@ -49,7 +49,7 @@ func (p PinInfoShort) HasShallowCopiesOf(other PinInfoShort) bool {
 // Abandoned reports whether the peer never had a complete copy and has stopped fetching, because of a
 // size limit or a full disk. Except for its shallow copies, the blocks that it reports are garbage.
 func (p PinInfoShort) Abandoned() bool {
-	return p.Status == StatusPinError && (p.Reason == ReasonTooLarge || p.Reason == ReasonDiskFull && p.NextAttempt == nil)
+	return p.Status == StatusPinError && (p.Reason == ReasonTooLarge || p.Reason.NoCapacity() && p.NextAttempt == nil)
 }
 
 // KeptBy reports whether a holder with the given status has all that the cluster keeps of the pin: a

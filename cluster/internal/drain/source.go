@@ -284,5 +284,5 @@ func (d *source) compare(pin api.Pin, reports copies.Reports, empty map[peer.ID]
 
 // mayHaveCopy is false for a holder that found no block of a pin, or cannot store all of it.
 func mayHaveCopy(short api.PinInfoShort) bool {
-	return short.Status != api.StatusPinError || short.Blocks > 0 && !short.Abandoned() && short.Reason != api.ReasonDiskFull
+	return short.Status != api.StatusPinError || short.Blocks > 0 && !short.Abandoned() && !short.Reason.NoCapacity()
 }

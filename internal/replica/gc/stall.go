@@ -110,7 +110,7 @@ func (j *stallChecker) update(e *entry, pin api.Pin, reports copies.Reports) {
 				unknown = status.PeerName + " does not answer"
 			}
 		case builder != "" && holder.Peer != builder: // it only waits
-		case builder != "" && status.Reason == api.ReasonDiskFull && holder.State() == copies.Failed && j.allUp >= fairAttempt:
+		case builder != "" && status.Reason.NoCapacity() && holder.State() == copies.Failed && j.allUp >= fairAttempt:
 			// Its shards may fit only after GC on other peers.
 		case !j.stalledOn(view, status, e):
 			working = status.Status.String() + " on " + status.PeerName

@@ -196,8 +196,11 @@ func (b *Builder) superseded(pin api.Pin) bool {
 // storageError keeps the tracker from taking another peer's failure for one of its own node or disk.
 func storageError(err error) error {
 	reason := api.ReasonInternal
-	if code := api.CodeOf(err); code == api.CodeNoSpace || code == api.CodeNotEnoughPeers {
+	switch api.CodeOf(err) {
+	case api.CodeNoSpace:
 		reason = api.ReasonDiskFull
+	case api.CodeNotEnoughPeers:
+		reason = api.ReasonNotEnoughPeers
 	}
 	return api.Errorf(api.CodeNotEnoughPeers, "%s", err.Error()).Because(reason)
 }

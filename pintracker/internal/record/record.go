@@ -119,7 +119,7 @@ func (r *Record) ErrorMessage() string {
 // Rejected reports whether the pin was never complete here and last failed for its size or for lack
 // of space. It stays true after the pin moves away, even if the unpin fails.
 func (r *Record) Rejected() bool {
-	return r.Loss == "" && (r.Reason == api.ReasonTooLarge || r.Reason == api.ReasonDiskFull)
+	return r.Loss == "" && (r.Reason == api.ReasonTooLarge || r.Reason.NoCapacity())
 }
 
 // NeedsRecount reports whether a namespace may be charged a size that counts a block more than once. That
