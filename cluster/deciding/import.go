@@ -59,7 +59,7 @@ func (c *Decider) importedPin(line *api.BulkLine, current api.Pin, now time.Time
 		return api.Pin{}, err
 	}
 	open := unionInherited(inherited(&line.Options, &line.Options, api.Inherited{}), current.Inherited.Still(current.PinOptions, options))
-	if err := admitOverwrite(api.Caller{}, false, current, &options, &open); err != nil { // only administrators import
+	if err := c.admitOverwrite(api.Caller{}, false, current, &options, &open); err != nil { // only administrators import
 		return api.Pin{}, err
 	}
 	options.MaxSize = inheritMaxSize(&options, &current)

@@ -17,12 +17,19 @@ import (
 // A write that replaces a claim calls admitOverwrite and then planOverwrite.
 
 // admitOverwrite applies reduction.Admit to options. Factors that it keeps are not the cluster's defaults,
-// unless they were before.
-func admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.PinOptions, open *api.Inherited) error {
+// unless they were before. Tags that would cost a copy are kept in the same way.
+func (c *Decider) admitOverwrite(by api.Caller, force bool, current api.Pin, options *api.PinOptions, open *api.Inherited) error {
 	asked := *options
 	err := reduction.Admit(by, force, current, options)
 	if reduction.FewerCopies(&asked, options) {
 		open.Replication = current.Inherited.Still(current.PinOptions, *options).Replication
+	}
+	if current.Revision != 0 && !reduction.Permitted(by, force, current.Protect) {
+		next := current
+		if next.PinOptions = *options; c.harms(current, current, next) {
+			options.Require, options.Avoid = current.Require, current.Avoid
+			open.Require, open.Avoid = current.Inherited.Require, current.Inherited.Avoid
+		}
 	}
 	return err
 }

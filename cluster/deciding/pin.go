@@ -178,7 +178,7 @@ func (c *Decider) resolveOptions(req api.PinRequest, current api.Pin, now time.T
 	case req.Revision != 0:
 		open = current.Inherited.Still(current.PinOptions, options)
 	default:
-		err = admitOverwrite(req.By, req.Force, current, &options, &open)
+		err = c.admitOverwrite(req.By, req.Force, current, &options, &open)
 	}
 	options.Shard, options.Erasure = false, ""
 	return options, open, have, err

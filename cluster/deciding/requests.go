@@ -48,12 +48,18 @@ func fewer(a, b int) int {
 
 // resultWarning returns the warning for a pin request that has succeeded, or "".
 func (c *Decider) resultWarning(req *api.PinRequest, result *api.PinResult) string {
-	kept := c.keptCopiesWarning(req, result)
-	if kept == "" {
-		return pinWarning(&req.Options, result)
+	rest, kept, own := req.Options, c.keptCopiesWarning(req, result), &result.Pin.PinOptions
+	if kept != "" {
+		rest.ReplicationFactorMin, rest.ReplicationFactorMax = 0, 0
 	}
-	rest := req.Options
-	rest.ReplicationFactorMin, rest.ReplicationFactorMax = 0, 0
+	if result.Claim != nil {
+		own = &result.Claim.Options
+	}
+	if (lacksAny(own.Require, rest.Require) || lacksAny(own.Avoid, rest.Avoid)) && !rest.PinUpdate.Defined() && !reduction.Permitted(req.By, req.Force, own.Protect) {
+		kept += fmt.Sprintf(" %s keeps its require and avoid tags, because the new ones would leave fewer copies. "+
+			"That needs the scope unpin, and --force if the pin is protected.", req.Cid)
+		rest.Require, rest.Avoid = nil, nil
+	}
 	return strings.TrimSpace(kept + " " + pinWarning(&rest, result))
 }
 

@@ -193,6 +193,9 @@ func (s Set) derive(claims []api.Claim) api.Pin {
 	if own := Without(claims, func(claim *api.Claim) bool { return claim.Namespace != api.DefaultNamespace }); len(own) > 0 {
 		options, _ := api.MergeClaims(own)
 		pin.Name, pin.Metadata, pin.Protect, pin.Timestamp = options.Name, options.Metadata, options.Protect, own[len(own)-1].Created
+		if len(options.SpreadBy) > 0 { // a customer's older claim may name the cluster's default
+			pin.SpreadBy = options.SpreadBy
+		}
 		return pin
 	}
 	pin.Name, pin.Metadata, pin.Protect, pin.Namespace = "", nil, false, claims[0].Namespace

@@ -236,3 +236,82 @@ func TestRefusedDrainNamesTheNamespace(t *testing.T) {
 		}
 	})
 }
+
+func TestPinOnEveryPeerGetsWholeCopiesIfTheyFit(t *testing.T) {
+	for name, fits := range map[string]bool{"they fit": true, "one peer is too small": false} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Options{Peers: 4}, func(c *Cluster) {
+				d := c.withCustomers()
+				if !fits {
+					c.Follower().Disk.SetCapacity(1 << 20)
+				}
+				d.pinIn("b", inSmallShards(replicas(1, 1)))
+				d.expectCode("")
+				d.pinIn(api.DefaultNamespace, replicas(api.Everywhere, api.Everywhere))
+				if fits {
+					d.expectCopies(4)
+				} else {
+					d.expectCopies(2)
+				}
+				d.unpinRoot()
+				d.expectCode("")
+				d.expectCopies(1)
+			})
+		})
+	}
+}
+
+func TestPlacementKeepsLessOnlyWithTheRight(t *testing.T) {
+	simulate(t, Options{Peers: 5, Configure: taggedInTurn("zone", "abbbc")}, func(c *Cluster) {
+		d := c.newMovedDAG().store(replicas(1, 3))
+		require := func(tag string, scope api.Scope) (result api.PinResult) {
+			options, by := replicas(1, 3), api.Caller{Token: "t", Scopes: api.NewScopes(api.ScopePin, scope)}
+			options.Require = []string{tag}
+			d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) (err error) {
+				result, err = via.Pin(api.WithCaller(ctx, by), api.PinRequest{Cid: d.root, Options: options})
+				return err
+			})
+			return result
+		}
+		if warning := require("zone=a", api.ScopeRead).Warning; !strings.Contains(warning, "the scope unpin") {
+			t.Errorf("the warning is %q", warning)
+		}
+		d.expectWhole(3)
+		if result := require("zone=b", api.ScopeRead); result.Warning != "" || len(result.Pin.Require) == 0 {
+			t.Errorf("a tag that costs no copy has no effect: %+v", result)
+		}
+		require("zone=a", api.ScopeUnpin)
+		d.expectWhole(1)
+	})
+}
+
+func TestCustomerDoesNotDecideTheSpread(t *testing.T) {
+	simulate(t, Options{Peers: 3, Configure: func(c *config.Config) { c.SpreadBy = []string{"zone"} }}, func(c *Cluster) {
+		d := c.withCustomers()
+		d.pinIn("b", api.PinOptions{SpreadBy: []string{"zone"}})
+		d.pinIn(api.DefaultNamespace, api.PinOptions{SpreadBy: []string{"region"}})
+		if root, _ := d.stored(); fmt.Sprint(root.SpreadBy) != "[region]" {
+			t.Errorf("the pin is spread by %v", root.SpreadBy)
+		}
+	})
+}
+
+func TestBuildWithoutItsPeersSaysSo(t *testing.T) {
+	simulate(t, Options{Peers: 4}, func(c *Cluster) {
+		d := c.newMovedDAG()
+		d.pinAs(d.root, inSmallShards(replicas(4, 4)))
+		down := c.Follower()
+		down.Crash(0)
+		defer c.Start(down)
+		time.Sleep(30 * time.Second)
+		c.must(c.Origin.PutBlocks(context.Background(), d.blocks))
+		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+			time.Sleep(10 * time.Second)
+			info, err := via.Status(ctx, d.root, false)
+			if own := info.PeerMap[c.Leader().ID.String()]; err == nil && own.Reason != api.ReasonNotEnoughPeers {
+				return fmt.Errorf("the leader reports %+v", own)
+			}
+			return err
+		})
+	})
+}
