@@ -60,7 +60,7 @@ func formOf(req ops.ConvertRequest) api.Form {
 func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.ConvertRequest) (cmd agreement.Command, _ error) {
 	by, form := caller.Of(ctx), formOf(req)
 	if form != api.FormWhole {
-		if err := cmp.Or(checkShards(by, set.Pin, req), l.checkAllowed(by, set, req.Erasure)); err != nil {
+		if err := cmp.Or(checkShards(by, set, req), l.checkAllowed(by, set, req.Erasure)); err != nil {
 			return nil, err
 		}
 	}
@@ -143,8 +143,11 @@ func (l *Leader) convertedClaims(by api.Caller, set claims.Set, form api.Form) (
 }
 
 // checkShards refuses a conversion to shards that a pin cannot have.
-func checkShards(by api.Caller, pin api.Pin, req ops.ConvertRequest) error {
-	options := pin.PinOptions
+func checkShards(by api.Caller, set claims.Set, req ops.ConvertRequest) error {
+	pin, options := set.Pin, set.Pin.PinOptions
+	if own := set.Recursive(by.In()); len(own) > 0 && set.RecordsForms && !by.May(api.ScopeAdmin) { // it changes no other claim
+		options, _ = api.MergeClaims(own)
+	}
 	options.Shard, options.ShardSize = true, req.ShardSize
 	if err := cmp.Or(options.Validate(), CheckSize(by, options)); err != nil {
 		return err

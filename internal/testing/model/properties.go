@@ -114,6 +114,9 @@ func (r *run) admits(s *Step) bool {
 	case slices.Contains([]string{"audit", "read", "wait"}, s.Kind):
 		return false // each step is followed by checks
 	case r.Property == Isolated:
+		if !r.mixesWithEverywhere(s) || s.Kind != "unpin" && r.lacksPeersForMinimum(*s) {
+			return false
+		}
 		// An administrator's conversion is meant to change the claims of every namespace.
 		byAdmin := s.Kind == "convert" && s.By == operator && s.Form != "whole"
 		return !byAdmin && (r.variant.other == "" || s.Namespace == r.variant.other && s.Kind != "feed")
@@ -121,6 +124,24 @@ func (r *run) admits(s *Step) bool {
 		return r.claims[s.id()].stored() && !r.claims[s.id()].direct
 	}
 	return s.Kind != "default code"
+}
+
+// mixesWithEverywhere puts some of the operator's pins on every peer, in one plan of four. It reports whether a step
+// suits such a plan, in which default asks for no shards, because a pin on every peer cannot.
+func (r *run) mixesWithEverywhere(s *Step) bool {
+	if r.Seed%4 != 0 || s.Namespace != api.DefaultNamespace {
+		return true
+	}
+	s.Everywhere = s.Kind == "pin" && s.By == operator && s.Max == 0 && !s.Direct
+	return s.Form == "" && s.Kind != "default code"
+}
+
+// lacksPeersForMinimum reports whether a loss has left too few peers for a claim that a step builds on. Such a write
+// is meant to fail.
+func (r *run) lacksPeersForMinimum(s Step) bool {
+	return r.exists(func(id claimID, c claim) bool {
+		return id.namespace == s.Namespace && (id.item == s.Item || id.item == s.Old) && c.needs > max(minPeers, len(r.live))
+	})
 }
 
 // inForm gives a step of SameInEveryForm the variant's form, and as many copies as the code counts for.
@@ -189,6 +210,9 @@ func (r *run) interfere(h habits, last, next Step) {
 		}
 		if s, possible := g.stepOf(oneOf(g.rng, oneOf(g.rng, writes, h.weighted)...), &subject); possible {
 			s.Outside = s.Outside && !(s.Kind == "pin" && g.chance(40)) // the pin stays pending
+			if s.Kind == "pin" && s.Min == minPeers && !s.Direct && !r.has(moves) { // any loss leaves too few peers for it
+				s.Min, s.Max = len(r.live), len(r.live)
+			}
 			r.perform(s)
 			n--
 		}
