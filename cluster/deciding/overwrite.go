@@ -7,6 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/holdfast-ipfs/holdfast/allocator"
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
@@ -24,14 +25,24 @@ func (c *Decider) admitOverwrite(by api.Caller, force bool, current api.Pin, opt
 	if reduction.FewerCopies(&asked, options) {
 		open.Replication = current.Inherited.Still(current.PinOptions, *options).Replication
 	}
-	if current.Revision != 0 && !reduction.Permitted(by, force, current.Protect) {
-		next := current
-		if next.PinOptions = *options; c.harms(current, current, next) {
-			options.Require, options.Avoid = current.Require, current.Avoid
-			open.Require, open.Avoid = current.Inherited.Require, current.Inherited.Avoid
-		}
+	if current.Revision != 0 && !reduction.Permitted(by, force, current.Protect) && c.tagsCostACopy(current, options) {
+		options.Require, options.Avoid = current.Require, current.Avoid
+		open.Require, open.Avoid = current.Inherited.Require, current.Inherited.Avoid
 	}
 	return err
+}
+
+// tagsCostACopy reports whether the require and avoid tags of options may leave a pin fewer copies. That cannot be
+// ruled out while a holder is lost.
+func (c *Decider) tagsCostACopy(current api.Pin, options *api.PinOptions) bool {
+	if len(options.Require)+len(options.Avoid) == 0 || slices.Equal(current.Require, options.Require) && slices.Equal(current.Avoid, options.Avoid) {
+		return false
+	}
+	next := current
+	next.PinOptions = *options
+	candidates, _ := c.Look(nil)
+	return c.harms(current, current, next) ||
+		slices.ContainsFunc(candidates, func(p allocator.Candidate) bool { return !p.Live && slices.Contains(current.Allocations, p.ID) })
 }
 
 // mayRecode reports whether the caller of a request may give the claims of its namespace the code that it names, if any.

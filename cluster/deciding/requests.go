@@ -55,8 +55,11 @@ func (c *Decider) resultWarning(req *api.PinRequest, result *api.PinResult) stri
 	if result.Claim != nil {
 		own = &result.Claim.Options
 	}
-	if (lacksAny(own.Require, rest.Require) || lacksAny(own.Avoid, rest.Avoid)) && !rest.PinUpdate.Defined() && !reduction.Permitted(req.By, req.Force, own.Protect) {
-		kept += fmt.Sprintf(" %s keeps its require and avoid tags, because the new ones would leave fewer copies. "+
+	differs := func(have, asked []string) bool {
+		return len(asked) > 0 && (lacksAny(have, asked) || lacksAny(asked, have))
+	}
+	if (differs(own.Require, rest.Require) || lacksAny(own.Avoid, rest.Avoid)) && !rest.PinUpdate.Defined() && !reduction.Permitted(req.By, req.Force, own.Protect) {
+		kept += fmt.Sprintf(" %s keeps its require and avoid tags, because the new ones could leave fewer copies. "+
 			"That needs the scope unpin, and --force if the pin is protected.", req.Cid)
 		rest.Require, rest.Avoid = nil, nil
 	}

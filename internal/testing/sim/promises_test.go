@@ -315,3 +315,21 @@ func TestBuildWithoutItsPeersSaysSo(t *testing.T) {
 		})
 	})
 }
+
+func TestPlacementKeepsTheCopyOfAHolderThatIsDown(t *testing.T) {
+	simulate(t, Options{Peers: 3, Configure: taggedInTurn("zone", "abc")}, func(c *Cluster) {
+		options := replicas(1, 3)
+		options.Protect = true
+		d, down := c.newMovedDAG().store(options), c.Follower()
+		down.Crash(0)
+		time.Sleep(15 * time.Minute)
+		defer c.Start(down)
+		for _, tag := range []string{"zone=a", "zone=b", "zone=c"} {
+			options.Avoid = []string{tag}
+			d.pinAs(d.root, options)
+			if root, _ := d.stored(); len(root.Avoid) > 0 {
+				t.Errorf("the protected pin avoids %v", root.Avoid)
+			}
+		}
+	})
+}
