@@ -75,7 +75,9 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	if !set.Pin.Claimed {
 		next.Pin.PinOptions, next.Pin.Inherited = next.Claims[0].Options, next.Claims[0].Inherited
 	}
+	present := promise.FormOf(set.Pin.Sharding)
 	waits, _ := l.needsNext(ctx, set.Pin)
+	waits = waits && form != present
 	switch decides := Decides(by, next, form); {
 	case waits && set.RecordsForms: // the leader converts it afterwards
 	case waits:
@@ -85,7 +87,6 @@ func (l *Leader) planConversion(ctx context.Context, set claims.Set, req ops.Con
 	case decides && (by.May(api.ScopeAdmin) || !set.Shared(by.In())): // otherwise the shards stay if they serve all claims
 		cmd, err = l.toWhole(ctx, next)
 	}
-	present := promise.FormOf(set.Pin.Sharding)
 	notNow := errors.Is(err, api.ErrConflict) && req.ShardSize == 0 || errors.Is(err, api.ErrNotEnoughPeers)
 	if notNow && set.RecordsForms && set.Pin.Claimed && (set.Shared(by.In()) || cmp.Or(set.FormOf(by.In()), present) != present) {
 		cmd, err = nil, nil // the cause may be another namespace's conversion or replication; the leader tries later

@@ -108,6 +108,9 @@ func (l *Leader) needsNext(ctx context.Context, pin api.Pin) (needed, unreadable
 	}
 	next, have := pin.Sharding.Next, CopiesOf(ctx, l.Ask, pin)
 	canEnd := have == 0 && next.Shards > 0 || l.hasPeersFor(ctx, pin, next.Erasure)
+	if have > 0 && next.Shards == 0 && next.Problem != "" { // it may take the space that their repair needs
+		canEnd = false
+	}
 	return have < max(1, pin.ReplicationFactorMin) && canEnd, have == 0
 }
 
