@@ -15,17 +15,16 @@ import (
 // the form and the holders of existing content, and these may not have noticed corrupt blocks. stored are the
 // peers to which the add has written a whole copy.
 func (a *Adder) verify(ctx context.Context, s *sink, pinned *api.PinResult, stored []peer.ID, reported int) (int, error) {
-	pin := pinned.Pin
+	pin, wanted := pinned.Pin, reported
+	if pin.RootOnly() && pin.Sharding.Erasure != "" { // more holders of the root are no more copies
+		wanted = min(wanted, pin.Sharding.Erasure.Copies())
+	}
 	reader, ok := a.deps.Cluster.(consistentReader)
 	if !ok || a.deps.Reuse == nil || a.deps.Reuse.Pinset == nil || pin.Mode.MaxDepth() >= 0 || s.wroteAll(pin, stored) {
-		return reported, nil
+		return wanted, nil
 	}
 	if _, err := reader.ReadAt(ctx, api.ReadPoint{Index: pinned.Index}); err != nil {
 		return 0, err
-	}
-	wanted := reported
-	if pin.RootOnly() && pin.Sharding.Erasure != "" { // more holders of the root are no more copies
-		wanted = min(wanted, pin.Sharding.Erasure.Copies())
 	}
 	existing := reuse.Existing{Root: pin.Cid, Namespace: api.CallerOf(ctx).In(), Wanted: wanted, Failed: s.failed(),
 		Written: slices.DeleteFunc(slices.Clone(stored), func(id peer.ID) bool { return !pin.AllocatedTo(id) })}

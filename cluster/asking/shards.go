@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/peers"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 )
@@ -95,6 +97,9 @@ func (s *shardSurvey) withShards(ctx context.Context, pin api.Pin, info api.Glob
 
 // minimumOfContent returns the copies that the stripes of a pin must equal. A direct claim adds only holders of the root.
 func (c *Statuses) minimumOfContent(pin api.Pin) (minimum int) {
+	if pin.IsEverywhere() && c.wantsWholeEverywhere(pin.Cid) {
+		return math.MaxInt
+	}
 	if code := pin.Sharding.Erasure; code == "" || pin.ReplicationFactorMin <= code.Copies() {
 		return pin.ReplicationFactorMin
 	}
@@ -105,6 +110,12 @@ func (c *Statuses) minimumOfContent(pin api.Pin) (minimum int) {
 		}
 	}
 	return cmp.Or(minimum, pin.ReplicationFactorMin)
+}
+
+// wantsWholeEverywhere reports whether a claim on a sharded pin asks for more than its root on every peer.
+func (c *Statuses) wantsWholeEverywhere(id api.Cid) bool {
+	claims, _ := c.state.ClaimsOn(id.Cid) // a claim that records no form has that of the pin
+	return promise.Derive(slices.DeleteFunc(claims, func(claim api.Claim) bool { return claim.Form == "" })).Everywhere
 }
 
 // withLocalShards is withShards for info that has only this peer's report. It gives the peer the status that it has

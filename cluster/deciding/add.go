@@ -28,6 +28,7 @@ func (c *Decider) keepHolders(ctx context.Context, current api.Pin, added []peer
 	var kept []peer.ID
 	if slices.ContainsFunc(current.Allocations, func(id peer.ID) bool { return !slices.Contains(added, id) }) {
 		status, err := c.deps.Statuses.Status(ctx, current.Cid, false)
+		status = c.ofWholeCopies(ctx, current, status)
 		if err != nil {
 			c.deps.Logger.Debug("cannot get the status of an earlier add", "cid", current.Cid, "err", err)
 		}

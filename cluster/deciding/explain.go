@@ -34,6 +34,7 @@ func (c *Decider) explain(ctx context.Context, id api.Cid) (api.Explanation, err
 	if err != nil {
 		return api.Explanation{}, err
 	}
+	status = c.ofWholeCopies(ctx, pin, status)
 	peers := c.Peers(nil)
 	request := c.requestFor(pin)
 	if reported := largest(status); !pin.RootOnly() && reported.improves(pinSize{request.Bytes, request.More}) {

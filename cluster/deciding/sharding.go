@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/sharding"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
@@ -79,4 +80,15 @@ func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 		return fmt.Sprintf("%s keeps its shards of %s.", pin.Cid, api.Bytes(pin.Sharding.ShardSize))
 	}
 	return ""
+}
+
+// ofWholeCopies returns the status of a pin with the holders' own reports if they are fetching whole copies from its
+// shards. Users see those holders as pinned.
+func (c *Decider) ofWholeCopies(ctx context.Context, pin api.Pin, status api.GlobalPinInfo) api.GlobalPinInfo {
+	if !copies.In(status).Joining() {
+		return status
+	}
+	own := c.holderStatuses(ctx, pin)
+	own.Sharding = status.Sharding
+	return own
 }

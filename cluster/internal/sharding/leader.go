@@ -27,6 +27,7 @@ import (
 type Pins interface {
 	Decide(context.Context, api.Cid, func(context.Context) (agreement.Command, error)) (api.PinResult, error)
 	Pin(context.Context, api.PinRequest) (api.PinResult, error)
+	Replace(ctx context.Context, pin api.Pin, excluded map[peer.ID]bool, copied bool) (agreement.Command, error)
 	Look(excluded map[peer.ID]bool) (candidates []allocator.Candidate, undecided bool)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/watch"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
@@ -172,6 +173,20 @@ func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 	}
 	if err == nil && exists && !options.Same(shard.PinOptions) {
 		_, err = l.Pins.Pin(ctx, api.PinRequest{Cid: id, Options: options, Allocations: shard.Allocations, Revision: shard.Revision, Reallocate: true})
+		if err == nil && len(shard.Allocations) < writeack.Wanted(options) {
+			l.addHolders(ctx, id)
+		}
 	}
 	return err
+}
+
+// addHolders gives a shard more holders at once, because a write may be waiting for their copies. If that fails,
+// repair tries again.
+func (l *Leader) addHolders(ctx context.Context, id api.Cid) {
+	_ = l.update(ctx, id, func(shard api.Pin) (agreement.Command, error) {
+		if shard.Revision == 0 {
+			return nil, nil
+		}
+		return l.Pins.Replace(ctx, shard, nil, false)
+	})
 }

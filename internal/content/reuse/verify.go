@@ -51,20 +51,16 @@ func (p *Peers) Verify(ctx context.Context, e Existing) (int, error) {
 		v.results[replica{e.Root, id}] = intact
 	}
 	for progressed, best := time.Now(), 0; ; {
-		forms, others, err := v.parts()
+		needed, others, joining, err := v.parts()
 		if err != nil {
 			return 0, err
 		}
-		v.survey(ctx, append(slices.Concat(forms...), others...))
-		copies, repairing := 0, false
-		for _, form := range forms {
-			have, more := v.count(form)
-			copies, repairing = max(copies, have), repairing || more
-		}
+		v.survey(ctx, slices.Concat(needed, others))
+		copies, repairing := v.count(needed, joining)
 		if found := v.countIntact(); found > best {
 			progressed, best = time.Now(), found
 		}
-		if !repairing || copies == e.Wanted || time.Since(progressed) >= repairPatience {
+		if !repairing || time.Since(progressed) >= repairPatience {
 			return copies, context.Cause(ctx)
 		}
 		if !backoff.Sleep(ctx, repairPoll) {
@@ -96,25 +92,25 @@ type verification struct {
 	results map[replica]outcome
 }
 
-// parts returns the pins of each form that stores the content, and the shards that a conversion will give it.
-func (v *verification) parts() (forms [][]api.Pin, others []api.Pin, err error) {
+// parts returns the pins that store the content, and those of the form that a conversion will give it. joining
+// says that this form is whole copies.
+func (v *verification) parts() (needed, others []api.Pin, joining bool, err error) {
 	pin, exists, err := v.peers.Pinset.Get(v.Root.Cid)
 	if err != nil || !exists {
-		return nil, nil, cmp.Or[error](err, api.Errorf(api.CodeConflict, "%s was unpinned by another request", v.Root))
+		return nil, nil, false, cmp.Or[error](err, api.Errorf(api.CodeConflict, "%s was unpinned by another request", v.Root))
 	}
-	if !pin.RootOnly() {
-		forms = append(forms, []api.Pin{pin})
-	}
-	if pin.RootOnly() || pin.Sharding.Complete() {
-		var shards []api.Pin
-		if shards, err = v.shardsOf(pin.Sharding.Layout); pin.RootOnly() || uint64(len(shards)) >= max(1, pin.Sharding.Shards) {
-			forms = append(forms, shards)
+	needed = []api.Pin{pin}
+	if pin.RootOnly() {
+		needed, err = v.shardsOf(pin.Sharding.Layout)
+	} else if pin.Sharding.Complete() {
+		if shards, err := v.shardsOf(pin.Sharding.Layout); uint64(len(shards)) >= max(1, pin.Sharding.Shards) {
+			return shards, needed, true, err
 		}
 	}
 	if target := pin.Sharding.Target(); err == nil && target != nil && target.State == api.ShardsSplitting && target.Layout != v.Layout {
 		others, err = v.shardsOf(target.Layout)
 	}
-	return forms, others, err
+	return needed, others, false, err
 }
 
 func (v *verification) shardsOf(layout string) (shards []api.Pin, _ error) {
@@ -176,11 +172,15 @@ func (v *verification) ask(ctx context.Context, r replica) outcome {
 	return silent
 }
 
-// count returns the copies of the weakest pin or stripe, and whether a repair would give one of them more.
-func (v *verification) count(parts []api.Pin) (copies int, repairing bool) {
+// count returns the copies of the weakest pin or stripe, and whether a repair would give one of them more. While
+// joining, a peer with a whole copy counts as one, whatever shards it has.
+func (v *verification) count(parts []api.Pin, joining bool) (copies int, repairing bool) {
 	type tally struct{ intact, damaged, spent int }
 	byPart := map[api.Cid]tally{}
 	for r, result := range v.results {
+		if joining && r.root != v.Root && v.results[replica{v.Root, r.holder}] == intact {
+			continue
+		}
 		t := byPart[r.root]
 		if result == intact {
 			t.intact++
@@ -199,6 +199,9 @@ func (v *verification) count(parts []api.Pin) (copies int, repairing bool) {
 			}
 		}
 		have := max(0, t.intact-t.spent)
+		if joining {
+			have, t.damaged = have+byPart[v.Root].intact, t.damaged+byPart[v.Root].damaged
+		}
 		copies, repairing = min(copies, have), repairing || have < v.Wanted && t.damaged > 0
 	}
 	return copies, repairing

@@ -149,6 +149,16 @@ func (r Reports) OnlyInShards() bool {
 	return r.info.Sharding != nil && r.info.Sharding.State == api.ShardsStored
 }
 
+// Joining reports whether the status is the durability of a pin whose holders are fetching whole copies from its shards.
+func (r Reports) Joining() bool {
+	return r.info.Sharding != nil && r.info.Sharding.State == api.ShardsJoining
+}
+
+// AwaitsReplica reports whether a replicated shard lacks a copy for which no peer has been chosen yet.
+func (r Reports) AwaitsReplica() bool {
+	return r.OnlyInShards() && r.info.Sharding.Erasure == "" && r.Waiting > 0
+}
+
 // ShardsReadable reports whether every block is known to be in a shard, or to be decodable.
 func (r Reports) ShardsReadable() bool {
 	return r.info.Sharding != nil && r.info.Sharding.Unavailable == 0

@@ -117,7 +117,7 @@ func (s *Shards) Apply(info api.GlobalPinInfo) api.GlobalPinInfo {
 	}
 	info.Sharding, info.PeerMap = &status, maps.Clone(info.PeerMap)
 	allowed, lack := s.limit()
-	if everywhere := len(info.Allocations) == 0; everywhere && allowed > 0 && (status.Stripes > 0 || s.weakest.MinimumReached()) {
+	if everywhere := len(info.Allocations) == 0; everywhere && allowed >= max(1, s.Minimum) && (status.Stripes > 0 || s.weakest.MinimumReached()) {
 		allowed = math.MaxInt // only its root is asked to be on every peer
 	}
 	if status.Erasure != "" && allowed == status.Erasure.Copies() && allowed >= s.Minimum {

@@ -160,6 +160,8 @@ func (w *wait) poll(ctx context.Context) (done bool, err error) {
 	switch {
 	case now.complete >= max(w.required, min(Wanted(w.Pin.PinOptions), reports.Total()+reports.Remote)):
 		return true, nil
+	case shardsLack && reports.AwaitsReplica() && time.Since(w.progressed) < disagreementWait:
+		// The leader has yet to pass a higher replication down to the shards.
 	case shardsLack && before.roots > now.complete && // a holder may have finished between the two queries of one poll
 		now.complete >= w.required && (now.fetching == 0 || reports.Fetching == 0 && now.complete > reports.Survives()):
 		return true, nil // no further copy is being made

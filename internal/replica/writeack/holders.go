@@ -64,6 +64,10 @@ func (w *wait) classify(reports copies.Reports) holders {
 			w.blocks[name], w.progressed = holder.Blocks, time.Now()
 		}
 	}
+	if reports.Joining() { // a holder may stand for the shards on a peer that has stored the write
+		distinct := min(h.complete, max(reports.Complete, len(w.stored)))
+		h.complete, h.fetching = distinct, h.fetching+h.complete-distinct
+	}
 	h.unpinned = released && h.complete+h.fetching+h.failing+h.refusing == 0
 	for _, id := range info.Allocations {
 		switch holder := reports.Holder(id); {

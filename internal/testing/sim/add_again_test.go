@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
@@ -42,6 +43,17 @@ func (d addedDAG) add(namespace string, options api.PinOptions) (out api.AddedOu
 	d.must(d.Leader().proc.Load().daemon.Adder().Add(api.WithCaller(context.Background(), by), upload, params,
 		func(added api.AddedOutput) error { out = added; return nil }))
 	return out
+}
+
+// addAtOnce is add for content whose own copies must acknowledge it, before the leader converts anything.
+func (d addedDAG) addAtOnce(namespace string, options api.PinOptions) api.AddedOutput {
+	d.t.Helper()
+	began := time.Now()
+	added := d.add(namespace, options)
+	if waited := time.Since(began); waited > 200*time.Millisecond {
+		d.t.Errorf("the add has waited %s", waited)
+	}
+	return added
 }
 
 // INV-COPIES: every copy of every leaf is corrupt, and no peer has noticed.
@@ -260,6 +272,39 @@ func TestCodedAddIgnoresAWiderPendingCode(t *testing.T) {
 		down.Crash(0)
 		defer c.Start(down)
 		time.Sleep(30 * time.Second)
-		d.add("other", api.PinOptions{Erasure: "2+1"})
+		if added := d.add("other", api.PinOptions{Erasure: "2+1"}); added.Copies != 2 {
+			t.Errorf("the add reports %d copies", added.Copies)
+		}
+	})
+}
+
+func TestAddOfAnEmptyFileOverAnothersLostShards(t *testing.T) {
+	simulate(t, Options{Peers: 5}, func(c *Cluster) {
+		d := c.newAddedDAG()
+		d.content.files, d.root = [][]byte{nil}, api.NewCid(dag.EmptyRaw)
+		d.add(api.DefaultNamespace, api.PinOptions{Erasure: "2+1"})
+		_, restart := d.crashTwoHolders()
+		defer restart()
+		if added := d.addAtOnce("other", api.PinOptions{}); added.Cid != d.root || added.Copies < 2 {
+			t.Errorf("the add returns %+v", added)
+		}
+		d.unpinRoot()
+		d.unpinIn("other")
+	})
+}
+
+// INV-COPIES: the old stripes have two copies left, which is less than the add's minimum.
+func TestAddOfAnotherCodeOverDegradedStripes(t *testing.T) {
+	simulate(t, Options{Peers: 5}, func(c *Cluster) {
+		d := c.newAddedDAG()
+		d.add(api.DefaultNamespace, api.PinOptions{Erasure: "3+2"})
+		down := c.Follower()
+		down.Crash(0)
+		defer c.Start(down)
+		time.Sleep(30 * time.Second)
+		d.addAtOnce("other", api.PinOptions{Erasure: "2+2", ReplicationFactorMin: 3})
+		if root, _ := d.stored(); root.Sharding.Erasure != "2+2" {
+			t.Errorf("the add was acknowledged with %+v", root.Sharding)
+		}
 	})
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
 // expectPinnedFor fails unless a namespace sees two complete copies at all times.
@@ -58,5 +60,44 @@ func TestShardedAddDoesNotWaitForWholeCopies(t *testing.T) {
 		if root, _ := d.stored(); added.Copies != 2 || root.Sharding == nil {
 			t.Errorf("the add returns with %d copies and the form %+v", added.Copies, root.Sharding)
 		}
+	})
+}
+
+// INV-COPIES, as for "ipfs pin add": the shards of b have one copy.
+func TestPinByCIDWaitsForASecondCopyOfAnothersShards(t *testing.T) {
+	for name, options := range map[string]api.PinOptions{"two copies": replicas(1, 2), "every peer": replicas(api.Everywhere, api.Everywhere)} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Options{Peers: 4, WriteDelay: 50 * time.Millisecond}, func(c *Cluster) {
+				d := c.withCustomers()
+				d.pinIn("b", api.PinOptions{Shard: true, ReplicationFactorMin: 1, ReplicationFactorMax: 1})
+				d.expectCode("")
+				began := time.Now()
+				d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+					pinned, err := via.Pin(ctx, api.PinRequest{Cid: d.root, Options: options})
+					if err == nil {
+						_, err = writeack.Await(ctx, via, writeack.Write{Pin: pinned.Pin})
+					}
+					return err
+				})
+				if d.wantCopies(2); time.Since(began) > 8*time.Second {
+					t.Errorf("the pin has waited %s, as for a round of repair", time.Since(began))
+				}
+			})
+		})
+	}
+}
+
+func TestExplanationShowsTheProgressOfWholeCopies(t *testing.T) {
+	simulate(t, Options{Peers: 4, WriteDelay: time.Second}, func(c *Cluster) {
+		d := c.newMovedDAG().store(api.PinOptions{Erasure: "2+1"})
+		c.must(d.requestForm(ops.ToWhole, ""))
+		time.Sleep(3 * time.Second)
+		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
+			explanation, err := via.Explain(ctx, d.root)
+			if !strings.Contains(explanation.Summary, "0 of its 2 holders") {
+				t.Errorf("the summary is %q", explanation.Summary)
+			}
+			return err
+		})
 	})
 }
