@@ -224,17 +224,21 @@ func (r *run) report(id claimID) (rep report) {
 		return r.reader(id.namespace).Status(ctx, r.pool[id.item].cid(), false)
 	})
 	rep.survives, rep.pinned, rep.form = -1, true, "whole"
+	fetches := false
 	for _, p := range slices.Concat(r.live, r.dead) {
 		holder, listed := info.PeerMap[p.ID.String()]
 		if holder.Status == api.StatusPinned && holder.UnprovenSince == nil {
 			rep.survives++
 		}
-		if listed && holder.Status != api.StatusRemote {
+		if fetches = fetches || holder.Status == api.StatusPinning; listed && holder.Status != api.StatusRemote {
 			rep.text += fmt.Sprintf("peer%d %s %s; ", p.Number, holder.Status, holder.Error)
 			rep.pinned = rep.pinned && (holder.Status == api.StatusPinned || slices.Contains(r.dead, p))
 		}
 	}
 	if s := info.Sharding; s != nil {
+		if s.State == api.ShardsJoining && s.Survives >= 0 && rep.survives < 0 && fetches && r.claims[id].source == complete {
+			r.fail(Unrepaired, id, "the shards of %s are complete, and no holder shows it as pinned: %s", id, rep.text)
+		}
 		rep.survives, rep.width, rep.converting = s.Survives, s.Erasure.Width(), s.State != api.ShardsStored || s.Next != nil
 		rep.form = cmp.Or(string(s.Erasure), "shards")
 		if rep.text += fmt.Sprintf("%+v", *s); s.Next != nil {
@@ -250,6 +254,9 @@ func (m *promises) hasStatus(id claimID, c claim) bool {
 	return !c.doubt && !id.trashed && !id.is(byFiles) &&
 		!(c.direct && m.exists(func(other claimID, c claim) bool { return other.item == id.item && (!c.stored() || c.deepened) }))
 }
+
+// exceedsPeers reports whether a loss has left too few peers for the minimum of a claim.
+func (r *run) exceedsPeers(c claim) bool { return c.needs > max(minPeers, len(r.live)) }
 
 // stripeWait is how long unfinished stripes wait for their peers.
 const stripeWait = time.Hour
@@ -268,7 +275,9 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 		if tooWide {
 			want = max(0, min(want, c.spare))
 		}
-		if c.stored() && (rep.survives < want || rep.converting && (rep.width <= len(r.live) || !r.lostPeer) && !tooWide) {
+		mayEnd := (rep.width <= len(r.live) || !r.lostPeer) && !tooWide && // INV-FORM: the new form must reach the pin's minimum
+			!r.exists(func(other claimID, c claim) bool { return other.item == id.item && r.exceedsPeers(c) })
+		if c.stored() && (rep.survives < want || rep.converting && mayEnd) {
 			failure := r.failure(Unrepaired, id, "%s should survive %d failures, and survives %d: %s", id, want, rep.survives, rep.text)
 			if tooWide && c.source != complete && rep.survives < 0 {
 				failure.grace = stripeWait

@@ -140,7 +140,7 @@ func (r *run) mixesWithEverywhere(s *Step) bool {
 // is meant to fail.
 func (r *run) lacksPeersForMinimum(s Step) bool {
 	return r.exists(func(id claimID, c claim) bool {
-		return id.namespace == s.Namespace && (id.item == s.Item || id.item == s.Old) && c.needs > max(minPeers, len(r.live))
+		return id.namespace == s.Namespace && (id.item == s.Item || id.item == s.Old) && r.exceedsPeers(c)
 	})
 }
 
@@ -209,7 +209,7 @@ func (r *run) interfere(h habits, last, next Step) {
 			subject.Item = next.Item
 		}
 		if s, possible := g.stepOf(oneOf(g.rng, oneOf(g.rng, writes, h.weighted)...), &subject); possible {
-			s.Outside = s.Outside && !(s.Kind == "pin" && g.chance(40)) // the pin stays pending
+			s.Outside = s.Outside && !(s.Kind == "pin" && g.chance(40))             // the pin stays pending
 			if s.Kind == "pin" && s.Min == minPeers && !s.Direct && !r.has(moves) { // any loss leaves too few peers for it
 				s.Min, s.Max = len(r.live), len(r.live)
 			}
