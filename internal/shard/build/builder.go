@@ -162,9 +162,10 @@ func (b *Builder) build(ctx context.Context, pin api.Pin, holders []peer.AddrInf
 	return storageError(err)
 }
 
-// withLowestMinimum returns pin with the lowest minimum replication of the claims that need its shards. Too few peers
-// for one namespace then do not stop the build for another (INV-ISOLATED). Repair adds the missing replicas.
+// withLowestMinimum returns pin with the lowest minimum replication of the claims that need its shards
+// (INV-ISOLATED), and at most that of the live peers. As for whole copies, repair adds the missing replicas.
 func (b *Builder) withLowestMinimum(pin api.Pin) api.Pin {
+	pin.ReplicationFactorMin = min(pin.ReplicationFactorMin, max(1, len(b.Live())))
 	claims, _ := b.Pinset.ClaimsOn(pin.Cid.Cid) // without them, the pin's minimum stands
 	for _, claim := range claims {
 		if claim.Options.Mode.MaxDepth() < 0 {
