@@ -39,7 +39,7 @@ func (c *Decider) planForm(ctx context.Context, w *claimWrite) (state.ClaimComma
 	}
 	w.claim.Pending = w.claim.Pending || c.needsSize(w)
 	cmd := w.command(cmp.Or(c.defaultForm(w), own, api.FormWhole))
-	if current.RootOnly() && len(req.Allocations) > 0 && req.Written > 0 {
+	if len(req.Allocations) > 0 && req.Written > 0 && placedAs(&w.set, &cmd).RootOnly() {
 		c.takeAddedCopies(ctx, w, &cmd)
 	}
 	return cmd, nil
@@ -131,7 +131,8 @@ func (c *Decider) takeAddedCopies(ctx context.Context, w *claimWrite, cmd *state
 // that has written whole ones. A lost shard cannot be repaired from those copies, because its manifest is lost too.
 func (c *Decider) needsAddedCopies(ctx context.Context, w *claimWrite) bool {
 	awaited := w.awaited()
-	if !w.set.Pin.Sharding.Complete() || exceedsCode(awaited.ReplicationFactorMin, w.set.Pin) {
+	unclaimed := w.set.Pin.Mode.MaxDepth() >= 0 // the shards are about to be removed
+	if unclaimed || !w.set.Pin.Sharding.Complete() || exceedsCode(awaited.ReplicationFactorMin, w.set.Pin) {
 		return true
 	}
 	needed := max(1, awaited.ReplicationFactorMin)
