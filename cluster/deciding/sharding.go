@@ -62,6 +62,8 @@ func (c *Decider) needsAddedShards(ctx context.Context, req *api.PinRequest, cur
 // shardWarning says how the form of a pin differs from what a request asked for, or returns "".
 func shardWarning(asked *api.PinOptions, pin *api.Pin) string {
 	switch whole := pin.Sharding == nil || pin.Sharding.State == api.ShardsJoining; {
+	case whole && asked.InShards() && pin.Sharding != nil:
+		return fmt.Sprintf("%s is being converted to whole copies. 'cluster-ctl pin convert' cancels that, or says why it cannot.", pin.Cid)
 	case whole && asked.InShards():
 		return fmt.Sprintf("%s stays in whole copies for now. 'cluster-ctl pin convert' shards it, or says why it cannot.", pin.Cid)
 	case whole:

@@ -32,6 +32,16 @@ func (p *Prover) locate(pin api.Pin, c cid.Cid) (answer api.ChallengeAnswer) {
 	return answer
 }
 
+// hasRootOfShards reports whether only the root of pin is asked for, and this peer has that block while it fetches
+// the others from the shards.
+func (p *Prover) hasRootOfShards(ctx context.Context, pin api.Pin) bool {
+	if _, joining := layout.Of(pin).BeforeJoin(); !joining || pin.Mode != api.ModeDirect {
+		return false
+	}
+	_, err := p.deps.Node.LocalBlock(ctx, pin.Cid.Cid)
+	return err == nil
+}
+
 // readInShards reads a block of a shard, to whose holders this peer's IPFS node need not be connected.
 func (p *Prover) readInShards(ctx context.Context, c cid.Cid) ([]byte, error) {
 	reader, ok := p.deps.Tracker.(shardReader)

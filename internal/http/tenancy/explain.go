@@ -45,6 +45,9 @@ func (s *Service) Explain(ctx context.Context, c api.Cid) (api.Explanation, erro
 		return out, err
 	}
 	info, err := s.cluster.StatusIn(ctx, namespace, c, false)
+	if copies.In(info).Joining() {
+		out.Summary = "the whole copy is " + out.Summary
+	}
 	if info.Sharding != nil {
 		out.Summary = copies.DescribeShards(*info.Sharding) + "; " + out.Summary
 	}

@@ -62,6 +62,18 @@ func (l Layout) ShardsMayHaveAll() bool {
 	return s != nil && s.Shards > 0 && (s.State == api.ShardsBuilding || s.State == api.ShardsJoining)
 }
 
+// BeforeJoin returns a pin whose holders are fetching whole copies as it was before, when it had only its shards.
+// It returns false for any other pin.
+func (l Layout) BeforeJoin() (api.Pin, bool) {
+	pin := l.pin
+	if !l.HasShards() || pin.Sharding.State != api.ShardsJoining {
+		return pin, false
+	}
+	pin.Sharding = new(*pin.Sharding)
+	pin.Sharding.State = api.ShardsStored
+	return pin, true
+}
+
 // Contains reports whether part is one of the current shards of the pin.
 func (l Layout) Contains(part api.Pin) bool {
 	return l.HasShards() && part.ShardOf == l.pin.Sharding.Layout

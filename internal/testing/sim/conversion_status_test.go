@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/proof"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/writeack"
 )
 
@@ -99,5 +101,19 @@ func TestExplanationShowsTheProgressOfWholeCopies(t *testing.T) {
 			}
 			return err
 		})
+	})
+}
+
+func TestProofWhileWholeCopiesAreMade(t *testing.T) {
+	simulate(t, Options{Peers: 4, WriteDelay: time.Second}, func(c *Cluster) {
+		d := c.newMovedDAG().store(api.PinOptions{Erasure: "2+2"})
+		c.must(d.requestForm(ops.ToWhole, ""))
+		time.Sleep(3 * time.Second)
+		report, err := c.Leader().proc.Load().daemon.Cluster().Prove(context.Background(), api.Challenge{Cid: d.root})
+		c.must(err)
+		proven, err := proof.Verify(report)
+		if err != nil || report.Content == nil || slices.ContainsFunc(proven, func(p api.Proven) bool { return p.Error != "" || p.Partly != "" }) {
+			t.Errorf("the proof: %+v, %v", proven, err)
+		}
 	})
 }
