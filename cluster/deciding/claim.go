@@ -129,8 +129,11 @@ func (c *Decider) placeClaim(ctx context.Context, req api.PinRequest, set claims
 	}
 	others := set.Change(nil, []api.Claim{claim}, by.members, time.Time{}).Pin
 	if c.checkDepthSupport(&pin.PinOptions) != nil || c.harms(set.Pin, *others, pin) {
-		return nil, api.Errorf(api.CodeNotEnoughPeers, "%s cannot be placed with these options; "+
-			"use a replica count instead of every peer, or fewer require and avoid tags", req.Cid)
+		remedy := "fewer require and avoid tags"
+		if pin.IsEverywhere() {
+			remedy = "a replica count instead of every peer"
+		}
+		return nil, api.Errorf(api.CodeNotEnoughPeers, "%s cannot be placed with these options; use %s", req.Cid, remedy)
 	}
 	if len(req.Allocations) > 0 && !pin.IsEverywhere() {
 		holders, err := c.chooseHolders(ctx, req, set.Pin, pin.PinOptions, have, by)

@@ -90,6 +90,24 @@ func (s Set) promisedCopies() int {
 	return wanted.Copies
 }
 
+// copiesDespiteTags returns the minimum replication that protects a namespace from the require and avoid tags of
+// another, since peers that do not comply hold a pin only up to its minimum. That is what its code equals, or the two
+// copies that a write waits for: a larger maximum may exceed the cluster.
+func (s Set) copiesDespiteTags() (copies int) {
+	constrained := map[string]bool{}
+	for i := range s.Claims {
+		if c := &s.Claims[i]; len(c.Options.Require) > 0 && !c.Inherited.Require || len(c.Options.Avoid) > 0 && !c.Inherited.Avoid {
+			constrained[trash.Owner(c.Namespace)] = true
+		}
+	}
+	for i := range s.Claims {
+		if c := &s.Claims[i]; len(constrained) > 0 && !constrained[trash.Owner(c.Namespace)] && isRecursive(c) {
+			copies = max(copies, promise.Least(c.Form).Copies, min(2, c.Options.ReplicationFactorMax))
+		}
+	}
+	return copies
+}
+
 // Conversion returns the Sharding with which whole copies get the form that the claims ask for, or nil. Content
 // that is not complete for any of them waits for the meter.
 func (s Set) Conversion() *api.Sharding {

@@ -132,6 +132,9 @@ func (s Set) Change(put, remove []api.Claim, members func() []peer.ID, now time.
 	pin := s.derive(next)
 	if !pin.IsEverywhere() {
 		pin.ReplicationFactorMax = max(pin.ReplicationFactorMax, rest.promisedCopies())
+		if len(pin.Require)+len(pin.Avoid) > 0 {
+			pin.ReplicationFactorMin = max(pin.ReplicationFactorMin, min(pin.ReplicationFactorMax, rest.copiesDespiteTags()))
+		}
 	}
 	if s.Pin.Sharding == nil {
 		if to := rest.Conversion(); to != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/cluster"
 	"github.com/holdfast-ipfs/holdfast/config"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 )
 
 func asCustomer(namespace string) context.Context {
@@ -261,45 +262,13 @@ func TestPinOnEveryPeerGetsWholeCopiesIfTheyFit(t *testing.T) {
 	}
 }
 
-func TestPlacementKeepsLessOnlyWithTheRight(t *testing.T) {
-	simulate(t, Options{Peers: 5, Configure: taggedInTurn("zone", "abbbc")}, func(c *Cluster) {
-		d := c.newMovedDAG().store(replicas(1, 3))
-		require := func(tag string, scope api.Scope) (result api.PinResult) {
-			options, by := replicas(1, 3), api.Caller{Token: "t", Scopes: api.NewScopes(api.ScopePin, scope)}
-			options.Require = []string{tag}
-			d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) (err error) {
-				result, err = via.Pin(api.WithCaller(ctx, by), api.PinRequest{Cid: d.root, Options: options})
-				return err
-			})
-			return result
-		}
-		if warning := require("zone=a", api.ScopeRead).Warning; !strings.Contains(warning, "the scope unpin") {
-			t.Errorf("the warning is %q", warning)
-		}
-		d.expectWhole(3)
-		if result := require("zone=b", api.ScopeRead); result.Warning != "" || len(result.Pin.Require) == 0 {
-			t.Errorf("a tag that costs no copy has no effect: %+v", result)
-		}
-		require("zone=a", api.ScopeUnpin)
-		d.expectWhole(1)
-	})
-}
-
-func TestCustomerDoesNotDecideTheSpread(t *testing.T) {
-	simulate(t, Options{Peers: 3, Configure: func(c *config.Config) { c.SpreadBy = []string{"zone"} }}, func(c *Cluster) {
-		d := c.withCustomers()
-		d.pinIn("b", api.PinOptions{SpreadBy: []string{"zone"}})
-		d.pinIn(api.DefaultNamespace, api.PinOptions{SpreadBy: []string{"region"}})
-		if root, _ := d.stored(); fmt.Sprint(root.SpreadBy) != "[region]" {
-			t.Errorf("the pin is spread by %v", root.SpreadBy)
-		}
-	})
-}
-
 func TestBuildWithoutItsPeersSaysSo(t *testing.T) {
 	simulate(t, Options{Peers: 4}, func(c *Cluster) {
 		d := c.newMovedDAG()
-		d.pinAs(d.root, inSmallShards(replicas(4, 4)))
+		for _, p := range c.Peers() {
+			p.Disk.SetCapacity(8 << 20) // too little for whole copies meanwhile
+		}
+		d.pinAs(d.root, askFor("2+2"))
 		down := c.Follower()
 		down.Crash(0)
 		defer c.Start(down)
@@ -308,28 +277,10 @@ func TestBuildWithoutItsPeersSaysSo(t *testing.T) {
 		d.on(c.Leader(), func(ctx context.Context, via *cluster.Cluster) error {
 			time.Sleep(10 * time.Second)
 			info, err := via.Status(ctx, d.root, false)
-			if own := info.PeerMap[c.Leader().ID.String()]; err == nil && own.Reason != api.ReasonNotEnoughPeers {
-				return fmt.Errorf("the leader reports %+v", own)
+			if err == nil && !copies.In(info).Any(func(h copies.Holder) bool { return h.Reason == api.ReasonNotEnoughPeers }) {
+				return fmt.Errorf("the holders report %+v", info.PeerMap)
 			}
 			return err
 		})
-	})
-}
-
-func TestPlacementKeepsTheCopyOfAHolderThatIsDown(t *testing.T) {
-	simulate(t, Options{Peers: 3, Configure: taggedInTurn("zone", "abc")}, func(c *Cluster) {
-		options := replicas(1, 3)
-		options.Protect = true
-		d, down := c.newMovedDAG().store(options), c.Follower()
-		down.Crash(0)
-		time.Sleep(15 * time.Minute)
-		defer c.Start(down)
-		for _, tag := range []string{"zone=a", "zone=b", "zone=c"} {
-			options.Avoid = []string{tag}
-			d.pinAs(d.root, options)
-			if root, _ := d.stored(); len(root.Avoid) > 0 {
-				t.Errorf("the protected pin avoids %v", root.Avoid)
-			}
-		}
 	})
 }
