@@ -89,9 +89,12 @@ func (d *Drainer) Drain(ctx context.Context, req api.DrainRequest) (api.Drain, e
 	return out, nil
 }
 
-// withOwners returns problems with the user's pin in place of each shard.
+// withOwners returns problems with the user's pin in place of each shard, and without those of removed pins.
 func (d *Drainer) withOwners(problems []api.DrainProblem) []api.DrainProblem {
-	problems = slices.Clone(problems)
+	problems = slices.DeleteFunc(slices.Clone(problems), func(one api.DrainProblem) bool {
+		_, exists, err := d.State.Get(one.Cid.Cid)
+		return one.Cid.Defined() && err == nil && !exists
+	})
 	for i, one := range problems {
 		if pin, _, err := d.State.Get(one.Cid.Cid); err == nil && layout.Of(pin).IsPart() {
 			root := owner.Of(d.State, pin)

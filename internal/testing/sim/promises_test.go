@@ -144,6 +144,11 @@ func TestPromisedCodeGivesWayToADrain(t *testing.T) {
 		c.must(c.Origin.GC(context.Background(), nil))
 		p := c.others(c.Leader())[0]
 		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID, Begin: true}, nil))
+		for drain, began := (api.Drain{}), time.Now(); !drain.Done && time.Since(began) < 5*time.Minute; time.Sleep(200 * time.Millisecond) {
+			if c.must(c.requestDrain(api.DrainRequest{Peer: p.ID}, &drain)); strings.Contains(fmt.Sprint(drain.Problems), "add peers") {
+				c.t.Fatalf("the drain needs no help, and reports %+v", drain.Problems)
+			}
+		}
 		c.awaitDrained(p)
 		d.expectCode("")
 		c.must(c.requestDrain(api.DrainRequest{Peer: p.ID, Cancel: true}, nil))
