@@ -154,7 +154,11 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 		whole = l.statusOf(ctx, pin)
 	}
 	ready, found, err := l.everyReplacement(ctx, layout.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
-		shard = shard.For(inherit(shard.Pin, pin.PinOptions))
+		options := inherit(shard.Pin, pin.PinOptions)
+		if layout.State == api.ShardsBuilding { // nothing is given up, and no peer may be left to replace a lost holder
+			options.ReplicationFactorMin = min(options.ReplicationFactorMin, max(2, len(shard.Pin.Allocations)-shard.Unreachable))
+		}
+		shard = shard.For(options)
 		// The shards that a next layout replaces may only be out of reach.
 		enough := pin.Sharding.Next == nil || shard.Complete >= min(2, shard.Pin.ReplicationFactorMax)
 		return shard, whole, enough && mayReplaceStripes(shard, pin.Sharding.Erasure)
