@@ -155,7 +155,7 @@ func (l *Leader) shardsReady(ctx context.Context, pin api.Pin, layout api.Shardi
 	}
 	ready, found, err := l.everyReplacement(ctx, layout.Layout, func(shard copies.Summary) (next, old copies.Summary, ok bool) {
 		options := inherit(shard.Pin, pin.PinOptions)
-		if layout.State == api.ShardsBuilding { // nothing is given up, and no peer may be left to replace a lost holder
+		if layout.State == api.ShardsBuilding { // no peer may be left to replace a lost holder
 			options.ReplicationFactorMin = min(options.ReplicationFactorMin, max(2, len(shard.Pin.Allocations)-shard.Unreachable))
 		}
 		shard = shard.For(options)

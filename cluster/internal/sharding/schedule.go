@@ -156,7 +156,7 @@ func (l *Leader) alignShards(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// align gives a shard the options of its pin. The holders stay, and repair adds, moves or removes copies.
+// align gives a shard the options of its pin. It keeps its holders, and repair moves or removes copies.
 func (l *Leader) align(ctx context.Context, id api.Cid, root api.Pin) error {
 	shard, exists, err := l.State.Get(id.Cid)
 	options := inherit(shard, root.PinOptions)

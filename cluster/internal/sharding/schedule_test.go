@@ -158,6 +158,10 @@ func (m *term) Pin(context.Context, api.PinRequest) (api.PinResult, error) {
 	return api.PinResult{}, errors.New("the shards already have the options of their pin")
 }
 
+func (m *term) Replace(context.Context, api.Pin, map[peer.ID]bool, bool) (agreement.Command, error) {
+	return nil, agreement.ErrNothingToDo
+}
+
 func (m *term) Look(map[peer.ID]bool) ([]allocator.Candidate, bool) {
 	return []allocator.Candidate{{ID: m.holder, Free: 1 << 30, Usable: true, Live: true}}, false
 }

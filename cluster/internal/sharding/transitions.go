@@ -79,7 +79,7 @@ func (l *Leader) toWhole(ctx context.Context, set claims.Set) (agreement.Command
 		request.Bytes, request.Affinity = pin.Sharding.Bytes, pin.Allocations
 		holders := len(pin.Allocations)
 		for _, c := range candidates {
-			if (!c.Live || !c.Usable && c.Free > 0) && pin.AllocatedTo(c.ID) { // it is away, and not full; repair adds its copy
+			if (!c.Live || !c.Usable && !c.Leaving && c.HasRoom(&request)) && pin.AllocatedTo(c.ID) { // it is away, and not full; repair adds its copy
 				holders--
 			}
 		}

@@ -95,7 +95,7 @@ var layers = []layer{
 	{pkg: "cluster/internal/events", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/expiry", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/meter", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
-	{pkg: "cluster/internal/sharding", may: with(useCase, "cluster/internal/claims"), why: whyUseCase},
+	{pkg: "cluster/internal/sharding", may: with(useCase, "internal/replica/writeack", "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/relocate", may: with(useCase, "internal/replica/tenantfault"), why: whyUseCase},
 	{pkg: "cluster/internal/drain", may: with(mover, "cluster/internal/claims"), why: whyUseCase},
 	{pkg: "cluster/internal/policy", may: with(mover, "cluster/internal/claims", "cluster/internal/sharding"), why: whyUseCase},
