@@ -32,14 +32,30 @@ func (p *Prover) locate(pin api.Pin, c cid.Cid) (answer api.ChallengeAnswer) {
 	return answer
 }
 
-// hasRootOfShards reports whether only the root of pin is asked for, and this peer has that block while it fetches
-// the others from the shards.
-func (p *Prover) hasRootOfShards(ctx context.Context, pin api.Pin) bool {
-	if _, joining := layout.Of(pin).BeforeJoin(); !joining || pin.Mode != api.ModeDirect {
-		return false
+// statusForProof is statusOf for a challenge. A holder that is fetching a whole copy from the shards can already
+// prove the root.
+func (p *Prover) statusForProof(ctx context.Context, pin api.Pin) (api.PinInfo, error) {
+	status, err := p.statusOf(pin)
+	if _, joining := layout.Of(pin).BeforeJoin(); joining && pin.Mode == api.ModeDirect && status.Status != api.StatusPinned {
+		if _, missing := p.deps.Node.LocalBlock(ctx, pin.Cid.Cid); missing == nil {
+			status.PinInfoShort = api.PinInfoShort{Status: api.StatusPinned}
+		}
 	}
-	_, err := p.deps.Node.LocalBlock(ctx, pin.Cid.Cid)
-	return err == nil
+	return status, err
+}
+
+func isUnsigned(one api.PeerProof) bool { return len(one.Statement) == 0 }
+
+// proveShards proves a pin from its shards, because its whole copies are not finished.
+func (p *Prover) proveShards(ctx context.Context, pin api.Pin, nonce string) (api.Proof, error) {
+	mode := modeOf(pin)
+	pin.Mode = api.ModeRecursive
+	// With a mode, a pass does not clear the failure of a whole copy.
+	report, _, err := p.challenge(ctx, pin, api.Challenge{Cid: pin.Cid, Nonce: nonce, Mode: api.ModeDirect}, p.holdersOf(pin))
+	if err == nil {
+		err = p.addContent(ctx, pin, mode, &report)
+	}
+	return report, err
 }
 
 // readInShards reads a block of a shard, to whose holders this peer's IPFS node need not be connected.

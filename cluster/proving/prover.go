@@ -98,10 +98,7 @@ func (p *Prover) LocalProve(ctx context.Context, in api.Challenge) (api.Challeng
 	if !in.Mode.Covers(pin.Mode) {
 		pin.Mode = in.Mode
 	}
-	status, err := p.statusOf(pin)
-	if err == nil && status.Status != api.StatusPinned && p.hasRootOfShards(ctx, pin) {
-		status.PinInfoShort = api.PinInfoShort{Status: api.StatusPinned}
-	}
+	status, err := p.statusForProof(ctx, pin)
 	if err != nil || status.Status != api.StatusPinned {
 		return api.ChallengeAnswer{Status: status.Status}, err
 	}
@@ -177,15 +174,6 @@ func (p *Prover) Prove(ctx context.Context, in api.Challenge) (api.Proof, error)
 	if !exists {
 		return api.Proof{}, api.Errorf(api.CodeNotFound, "%s is not part of the pinset", in.Cid)
 	}
-	if sharded, joining := layout.Of(pin).BeforeJoin(); joining { // the whole copies are asked only if the shards fail
-		if report, err := p.prove(ctx, sharded, in); err == nil && report.Content != nil {
-			return report, nil
-		}
-	}
-	return p.prove(ctx, pin, in)
-}
-
-func (p *Prover) prove(ctx context.Context, pin api.Pin, in api.Challenge) (api.Proof, error) {
 	sent := api.Challenge{Cid: pin.Cid, Nonce: in.Nonce}
 	if !layout.Of(pin).ShardsHaveAll() && !in.Mode.Covers(pin.Mode) && p.deps.State.Version() >= api.IsolationSince { // older peers ignore the mode
 		pin.Mode, sent.Mode = in.Mode, in.Mode
@@ -193,6 +181,11 @@ func (p *Prover) prove(ctx context.Context, pin api.Pin, in api.Challenge) (api.
 	report, _, err := p.challenge(ctx, pin, sent, p.holdersOf(pin))
 	if mode := cmp.Or(in.Mode, api.ModeRecursive); err == nil && !layout.Of(pin).StoresBlocks() && mode != api.ModeDirect {
 		err = p.addContent(ctx, pin, mode, &report)
+	}
+	if sharded, joining := layout.Of(pin).BeforeJoin(); joining && sharded.Mode != api.ModeDirect && (err != nil || slices.ContainsFunc(report.Peers, isUnsigned)) {
+		if ofShards, failed := p.proveShards(ctx, sharded, in.Nonce); failed == nil && ofShards.Content != nil {
+			return ofShards, nil
+		}
 	}
 	return report, err
 }
