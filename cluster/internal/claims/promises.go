@@ -94,15 +94,18 @@ func (s Set) promisedCopies() int {
 // another, since peers that do not comply hold a pin only up to its minimum. That is what its code equals, or the two
 // copies that a write waits for: a larger maximum may exceed the cluster.
 func (s Set) copiesDespiteTags() (copies int) {
-	constrained := map[string]bool{}
 	for i := range s.Claims {
-		if c := &s.Claims[i]; len(c.Options.Require) > 0 && !c.Inherited.Require || len(c.Options.Avoid) > 0 && !c.Inherited.Avoid {
-			constrained[trash.Owner(c.Namespace)] = true
+		tagged := &s.Claims[i]
+		require, avoid := tagged.Options.Require, tagged.Options.Avoid
+		if (len(require) == 0 || tagged.Inherited.Require) && (len(avoid) == 0 || tagged.Inherited.Avoid) {
+			continue
 		}
-	}
-	for i := range s.Claims {
-		if c := &s.Claims[i]; len(constrained) > 0 && !constrained[trash.Owner(c.Namespace)] && isRecursive(c) {
-			copies = max(copies, promise.Least(c.Form).Copies, min(2, c.Options.ReplicationFactorMax))
+		for j := range s.Claims {
+			c := &s.Claims[j]
+			if trash.Owner(c.Namespace) != trash.Owner(tagged.Namespace) && isRecursive(c) &&
+				!(slices.Equal(c.Options.Require, require) && slices.Equal(c.Options.Avoid, avoid)) {
+				copies = max(copies, promise.Least(c.Form).Copies, min(2, c.Options.ReplicationFactorMax))
+			}
 		}
 	}
 	return copies

@@ -190,6 +190,9 @@ func (d *Drainer) claimant(root api.Cid, replicas int) string {
 			return " in namespace " + claim.Namespace
 		}
 	}
+	if len(all) > 1 {
+		return " for a customer, until its require and avoid tags are removed"
+	}
 	return ""
 }
 
@@ -245,7 +248,7 @@ func (d *Drainer) Blocked() []string {
 	var out []string
 	for _, id := range d.Peers.Drained() {
 		drain, _ := d.progress.status(id, true, 0)
-		for _, problem := range drain.Problems {
+		for _, problem := range d.withOwners(drain.Problems) {
 			if problem.Cid.Defined() {
 				out = append(out, fmt.Sprintf("%s stays on %s: %s", problem.Cid, d.Peers.Called(id), problem.Error))
 			} else {

@@ -67,7 +67,7 @@ func TestPlacementKeepsTheCopyOfAHolderThatIsDown(t *testing.T) {
 
 // INV-ISOLATED: only one peer has the tag that default requires.
 func TestTagsOfAnotherNamespaceCostNoCopy(t *testing.T) {
-	for copies, options := range map[int]api.PinOptions{2: {}, 3: {Erasure: "2+2"}} {
+	for copies, options := range map[int]api.PinOptions{2: {Avoid: []string{"disk=c"}}, 3: {Erasure: "2+2"}} {
 		t.Run(fmt.Sprint(copies), func(t *testing.T) {
 			simulate(t, Options{Peers: 4, Configure: taggedInTurn("disk", "abbb")}, func(c *Cluster) {
 				d := c.withCustomers()
