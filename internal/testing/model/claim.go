@@ -88,6 +88,8 @@ type claim struct {
 	spare  int  // further losses that the content survives now
 	lost   bool // it has had more losses than it had to survive, so its shards may be beyond repair
 	zoned  bool // it also survives the loss of a zone
+
+	copied time.Time // when a file was put into MFS
 }
 
 // stored reports whether the content must be readable.

@@ -141,7 +141,9 @@ func (r *run) checkNamespace(namespace string) *Failure {
 func (r *run) staying(match func(claimID, claim) bool) func(claimID, claim) bool {
 	return func(id claimID, c claim) bool {
 		expired := !c.goneAt.IsZero() && time.Now().After(c.goneAt)
-		return match(id, c) && !expired && (!r.claims[c.successor].stored() || r.lacksPeers(c.successor.item))
+		// The replacement of a pin on every peer waits for one that is down.
+		waits := len(r.dead) > 0 && slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool { return s.Everywhere && s.Namespace == id.namespace })
+		return match(id, c) && !expired && (!r.claims[c.successor].stored() || r.lacksPeers(c.successor.item) || waits)
 	}
 }
 
@@ -273,10 +275,14 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 		}
 		want, tooWide := min(c.survives, len(r.live)-1), r.lacksPeersFor(c.forms)
 		if tooWide {
+			if code := api.Erasure(rep.form); c.source == linked && c.forms.codes()&formNamed(rep.form) != 0 {
+				want = min(want, len(r.live)-code.Data()) // the status of its stripes ignores the other pins with those blocks
+			}
 			want = max(0, min(want, c.spare))
 		}
-		mayEnd := (rep.width <= len(r.live) || !r.lostPeer) && !tooWide && // INV-FORM: the new form must reach the pin's minimum
-			!r.exists(func(other claimID, c claim) bool { return other.item == id.item && r.exceedsPeers(c) })
+		// INV-FORM: a new form must reach the pin's minimum.
+		mayConvert := !r.exists(func(other claimID, c claim) bool { return other.item == id.item && r.exceedsPeers(c) })
+		mayEnd := (rep.width <= len(r.live) || !r.lostPeer) && !tooWide && mayConvert
 		if c.stored() && (rep.survives < want || rep.converting && mayEnd) {
 			failure := r.failure(Unrepaired, id, "%s should survive %d failures, and survives %d: %s", id, want, rep.survives, rep.text)
 			if tooWide && c.source != complete && rep.survives < 0 {
@@ -284,7 +290,7 @@ func (r *run) checkSafety(safety map[claimID]int) *Failure {
 			}
 			return failure
 		}
-		if c.stored() && !c.direct && !rep.converting && !r.isLost(id.item) && !r.mayHaveForm(id.item, rep.form) {
+		if c.stored() && !c.direct && !rep.converting && mayConvert && !r.isLost(id.item) && !r.mayHaveForm(id.item, rep.form) {
 			return r.failure(WrongForm, id, "%s asks for %q, and no claim explains the form %s: %s", id, c.forms.names(), rep.form, rep.text)
 		}
 		safety[id] = rep.survives

@@ -104,6 +104,7 @@ func (r *run) destroy(victims []Peer, zone bool) {
 		r.draining = nil
 	}
 	for _, p := range victims {
+		r.loseNewTree(p)
 		r.machines().Destroy(p)
 	}
 	r.live, r.dead = slices.DeleteFunc(r.live, isVictim), append(r.dead, victims...)

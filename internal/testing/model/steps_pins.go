@@ -201,7 +201,7 @@ func (r *run) bulk(s Step) {
 // A write that brings no blocks must then not be acknowledged (INV-COPIES).
 func (r *run) minimumNeedsPeers(s Step) bool {
 	return r.exists(func(id claimID, c claim) bool {
-		return pinsOf(s.Namespace, s.Item)(id, c) && c.needs > 1 && r.lacksPeersFor(c.forms)
+		return pinsOf(s.Namespace, s.Item)(id, c) && max(c.needs, s.Min) > 1 && r.lacksPeersFor(c.forms)
 	})
 }
 

@@ -33,7 +33,7 @@ func siteKinds() []kind {
 				drawName(g, s)
 				s.Count, s.Max = oneOf(g.rng, 1, 1, 2), oneOf(g.rng, 1, 2, 2, 3)
 				s.Min = s.Max
-			}, perform: (*run).sync},
+			}, possible: maySync, perform: (*run).sync},
 		{name: "publish", feature: names, weight: 6, routes: []string{"POST /owned-names/{label}", "POST /owned-names/{label}/publish"}, draw: drawName,
 			// The default namespace cannot be removed, so the pins of its names would outlast the run.
 			possible: func(r *run, s Step) bool { return s.Namespace != api.DefaultNamespace && r.covers(s.Item) }, perform: (*run).publish},
@@ -49,6 +49,11 @@ func siteKinds() []kind {
 				return exists && live
 			}},
 	}
+}
+
+// maySync is false for an unchanged version, which brings no blocks, if its own code cannot reach the minimum.
+func maySync(r *run, s Step) bool {
+	return !r.claims[claimID{namespace: s.Namespace, item: s.Item, key: bySync + s.Name}].stored() || !r.minimumNeedsPeers(s)
 }
 
 // sync does what 'cluster-ctl sync' does with a scanned directory.
@@ -202,7 +207,19 @@ func (r *run) copyFile(s Step) {
 	req.claimID, req.calm = s.fileID(), false
 	r.once(func(ctx context.Context) error {
 		return ignore(r.ipfs(ctx, r.driver.Endpoint(p), s, "files/cp", url.Values{"arg": {string(r.path(s.Item)), "/" + s.Item}}, nil))
-	}, func() { r.record(req) })
+	}, func() {
+		req.want.copied = time.Now()
+		r.record(req)
+	})
+}
+
+// treeDelay is how long the new directory of an MFS write may be only on its own peer.
+const treeDelay = 2 * time.Second
+
+// loseNewTree records that a peer is lost with the only copy of the directory that it has just written.
+func (m *promises) loseNewTree(p Peer) {
+	key := Step{Peer: p.Number}.fileID().key
+	m.update(func(id claimID, c claim) bool { return id.key == key && time.Since(c.copied) < treeDelay }, func(c *claim) { c.source = nowhere })
 }
 
 func (r *run) removeFile(s Step) {
