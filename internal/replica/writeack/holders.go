@@ -37,6 +37,9 @@ func (w *wait) classify(reports copies.Reports) holders {
 			delete(w.stored, name)
 			h.problem = max(h.problem, fmt.Sprintf("peer %s: %s", cmp.Or(holder.PeerName, name), holder.Problem()))
 		}
+		if state == copies.Waiting && reports.OnlyInShards() { // it says what the shards lack
+			h.problem = cmp.Or(h.problem, holder.Error)
+		}
 		switch {
 		case state == copies.Releasing && info.Created.IsZero():
 			released = true

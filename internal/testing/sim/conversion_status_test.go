@@ -117,3 +117,17 @@ func TestProofWhileWholeCopiesAreMade(t *testing.T) {
 		}
 	})
 }
+
+func TestWriteBelowItsMinimumNamesTheMissingShard(t *testing.T) {
+	simulate(t, three, func(c *Cluster) {
+		d, down := c.newMovedDAG().store(api.PinOptions{Erasure: "2+1", ReplicationFactorMin: 2}), c.Follower()
+		down.Crash(0)
+		defer c.Start(down)
+		time.Sleep(time.Minute)
+		root, _ := d.stored()
+		_, err := writeack.Await(context.Background(), c.Leader().proc.Load().daemon.Cluster(), writeack.Write{Pin: root})
+		if err == nil || !strings.Contains(err.Error(), "a stripe lacks shard") {
+			t.Errorf("the write ends with %v", err)
+		}
+	})
+}
