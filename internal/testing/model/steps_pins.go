@@ -150,15 +150,24 @@ func (r *run) convertItem(s Step) {
 	if s.By == operator && r.Property != SameInEveryForm { // shards cannot get another size
 		size = smallestShard
 	}
+	uncoded := false // the pin may still be pending, and gets its namespace's code with its size
 	r.write(func(ctx context.Context) error {
 		switch s.Form {
 		case "whole":
-			return ignore(r.rest(s).Unshard(ctx, id))
+			pin, err := r.rest(s).Unshard(ctx, id)
+			uncoded = pin.Sharding == nil && r.coded[s.Namespace]
+			return err
 		case "shards":
 			return ignore(r.rest(s).Shard(ctx, id, size))
 		}
 		return ignore(r.rest(s).ErasureCode(ctx, id, s.code(), size))
-	}, func() { r.convert(s) })
+	}, func() {
+		own := pinsOf(s.Namespace, s.Item)
+		due := r.formsOf(own) & formNamed(string(defaultCode))
+		if r.convert(s); uncoded {
+			r.allowForms(own, due)
+		}
+	})
 }
 
 // bulk pins one item and unpins another in one request.

@@ -31,6 +31,11 @@ func uploadKinds() []kind {
 func drawAdd(g generator, s *Step) {
 	g.options(s)
 	s.Force = false
+	if code := s.code(); code != "" && g.exists(func(id claimID, c claim) bool {
+		return pinsOf(s.Namespace, s.Item)(id, c) && c.needs > code.Copies() && g.lacksPeersFor(c.forms)
+	}) {
+		s.Form = "" // neither its stripes nor the present ones could reach the pin's minimum (INV-COPIES)
+	}
 }
 
 // prepareAdd returns the parameters that give a file the CID of its item.
