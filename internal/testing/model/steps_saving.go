@@ -243,6 +243,9 @@ func (r *run) restore(s Step) {
 	r.adoptSettings()
 	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
 		c := r.claims[id]
+		if slices.ContainsFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() }) {
+			r.unsure[claimID{namespace: id.namespace, item: id.item}] = true // another variant may do better
+		}
 		if !state.complete[id.item] || r.denied[id.item] {
 			i := slices.IndexFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() })
 			if i >= 0 && failures[i].Reason == api.CodeInvalid && !c.doubt && !r.denied[id.item] {
