@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // unfinished are the statuses of a holder without a complete copy.
@@ -18,15 +20,16 @@ const unfinished = api.StatusPinQueued | api.StatusPinning | api.StatusPinError 
 
 // LastCopies yields, once each, the pins of the given unreachable peers for which no other live
 // peer has a complete copy. Pins of which those peers are known to have no block are omitted, and so
-// are coded shards and roots of sharded pins that the other peers can rebuild.
+// are coded shards and roots of sharded pins that the other peers can rebuild, and the shards of removed pins.
 //
 // It reads only their allocations and the other peers' unfinished pins, so it stays cheap when most
 // pins have other copies.
 func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.Pin, error] {
 	return func(yield func(api.Pin, error) bool) {
 		var shards []api.Pin
+		isLeftover := c.leftovers()
 		for pin, err := range c.withoutLiveCopy(ctx, of) {
-			if err == nil && !slices.ContainsFunc(of, func(id peer.ID) bool { return c.peers.MayHave(id, pin) }) {
+			if err == nil && (!slices.ContainsFunc(of, func(id peer.ID) bool { return c.peers.MayHave(id, pin) }) || isLeftover(pin)) {
 				continue
 			}
 			if err == nil && layout.Of(pin).Derived() {
@@ -42,6 +45,35 @@ func (c *Statuses) LastCopies(ctx context.Context, of []peer.ID) iter.Seq2[api.P
 			}
 		}
 		c.yieldUnrebuildable(ctx, shards, of, yield)
+	}
+}
+
+// leftovers returns a function that reports whether a pin is a shard that no pin, build or add uses. Its blocks are
+// like those of an unpinned whole copy. After an error, a shard counts as used.
+func (c *Statuses) leftovers() func(api.Pin) bool {
+	bases := sync.OnceValues(func() (map[string]bool, error) {
+		layouts := map[string]bool{}
+		for pin, err := range c.state.ShardedPins() {
+			if err != nil {
+				return nil, err
+			}
+			layouts[pin.Sharding.Base] = true
+		}
+		return layouts, nil
+	})
+	return func(pin api.Pin) bool {
+		if !pin.IsShard() {
+			return false
+		}
+		// An add turns its lease into a pin, so that is read second.
+		if lease, err := c.state.Record(state.RecordKey{Kind: state.ShardLeaseKind, Name: pin.ShardOf}); err != nil || lease.Revision != 0 {
+			return false
+		}
+		if _, owned, err := c.state.PinOfLayout(pin.ShardOf); err != nil || owned {
+			return false
+		}
+		used, err := bases()
+		return err == nil && !used[pin.ShardOf]
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
@@ -124,4 +126,26 @@ func TestRequestKeepsTheLayoutThatReplacesLostShards(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The stripes of a removed pin stay for a while, and must not make "peers rm" refuse their dead holders.
+func TestLeftoverShardsAreNoLastCopies(t *testing.T) {
+	simulate(t, Options{Peers: 5}, func(c *Cluster) {
+		d, _, restart := c.loseShards(api.PinOptions{Erasure: "2+1"})
+		defer restart()
+		count := func() (last int) {
+			for _, p := range slices.DeleteFunc(slices.Clone(c.Peers()), (*Peer).up) {
+				for _, err := range c.Leader().proc.Load().daemon.Cluster().LastCopies(context.Background(), []peer.ID{p.ID}) {
+					c.must(err)
+					last++
+				}
+			}
+			return last
+		}
+		before := count()
+		d.unpinIn("b")
+		if after, shards := count(), d.pinset().ShardCount(); before == 0 || after > 0 || shards == 0 {
+			t.Errorf("%d last copies before the unpin, and %d of %d shards after it", before, after, shards)
+		}
+	})
 }
