@@ -53,7 +53,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	version := c.deps.State.Version()
 	claim := api.Claim{Namespace: namespace.Name, ID: api.ClaimID{Cid: req.Cid, Key: req.Claim}, Options: options,
 		Inherited: storedInherited(version, open, &options), Created: c.creation.created(version, now), Creator: req.By.Principal()}
-	if exists && (req.Claim != "" || bulk && len(set.Of(namespace.Name)) > 1 && old.Options.Same(options)) {
+	if exists && (req.Claim != "" || bulk && len(set.Of(namespace.Name)) > 1 && sameButForForm(old.Options, options)) {
 		claim.Created, claim.Creator = old.Created, old.Creator
 	}
 	if req.Revision == 0 {
@@ -74,6 +74,12 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	}
 	w := claimWrite{req: req, set: set, claim: claim, had: form, trashed: trashed, by: by, now: now}
 	return c.planStorage(ctx, &w, prefer, have)
+}
+
+// sameButForForm reports whether the stored options of two claims differ at most in their shard size.
+func sameButForForm(a, b api.PinOptions) bool {
+	a.ShardSize = b.ShardSize
+	return a.Same(b)
 }
 
 // planStorage returns the command of a write with the form and the holders of its pin. prefer are the holders that
