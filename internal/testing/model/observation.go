@@ -60,7 +60,9 @@ func (r *run) performAndCompare(s Step) bool {
 	switch {
 	case !compares:
 	case !slices.Equal(got.refusals, want.refusals):
-		if isBetter := r.Property == Isolated && len(got.refusals) == 0; unsure || isBetter {
+		// After a loss, whether a drain would cost the quorum depends on the peers' roles.
+		mayBeBetter := r.Property == Isolated || s.Kind == "drain" && len(r.dead) > 0
+		if unsure || mayBeBetter && len(got.refusals) == 0 {
 			return false
 		}
 		r.fail(Different, s.id(), "the step is refused with %q, and in the first run with %q", got.refusals, want.refusals)

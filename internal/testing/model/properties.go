@@ -121,7 +121,8 @@ func (r *run) admits(s *Step) bool {
 		byAdmin := s.Kind == "convert" && s.By == operator && s.Form != "whole"
 		return !byAdmin && (r.variant.other == "" || s.Namespace == r.variant.other && s.Kind != "feed")
 	case s.Kind == "convert":
-		return r.claims[s.id()].stored() && !r.claims[s.id()].direct
+		c := r.claims[s.id()] // a plain pin lists the copies of a stronger code as its maximum
+		return c.stored() && !c.direct && (s.Namespace != api.DefaultNamespace || c.copies >= r.Code.Copies())
 	}
 	return s.Kind != "default code"
 }
@@ -134,6 +135,11 @@ func (r *run) mixesWithEverywhere(s *Step) bool {
 	}
 	s.Everywhere = s.Kind == "pin" && s.By == operator && s.Max == 0 && !s.Direct
 	return s.Form == "" && s.Kind != "default code"
+}
+
+// pinsEverywhere reports whether a namespace has put some pin on every peer.
+func (r *run) pinsEverywhere(namespace string) bool {
+	return slices.ContainsFunc(r.result.Plan.Steps, func(s Step) bool { return s.Everywhere && s.Namespace == namespace })
 }
 
 // lacksPeersForMinimum reports whether a loss has left too few peers for a claim that a step builds on. Such a write
