@@ -23,4 +23,6 @@ type AuditQuery struct {
 	Since     time.Time // if set, only records from this time on
 	After     uint64    // only records with a higher log index
 	Limit     int       // stop at the end of the log entry that reaches this many records; 0 means no limit
+	// Complete makes state.Pinset.Audit fail with gone if records after After have expired. The REST API ignores it.
+	Complete bool `json:"-" codec:"-"`
 }

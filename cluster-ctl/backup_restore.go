@@ -27,7 +27,8 @@ func backupRestoreCommand(p *program) *cli.Command {
 		Usage:     "Restore the cluster, a namespace or single pins from a snapshot",
 		ArgsUsage: "[SNAPSHOT]",
 		Description: "SNAPSHOT is an ID from 'backup ls'; the default is the latest, if all are of one cluster. The global flag --namespace restores only that namespace. " +
-			"A restore removes nothing: it adds pins with their content, and waits until they are pinned. Existing pins keep their options, but namespaces get their saved settings back. " +
+			"A restore removes nothing: it adds pins with their content, and waits until they are pinned. Existing pins keep their options. " +
+			"It first lists what was withdrawn or changed since the snapshot, and stops if that needs --keep-changes or --revert. " +
 			"To resume, run it again.\n\n" +
 			"A pin that is incomplete or corrupt in the snapshot, denied, or without a place does not stop the others. " +
 			"It is named, and the exit code is 4.\n\n" + targetHelp + "\n\nExample:\n" +
@@ -39,6 +40,10 @@ func backupRestoreCommand(p *program) *cli.Command {
 			&cli.BoolFlag{Name: "skip-secrets", Usage: "restore no IPNS names or webhooks"},
 			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the API tokens that the cluster lacks, even though they may have been revoked"},
 			&cli.BoolFlag{Name: "skip-tokens", Usage: "restore no API tokens"},
+			&cli.BoolFlag{Name: "keep-changes", Usage: importer.KeepChangesUsage},
+			&cli.StringSliceFlag{Name: "revert", Usage: importer.RevertUsage},
+			&cli.BoolFlag{Name: "drill", Usage: "leave out what acts outside this cluster: IPNS names, published pinsets and webhooks"},
+			&cli.BoolFlag{Name: "take-over", Usage: "the original cluster is gone: let the IPNS names and published pinsets override its records"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"}, Usage: "override the minimum `NUMBER` of replicas (-1: every peer)"},
 			&cli.IntFlag{Name: "replication-max", Aliases: []string{"rmax"}, Usage: "override the maximum `NUMBER` of replicas (-1: every peer)"},
 			&cli.DurationFlag{Name: "extend-expiry", Usage: "also restore expired pins and trash entries, and let none that is restored expire within `DURATION`, such as 7d"},
@@ -58,6 +63,8 @@ func checkRestoreArgs(c *cli.Context) error {
 		return usagef("--restore-tokens cannot be combined with --skip-tokens")
 	case c.IsSet("identity") && c.Bool("skip-secrets"):
 		return usagef("--identity cannot be combined with --skip-secrets")
+	case c.Bool("take-over") && (c.Bool("drill") || c.Bool("skip-secrets")):
+		return usagef("--take-over cannot be combined with --drill or --skip-secrets, which restore no names")
 	case c.IsSet("from-namespace") && c.String("namespace") == "":
 		return usagef("--from-namespace needs --namespace, which names the namespace to restore into")
 	case c.IsSet("extend-expiry") && c.Duration("extend-expiry") < time.Minute:
@@ -77,6 +84,10 @@ func restoreOptions(c *cli.Context) (o restore.Options, err error) {
 	}
 	o = restore.Options{From: c.String("from-namespace"), Into: c.String("namespace"), SkipSecrets: c.Bool("skip-secrets"), ExtendExpiry: c.Duration("extend-expiry"),
 		RestoreTokens: c.Bool("restore-tokens"), SkipTokens: c.Bool("skip-tokens"), DryRun: c.Bool("dry-run"), WaitTimeout: c.Duration("wait-timeout")}
+	o.Drill, o.TakeOver = c.Bool("drill"), c.Bool("take-over")
+	if o.Choices, err = importer.ParseChoices(c.StringSlice("revert"), c.Bool("keep-changes")); err != nil {
+		return o, usagef("%v", err)
+	}
 	for _, text := range syntax.List(strings.Join(c.StringSlice("cid"), ",")) {
 		id, err := api.DecodeCid(strings.TrimPrefix(text, "/ipfs/"))
 		if err != nil {
@@ -164,6 +175,10 @@ func writeRestoreReport(w io.Writer, r restoreReport) {
 		r.Pins, r.Pinned, humanize.IBytes(r.Bytes), r.Complete)
 	if r.Namespaces+r.Tokens+r.Records+r.Secrets > 0 {
 		fmt.Fprintf(w, "namespaces: %d, tokens: %d, records: %d, IPNS names and webhooks: %d\n", r.Namespaces, r.Tokens, r.Records, r.Secrets)
+	}
+	if r.Standby > 0 {
+		fmt.Fprintf(w, "IPNS names on standby: %d; newer records of the original cluster win, and published pinsets are not updated. "+
+			"If that cluster is gone, repeat the command with --take-over\n", r.Standby)
 	}
 	if r.Trashed > 0 {
 		fmt.Fprintf(w, "pins in a trash: %d; 'cluster-ctl namespace ls' shows whose, and 'cluster-ctl trash restore --namespace NAME' pins them again\n", r.Trashed)

@@ -28,7 +28,9 @@ func stateImportCommand(p program) *cli.Command {
 			"To resume an interrupted import, run the command again.\n\n" +
 			"An existing pin keeps its holders. A JSON object replaces its options; other formats leave it unchanged. Holders " +
 			"named in the file that are not cluster members are replaced.\n\n" +
-			"An export also restores its namespaces, overwriting the quotas of existing ones, and its API tokens. If a cluster that " +
+			"The import first lists what was withdrawn or changed since an export, and stops if that needs --keep-changes or --revert. " +
+			"A pin that has changed since loses nothing to its saved options.\n\n" +
+			"An export also restores its namespaces and its API tokens. If a cluster that " +
 			"has already run lacks some of these tokens, choose --restore-tokens or --skip-tokens. With --namespace, only that " +
 			"namespace of the export is imported; a file that has only pins of the default namespace goes into it. An import may " +
 			"exceed quotas.\n\n" +
@@ -41,6 +43,9 @@ func stateImportCommand(p program) *cli.Command {
 			&cli.StringFlag{Name: "from-namespace", Usage: "with --namespace, take the pins that the file has for the namespace `NAME`"},
 			&cli.BoolFlag{Name: "restore-tokens", Usage: "add the file's API tokens that the cluster lacks, even though they may have been revoked"},
 			&cli.BoolFlag{Name: "skip-tokens", Usage: "ignore the file's API tokens"},
+			&cli.BoolFlag{Name: "keep-changes", Usage: importer.KeepChangesUsage},
+			&cli.StringSliceFlag{Name: "revert", Usage: importer.RevertUsage},
+			&cli.BoolFlag{Name: "dry-run", Usage: "show what would be imported, and change nothing"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"force", "f"}, Usage: "do not prompt before removing pins"},
 			&cli.IntFlag{Name: "replication-min", Aliases: []string{"rmin"},
 				Usage: "override the minimum `NUMBER` of replicas of the imported pins (-1: every peer)"},
@@ -67,6 +72,9 @@ func (p program) stateImport(c *cli.Context) (err error) {
 	if options.Rules, err = importRules(c); err != nil {
 		return err
 	}
+	if options.Choices, err = importer.ParseChoices(c.StringSlice("revert"), c.Bool("keep-changes")); err != nil {
+		return err
+	}
 	if err := checkImportScope(c); err != nil {
 		return err
 	}
@@ -87,12 +95,24 @@ func (p program) stateImport(c *cli.Context) (err error) {
 	if err := i.Plan(c.Context, pinset); err != nil {
 		return err
 	}
+	if c.Bool("dry-run") {
+		showImportPlan(p.err, i)
+		return nil
+	}
 	if question := i.RemovalQuestion(); question != "" && !c.Bool("yes") {
 		if err := p.confirm(question, c.Args().First() == "-"); err != nil {
 			return err
 		}
 	}
 	return i.Apply(c.Context)
+}
+
+func showImportPlan(w io.Writer, i *importer.Importer) {
+	pins, namespaces, tokens, records := i.Planned()
+	fmt.Fprintf(w, "would import %d pins, %d namespaces, %d tokens and %d records\n", pins, namespaces, tokens, records)
+	if pins, records := i.Removals(); i.Replace {
+		fmt.Fprintf(w, "would remove %d pins and %d records\n", pins, records)
+	}
 }
 
 func checkImportScope(c *cli.Context) error {

@@ -68,7 +68,7 @@ func TestImportNeverWidensTheAllowedCodesSilently(t *testing.T) {
 	p.mustImport(line("none")+`{"type":"namespace","namespace":"default","erasure_allowed":"none"}`+"\n", "created 1 namespaces", "--part")
 	p.mustImport(withFields(namespaceLine("a"), `"erasure":"2+1"`), "restored the settings", "--part")
 	want("none", 2)
-	p.mustImport(line("8+3,4+2"), "become 4+2,8+3 instead of none", "--part")
+	p.mustImport(line("8+3,4+2"), "are none, and were 4+2,8+3", "--part", "--revert", "settings")
 	want("4+2,8+3", 1)
 }
 

@@ -170,6 +170,9 @@ func scanAudit(snapshot pebble.Reader, query api.AuditQuery, stop func() error, 
 	if err != nil {
 		return err
 	}
+	if query.Complete && meta.AuditFloor > query.After {
+		return api.Errorf(api.CodeGone, "the audit records up to log index %d have expired", meta.AuditFloor)
+	}
 	after := max(query.After, meta.AuditFloor)
 	if !query.Since.IsZero() {
 		if after, err = lastAuditBefore(snapshot, after, query.Since.Unix()); err != nil {

@@ -294,3 +294,13 @@ func TestAuditStopsWithContext(t *testing.T) {
 		t.Error(last)
 	}
 }
+
+func TestCompleteAuditFailsOnceRecordsHaveExpired(t *testing.T) {
+	p, query := withNamespaces(t, vfs.NewMem()), api.AuditQuery{Complete: true}
+	accept(t, p, state.AuditCommand{Action: "one", At: epoch})
+	must(collect(p.Audit(t.Context(), query)))
+	accept(t, p, state.TrimAuditCommand{Before: epoch.Add(time.Hour)})
+	if _, err := collect(p.Audit(t.Context(), query)); api.CodeOf(err) != api.CodeGone {
+		t.Errorf("got %v", err)
+	}
+}

@@ -17,7 +17,7 @@ import (
 
 // restoreOperations returns the operations that restore a content backup. The adder and the owned names must be open.
 func (d *Daemon) restoreOperations() []operation.Binding {
-	follows := follow.Kind
+	c, follows := d.opts.Config, follow.Kind
 	follows.Restore = nil // an existing follow stays: with its saved settings, it might unpin versions
 	r := receiver.Receiver{
 		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
@@ -25,7 +25,11 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
 			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)
 		},
-		RestoreRecord: func(ctx context.Context, saved state.Record, secret state.Secret) (bool, error) {
+		Public: c.IPFSPublic || c.IPFSNode != "" || len(c.IPFSAdmit) > 0,
+		RestoreRecord: func(ctx context.Context, saved state.Record, secret state.Secret, standby bool) (bool, error) {
+			if saved.Kind == naming.KindName && standby {
+				return d.naming.leader.RestoreOnStandby(ctx, saved, secret)
+			}
 			if saved.Kind == naming.KindName {
 				return d.naming.leader.Restore(ctx, saved, secret)
 			}

@@ -233,10 +233,10 @@ func (c *processes) Export(ctx context.Context, p model.Peer) ([]byte, error) {
 	return []byte(export + "\n"), err
 }
 
-func (c *processes) Import(ctx context.Context, p model.Peer, export []byte) error {
+func (c *processes) Import(ctx context.Context, p model.Peer, export []byte, revert []string) error {
 	file := filepath.Join(c.d.Dir, "export.ndjson")
 	c.check(os.WriteFile(file, export, 0o600))
-	_, err := c.peers[p.Number].Try(ctx, "cluster-service", "state", "import", "--skip-tokens", file)
+	_, err := c.peers[p.Number].Try(ctx, "cluster-service", "state", "import", "--skip-tokens", "--keep-changes", "--revert="+strings.Join(revert, ","), file)
 	if err != nil && strings.Contains(err.Error(), "keeps fewer blocks") { // the exit code does not tell a refusal from a failure
 		return api.Errorf(api.CodeInvalid, "%w: %s", model.ErrPartial, err.Error())
 	}

@@ -69,7 +69,7 @@ func TestCustomerAdministration(t *testing.T) {
 		says 'session has ended' page tokens
 		curl -q -fsS -d text "$CLUSTER_URL/upload/$(cat url)"
 		` + revoke)
-	d.Peers[0].Shell(`cluster-service state import --restore-tokens suspended.ndjson`)
+	d.Peers[0].Shell(`cluster-service state import --restore-tokens --revert settings suspended.ndjson`)
 	d.Peers[2].Start()
 	alice(`soon says suspended curl -sS http://` + d.Peers[2].IP + `:9094/pins`)
 	admin(`cluster-ctl namespace resume alice`)

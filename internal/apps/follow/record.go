@@ -59,7 +59,7 @@ type signedRecord struct {
 const maxDefaultFollows = 10 * api.MaxFollows
 
 // Kind declares the records of follows.
-var Kind = records.Kind[record]{Name: "follow", Limit: maxDefaultFollows, Check: checkImported, Restore: restore, Placement: func(r record) api.PinOptions {
+var Kind = records.Kind[record]{Name: "follow", Limit: maxDefaultFollows, Check: checkImported, Restore: restore, RestoreClaim: restoreVersion, Placement: func(r record) api.PinOptions {
 	options, _ := r.parseOptions() // load reports invalid ones
 	return placement(options)
 }}

@@ -1,8 +1,12 @@
 package follow
 
 import (
+	"encoding/json"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
 )
 
 // aheadOf reports whether r has seen a higher sequence than keys have for one of them.
@@ -34,4 +38,17 @@ func restore(current, saved record) record {
 		}
 	}
 	return saved
+}
+
+// restoreVersion puts a version behind those that the follow has. Its number may be from an earlier follow of the
+// name, or from another cluster, and would then displace a newer version.
+func restoreVersion(_ record, saved *api.Claim, _ time.Time) {
+	var v version
+	if json.Unmarshal([]byte(saved.Options.Metadata[metaVersion]), &v) != nil {
+		return
+	}
+	v.Number = 0
+	encoded, _ := json.Marshal(v) // it has just been decoded
+	saved.Options.Metadata = maps.Clone(saved.Options.Metadata)
+	saved.Options.Metadata[metaVersion] = string(encoded)
 }

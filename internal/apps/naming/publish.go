@@ -27,6 +27,10 @@ func (l *Leader) publish(ctx context.Context, req ops.Managed[api.NamePublish]) 
 	if err = cmp.Or(err, checkManager(e, req.Manager), l.admit(ctx, e.Name, &req.Request)); err != nil {
 		return api.OwnedName{}, err
 	}
+	if e.Value.Standby && req.Manager != "" {
+		return api.OwnedName{}, api.Errorf(api.CodeConflict, "the name is on standby since it was restored; "+
+			"if the original cluster is gone, repeat 'cluster-ctl backup restore' with --take-over")
+	}
 	if e, err = l.commit(ctx, e, req.Request, content{}); err != nil {
 		return api.OwnedName{}, err
 	}

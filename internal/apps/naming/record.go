@@ -15,7 +15,7 @@ import (
 const KindName = "name"
 
 // kind declares the records of names. A record is named /ipns/KEY, so a new label is one write.
-var kind = records.Kind[record]{Name: KindName, Limit: 1000, RestoredExpiry: restoredExpiry}
+var kind = records.Kind[record]{Name: KindName, Limit: 1000, RestoreClaim: restoreTarget}
 
 type entry = records.Entry[record]
 
@@ -47,6 +47,8 @@ type record struct {
 	ValidUntil time.Time     `json:"valid_until,omitzero"` // the latest Expires so far
 	Updated    time.Time     `json:"updated,omitzero"`
 	Imported   bool          `json:"imported,omitempty"`
+	// Standby marks a restored name whose original may still be running. Only a person's request raises its sequence.
+	Standby bool `json:"standby,omitempty"`
 
 	Pinned   bool       `json:"pinned,omitempty"`
 	Complete api.Path   `json:"complete,omitempty"`
@@ -123,10 +125,13 @@ func (r *record) publish(req api.NamePublish, now time.Time) error {
 	if current := cmp.Or(r.Path, api.NoPath); req.Previous != "" && req.Previous != current {
 		return api.Errorf(api.CodeConflict, "the target of %s is %s, not %s; read the name again", r.Label, current, req.Previous)
 	}
+	if r.Standby && req.Sequence == 0 {
+		r.passOriginal(now)
+	}
 	if err := r.advance(req.Sequence, now); err != nil {
 		return err
 	}
-	r.Path, r.Pinned, r.Updated = req.Path, pins(req.NameTarget), now
+	r.Path, r.Pinned, r.Updated, r.Standby = req.Path, pins(req.NameTarget), now, false
 	r.TTL, r.Lifetime = cmp.Or(req.TTL, r.TTL), cmp.Or(req.Lifetime, r.Lifetime)
 	r.renew(now)
 	if r.Pinned {

@@ -87,9 +87,11 @@ func (l *Leader) overtake(ctx context.Context, e entry, found content) error {
 		switch {
 		case !superseded(r):
 			return errUnchanged
-		case found.path != r.Path && l.now().Sub(r.Updated) > takeover:
+		case found.path != r.Path && (r.Standby || l.now().Sub(r.Updated) > takeover):
 			return fmt.Errorf("another node with this key has published %s with the sequence %d; publish again to replace that, or remove the name",
 				found.path, found.sequence)
+		case r.Standby:
+			return errUnchanged
 		}
 		r.Sequence = found.sequence
 		return r.advance(0, l.now())

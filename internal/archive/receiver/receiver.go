@@ -63,7 +63,8 @@ type Receiver struct {
 	Place    func(context.Context, ops.RestorePlacement) (api.Placement, error)
 	Denies   func(multihash.Multihash) (bool, error)
 	// RestoreRecord stores a record with its secret unless the cluster has it.
-	RestoreRecord func(context.Context, state.Record, state.Secret) (changed bool, err error)
+	RestoreRecord func(_ context.Context, _ state.Record, _ state.Secret, standby bool) (changed bool, err error)
+	Public        bool // IPNS records may leave the cluster
 }
 
 // Bindings returns the operations that the receiving peer answers.
@@ -79,7 +80,7 @@ func (r Receiver) Bindings() []operation.Binding {
 
 func (r Receiver) tenants(ctx context.Context) (operation.File, error) {
 	tenants, err := r.Importer.Tenants(ctx)
-	tenants.Records = nil // an import does not compare them
+	tenants.NamesOnStandby = r.Public
 	return operation.File{Name: "tenants.json", Write: func(w io.Writer) error { return json.NewEncoder(w).Encode(tenants) }}, err
 }
 

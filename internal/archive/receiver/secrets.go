@@ -23,7 +23,7 @@ const (
 
 // secrets stores the records and webhooks that the cluster lacks. The failure of one does not stop the others.
 func (r Receiver) secrets(ctx context.Context, body []byte) (result api.RestoreResult, _ error) {
-	var contents secrets.Contents
+	var contents secrets.Request
 	if json.Unmarshal(body, &contents) != nil { // the error may quote a secret
 		return result, api.Errorf(api.CodeInvalid, "the request is not the JSON of a snapshot's secrets; use 'cluster-ctl backup restore'")
 	}
@@ -53,7 +53,9 @@ func (r Receiver) secrets(ctx context.Context, body []byte) (result api.RestoreR
 		})
 	}
 	for _, record := range contents.Records {
-		store(record.Namespace, fmt.Sprintf("%s %.300q", record.Kind, record.Name), func() (bool, error) { return r.RestoreRecord(ctx, record.Stored(), record.Secret) })
+		store(record.Namespace, fmt.Sprintf("%s %.300q", record.Kind, record.Name), func() (bool, error) {
+			return r.RestoreRecord(ctx, record.Stored(), record.Secret, r.Public && !contents.TakeOver)
+		})
 	}
 	awaitEvents := sync.OnceFunc(func() { r.awaitEvents(ctx) })
 	for _, webhook := range contents.Webhooks {

@@ -14,9 +14,29 @@ import (
 
 var errOnlyAdds = errors.New("a restore only adds to the pinset")
 
-// Dump implements importer.Pinset. Only an import that replaces pins, or reads a bare list, calls it.
-func (*run) Dump(context.Context, string, func(uint64) error, func(backup.Record) error) ([]string, error) {
-	return nil, errOnlyAdds
+// Dump implements importer.Pinset. It lists only the pins, of all namespaces.
+func (r *run) Dump(ctx context.Context, _ string, _ func(uint64) error, each func(backup.Record) error) ([]string, error) {
+	info, export, err := r.cluster.BackupPinset(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer export.Close()
+	if info.Stale {
+		return nil, api.Errorf(api.CodeNoLeader, "the peer's pinset may be out of date; try again when the cluster has a leader")
+	}
+	if _, err = backup.Read(export, backup.Rules{}, func(e backup.Entry) error { return each(e.Record()) }); err != nil {
+		return nil, api.Errorf(api.CodeUnavailable, "cannot read the cluster's pinset; try again: %w", err)
+	}
+	return nil, nil
+}
+
+// importPresent stores claims on content that the cluster has. Unlike that of a saved pin, a failure ends the restore.
+func (r *run) importPresent(ctx context.Context, lines *importer.Lines) (importer.ImportResult, error) {
+	result, err := r.sendRecords(ctx, lines)
+	if err == nil && len(result.Failed) > 0 {
+		err = api.Errorf(result.Failed[0].Reason, "cannot keep %s pinned: %s", result.Failed[0].Cid, result.Failed[0].Message)
+	}
+	return r.conclude(api.RestoreResult{}, err)
 }
 
 // Remove implements importer.Pinset.

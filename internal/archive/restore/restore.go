@@ -34,6 +34,7 @@ type Snapshot interface {
 
 // Cluster is a client of an administrator that sees the pins of all namespaces.
 type Cluster interface {
+	BackupPinset(context.Context) (api.BackupInfo, io.ReadCloser, error)
 	RestoreTenants(context.Context) (io.ReadCloser, error)
 	RestoreCheck(context.Context, []api.Cid) ([]api.RestoreState, error)
 	RestoreRecords(context.Context, []byte) (api.RestoreResult, error)
@@ -54,6 +55,9 @@ type Options struct {
 	ExtendExpiry              time.Duration  // if not 0, no restored pin expires sooner, even if it has expired
 	DryRun                    bool
 	WaitTimeout               time.Duration // 0 means no limit
+	Drill                     bool          // leave out what acts outside the cluster: names, publications and webhooks
+	TakeOver                  bool          // names override the records of the original cluster
+	importer.Choices
 
 	Log     io.Writer                // receives notes for the user
 	Failure func(api.RestoreFailure) // receives each item that is not restored completely
@@ -76,6 +80,9 @@ type Summary struct {
 	Expired    uint64 `json:"expired"`    // pins of any namespace that were skipped
 	Trashed    uint64 `json:"trashed"`    // selected pins that are entries of a trash
 	Failures   uint64 `json:"failures"`   // calls of Options.Failure
+
+	Standby int               `json:"standby_names,omitempty"` // names that do not override the records of the original cluster
+	Changes []importer.Change `json:"changes,omitempty"`
 }
 
 // ErrWaitTimeout means that Options.WaitTimeout has expired.
@@ -89,7 +96,7 @@ type run struct {
 	stop     context.CancelCauseFunc // ends the run, so that the importer does not retry what has been retried
 	slots    chan struct{}           // one for each request with content
 	secrets  secrets.Contents
-	denied   map[string]bool // the multihashes that the snapshot denies; empty if Cids are given
+	denied   map[string]bool // the multihashes that the restored rules deny
 
 	mu          sync.Mutex
 	summary     Summary
@@ -126,7 +133,7 @@ func (r *run) restore(ctx context.Context) (err error) {
 	defer r.sent.close()
 	if r.DryRun {
 		imported.Log, imported.AfterPins = io.Discard, nil
-		r.summary.Secrets = len(r.secrets.Records) + len(r.secrets.Webhooks)
+		r.summary.Secrets += len(r.secrets.Records) + len(r.secrets.Webhooks)
 		return imported.Apply(ctx)
 	}
 	if err := imported.Apply(ctx); err != nil {
@@ -138,16 +145,15 @@ func (r *run) restore(ctx context.Context) (err error) {
 	return r.storeWebhooks(ctx)
 }
 
-// plan checks the pinset of the snapshot, and compares its namespaces and tokens with the cluster's.
+// plan checks the pinset of the snapshot, and compares it and the secrets with the cluster.
 func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importer, error) {
 	options := importer.Options{Rules: backup.Rules{Now: time.Now(), Change: r.Change}, From: r.From, Into: r.Into,
 		RestoreTokens: r.RestoreTokens, SkipTokens: r.SkipTokens, Log: lockedWriter{&r.mu, r.Log},
-		Snapshot: true, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys}
+		Snapshot: true, BatchPins: 2 * groupPins, Trusted: true, DenyFirst: true, AfterPins: r.storeKeys,
+		Choices: r.Choices, Drill: r.Drill, Secrets: r.savedSecrets(), ImportPresent: r.importPresent}
 	if r.ExtendExpiry > 0 {
 		options.Rules.MinExpiry = options.Rules.Now.Add(r.ExtendExpiry).Truncate(time.Second)
 	}
-	r.denied = map[string]bool{}
-	options.VisitDenied = func(c api.Cid) { r.denied[string(c.Hash())] = true }
 	wanted, found := map[api.Cid]bool{}, map[api.Cid]bool{}
 	for _, c := range r.Cids {
 		wanted[c], wanted[otherForm(c)] = true, true
@@ -176,7 +182,12 @@ func (r *run) plan(ctx context.Context, export io.ReadSeeker) (*importer.Importe
 		err = imported.Plan(ctx, r)
 	}
 	r.summary.Pins, r.summary.Namespaces, r.summary.Tokens, r.summary.Records = imported.Planned()
-	r.summary.Expired = imported.Expired()
+	r.summary.Expired, r.summary.Changes = imported.Expired(), imported.Changes()
+	r.denied = map[string]bool{}
+	for _, c := range imported.Denied() {
+		r.denied[string(c.Hash())] = true
+	}
+	r.chooseSecrets(imported)
 	return imported, err
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/secrets"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // secretsPerRequest keeps a request within its limit, also if every record has the largest size.
@@ -18,7 +20,7 @@ const secretsPerRequest = 64
 // openSecrets decrypts the secrets that belong to the restore. Single pins and a copy into another
 // namespace have none.
 func (r *run) openSecrets(ctx context.Context) (contents secrets.Contents, _ error) {
-	if r.SkipSecrets || len(r.Cids) > 0 || r.From != "" && r.From != r.Into {
+	if r.SkipSecrets || r.Drill && len(r.Identities) == 0 || len(r.Cids) > 0 || r.From != "" && r.From != r.Into {
 		return contents, nil
 	}
 	sealed, err := r.snapshot.Secrets(ctx)
@@ -34,12 +36,48 @@ func (r *run) openSecrets(ctx context.Context) (contents secrets.Contents, _ err
 		return contents, errors.New("the snapshot has encrypted IPNS keys or webhooks; " +
 			"give the private key with --identity FILE, or restore without them with --skip-secrets")
 	}
-	if contents, err = secrets.Open(bytes.NewReader(sealed), r.Identities); err != nil || r.Into == "" {
+	if contents, err = secrets.Open(bytes.NewReader(sealed), r.Identities); err == nil && r.Drill {
+		fmt.Fprintf(r.Log, "the key decrypts %d IPNS names and %d webhooks, which a drill leaves out\n", len(contents.Records), len(contents.Webhooks))
+		return secrets.Contents{}, nil
+	}
+	if err != nil || r.Into == "" {
 		return contents, err
 	}
 	contents.Records = slices.DeleteFunc(contents.Records, func(record secrets.Record) bool { return record.Namespace != r.Into })
 	contents.Webhooks = slices.DeleteFunc(contents.Webhooks, func(webhook secrets.Webhook) bool { return webhook.Namespace != r.Into })
 	return contents, nil
+}
+
+func (r *run) savedSecrets() (all []state.Record) {
+	for _, record := range r.secrets.Records {
+		all = append(all, record.Stored())
+	}
+	for _, webhook := range r.secrets.Webhooks {
+		all = append(all, state.Record{RecordKey: importer.WebhookKey(webhook.Namespace, webhook.ID)})
+	}
+	return all
+}
+
+// chooseSecrets reduces the secrets to those that are sent. One that exists is only counted, because its owner may
+// withdraw it during the restore.
+func (r *run) chooseSecrets(plan *importer.Importer) {
+	skips := func(key state.RecordKey) bool {
+		if plan.Exists(key) {
+			r.summary.Secrets++
+		}
+		return plan.Exists(key) || plan.Omits(key)
+	}
+	r.secrets.Webhooks = slices.DeleteFunc(r.secrets.Webhooks, func(w secrets.Webhook) bool { return skips(importer.WebhookKey(w.Namespace, w.ID)) })
+	r.secrets.Records = slices.DeleteFunc(r.secrets.Records, func(record secrets.Record) bool {
+		saved := record.Stored()
+		if plan.OnStandby(saved) {
+			if r.TakeOver {
+				return false
+			}
+			r.summary.Standby++
+		}
+		return skips(saved.RecordKey)
+	})
 }
 
 // storeKeys runs after the pins are stored, so that a name finds its target, and before the records, so that
@@ -65,7 +103,7 @@ func (r *run) storeWebhooks(ctx context.Context) error {
 
 func (r *run) storeSecrets(ctx context.Context, some secrets.Contents) error {
 	some.Version = r.secrets.Version
-	body, err := json.Marshal(some)
+	body, err := json.Marshal(secrets.Request{Contents: some, TakeOver: r.TakeOver})
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,12 @@ type Contents struct {
 	Records  []Record  `json:"records"`
 }
 
+// Request asks a peer to restore contents.
+type Request struct {
+	Contents
+	TakeOver bool `json:"take_over,omitempty"` // the names override the records of the original cluster
+}
+
 // Webhook is a webhook without the state of its deliveries.
 type Webhook struct {
 	ID            string          `json:"id"`

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -40,7 +41,29 @@ func (i Importer) Tenants(ctx context.Context) (out importer.TenantsResult, err 
 	}
 	out.CommandVersion = i.Pinset.Version()
 	out.Supported = out.CommandVersion >= api.NamespacesSince
-	out.Tenants, err = backup.DumpTenants(ctx, i.Pinset, i.Cluster.Now())
+	return withContents(ctx, out, i.Pinset, i.Cluster.Now())
+}
+
+// withContents adds what a plan compares its input with. It reads the history last, which then has every removal.
+func withContents(ctx context.Context, out importer.TenantsResult, pinset *state.Pinset, now time.Time) (_ importer.TenantsResult, err error) {
+	if out.Tenants, err = backup.DumpTenants(ctx, pinset, now); err != nil {
+		return out, err
+	}
+	for record, err := range pinset.Records("", api.AllNamespaces) {
+		if err != nil {
+			return out, err
+		}
+		if record.HasSecret && record.Namespace != records.ClusterWide {
+			out.Secrets = append(out.Secrets, record)
+		}
+	}
+	for webhook, err := range pinset.Webhooks(api.AllNamespaces) {
+		if err != nil {
+			return out, err
+		}
+		out.Secrets = append(out.Secrets, state.Record{RecordKey: importer.WebhookKey(webhook.Namespace, webhook.ID)})
+	}
+	out.History, err = importer.ReadHistory(pinset.Audit(ctx, api.AuditQuery{Complete: true}))
 	return out, err
 }
 

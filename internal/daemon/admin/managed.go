@@ -2,19 +2,17 @@ package admin
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/versions"
-	"github.com/holdfast-ipfs/holdfast/state"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 )
 
-// The kind of a name's record, and the metadata with which its claims refer to it.
-const nameKind, metaName = "name", "holdfast-name"
-
-// adaptManaged changes a saved pin that MFS, a name or a sync has made, because these may have moved on since.
+// adaptManaged changes a saved pin that MFS, a name, a follow or a sync has made, because these may have moved on since.
 func (c *changer) adaptManaged(line *api.BulkLine) error {
 	if (api.Pin{Cid: line.Cid, PinOptions: line.Options}).IsFiles() {
 		return c.detachTree(line)
@@ -25,16 +23,15 @@ func (c *changer) adaptManaged(line *api.BulkLine) error {
 	saved := *line.Import.Claim
 	saved.Options = line.Options
 	present, exists, err := c.presentClaim(saved.Namespace, api.ClaimID{Cid: line.Cid, Key: saved.ID.Key})
-	switch {
-	case err != nil:
-	case exists:
-		if versions.Compare(present, saved) > 0 || saved.ID.IsName() && !present.Options.ExpireAt.Equal(saved.Options.ExpireAt) {
-			line.Import.KeepExisting = true
-		}
-	case saved.ID.IsName() && saved.Options.ExpireAt.IsZero():
-		var name state.Record
-		name, err = c.pinset.Record(state.RecordKey{Kind: nameKind, Namespace: saved.Namespace, Name: saved.Options.Metadata[metaName]})
-		line.Options.ExpireAt = c.kinds.Expiry(name, line.Cid, c.cluster.Now())
+	if err != nil {
+		return err
+	}
+	differs := exists && (!present.Options.ExpireAt.Equal(saved.Options.ExpireAt) || !maps.Equal(present.Options.Metadata, saved.Options.Metadata))
+	owned, err := records.NewTable(c.cluster, c.pinset).RestoreClaim(&saved, c.kinds, c.cluster.Now())
+	if !exists {
+		line.Options = saved.Options
+	} else if versions.Compare(present, saved) > 0 || differs && (owned || saved.ID.IsName()) {
+		line.Import.KeepExisting = true
 	}
 	return err
 }

@@ -77,8 +77,7 @@ func (p *stoppedPinset) Tenants(ctx context.Context) (out importer.TenantsResult
 	}
 	out.Members = []peer.ID{p.peer.Identity.ID}
 	out.NeverRan = p.state.ClusterID() == ""
-	out.Tenants, err = backup.DumpTenants(ctx, p.state, time.Now())
-	return out, err
+	return withContents(ctx, out, p.state, time.Now())
 }
 
 // unappliedNote returns a note if the Raft log is ahead of the pinset.

@@ -1,12 +1,14 @@
 package dev
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/client"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
 )
 
 func (b *backedUp) mustRestore(t *testing.T, to restore.Cluster) {
@@ -52,4 +54,31 @@ func TestRestoredTargetOfANameExpires(t *testing.T) {
 		t.Errorf("the old target expires at %s, and the current one at %s", expiry(old), expiry(current))
 	}
 	admin.wantText(old, "old")
+}
+
+func TestRestoredVersionDisplacesNoNewerOne(t *testing.T) {
+	slow.Test(t)
+	admin, all := newRestoreTarget(t)
+	ctx, spec := t.Context(), api.FollowSpec{Keep: 2}
+	follow := func(texts ...string) (first api.Cid) {
+		for _, text := range texts {
+			c := admin.store(text)
+			first, spec.Name = cmp.Or(first, c), publishName(t, admin.peer, "/ipfs/"+c.String())
+			must(admin.AddFollow(ctx, spec))(t)
+			eventually(t, "the follow has "+text, func() bool {
+				f := must(admin.CheckFollow(ctx, spec.Name))(t)
+				return f.Target == c && f.State == api.FollowCurrent
+			})
+		}
+		return first
+	}
+	follow("one", "two", "three")
+	b := snapshotOf(t, admin)
+	must(0, admin.RemoveFollow(ctx, spec.Name, false))(t)
+	kept := follow("four", "five") // numbered from 1 again
+	b.mustRestore(t, all)
+	eventually(t, "two versions are left", func() bool { return len(must(admin.CheckFollow(ctx, spec.Name))(t).Versions) == 2 })
+	if !admin.hasPin(kept) {
+		t.Error("a restored version has displaced a newer one")
+	}
 }

@@ -27,8 +27,9 @@ type Options struct {
 	Replace       bool // remove what the file lacks from the namespaces that it covers
 	RestoreTokens bool // add tokens that may have been revoked
 	SkipTokens    bool
-	Kinds         records.Restorers // check the file's records
-	Log           io.Writer         // receives notes and counts for the user
+	Choices
+	Kinds records.Restorers // check the file's records
+	Log   io.Writer         // receives notes and counts for the user
 	// Progress, if not nil, receives the number of pins imported so far.
 	Progress func(n uint64, last bool)
 
@@ -41,13 +42,18 @@ type Options struct {
 	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
 	// memory for each pin, and cannot be combined with Replace.
 	Trusted bool
-	// Only, if not nil, selects pins. Of the rest of the input, only the namespaces that they lack are imported.
+	// Only, if not nil, selects pins. Of the rest of the input, only the deny rules for other CIDs
+	// and the namespaces that they lack are imported.
 	// The pins of follows, names and published pinsets become ordinary pins.
 	Only func(api.Cid) bool
 	// Visit, if not nil, receives each selected pin during Check.
 	Visit func(api.Pin)
-	// VisitDenied, if not nil, receives the CID of each deny rule during Check, also of those outside the namespace.
-	VisitDenied func(api.Cid)
+	// Secrets are the names and webhooks that the caller stores, unless the plan Omits them.
+	Secrets []state.Record
+	// Drill leaves out the publications.
+	Drill bool
+	// ImportPresent, if not nil, replaces Pinset.Import for claims that the input does not have.
+	ImportPresent func(context.Context, *Lines) (ImportResult, error)
 	// DenyFirst stores the deny rules before the pins, whose content would otherwise be served meanwhile.
 	DenyFirst bool
 	// AfterPins, if not nil, runs before the records are stored.
@@ -63,19 +69,22 @@ type Importer struct {
 	pinset   Pinset
 
 	// The following fields are set by Check, the first pass over the input.
-	lineOf       map[entryKey]int         // line of each pin and claim
-	listed       map[entryKey]bool        // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
-	depthLimited map[string]int           // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
-	tenants      backup.Tenants           // the namespaces and tokens to store
-	records      []backup.Record          // the replicated records to store
-	hasRecord    map[state.RecordKey]bool // the records in the input, in either form
-	hasClaims    bool                     // the input has claim records
-	hasTrash     bool                     // some of them are entries of a trash
-	layouts      map[string]*savedLayout  // by ID
-	hasSharding  bool                     // a selected pin is sharded, or asks to be
-	widest       api.Erasure              // of the selected pins, the code that needs the most peers
-	total        uint64                   // pins and claims in the input, including those outside the scope
-	expired      uint64                   // pins and claims that were skipped for their expiry, in all namespaces
+	lineOf       map[entryKey]int           // line of each pin and claim
+	listed       map[entryKey]bool          // pins that the file only names, without options (backup.Entry.Listed); true if already in the cluster
+	depthLimited map[string]int             // for each namespace in the file, a line with a depth-limited pin that its target namespace would reject
+	tenants      backup.Tenants             // the namespaces and tokens to store
+	records      []backup.Record            // the replicated records to store
+	hasRecord    map[state.RecordKey]bool   // the records in the input, in either form
+	claimRecords []state.Record             // those that are claims
+	partsOf      map[state.RecordKey]uint64 // number of claims; see partOf
+	export       bool                       // the input is an export, not another list
+	hasClaims    bool                       // the input has claim records
+	hasTrash     bool                       // some of them are entries of a trash
+	layouts      map[string]*savedLayout    // by ID
+	hasSharding  bool                       // a selected pin is sharded, or asks to be
+	widest       api.Erasure                // of the selected pins, the code that needs the most peers
+	total        uint64                     // pins and claims in the input, including those outside the scope
+	expired      uint64                     // pins and claims that were skipped for their expiry, in all namespaces
 
 	// The following fields are set by planTenants and compare, which read the cluster's state.
 	created, updated []string        // names of the namespaces that the import creates or updates
@@ -83,6 +92,7 @@ type Importer struct {
 	otherRecords     []backup.Record // the replicated records that --replace removes
 	recordsForms     bool            // the cluster stores the form of a claim
 	protected        int             // how many of others are protected
+	plan
 }
 
 // New returns an import of in, which it reads twice.
@@ -118,23 +128,6 @@ func Override(lo, hi int, peers []peer.ID) (func(*api.Pin), error) {
 	}, nil
 }
 
-// Plan compares the input with the pinset to import into, and changes nothing.
-func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
-	i.pinset = pinset
-	if err := i.planTenants(ctx); err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
-	}
-	if i.Replace || len(i.listed) > 0 {
-		return i.compare(ctx)
-	}
-	return nil
-}
-
-// Planned counts what Apply sends. It omits namespaces and tokens that need no change.
-func (i *Importer) Planned() (pins uint64, namespaces, tokens, records int) {
-	return i.scope.total(), len(i.tenants.Namespaces), len(i.tenants.Tokens), len(i.records)
-}
-
 // Expired counts the pins of all namespaces that were skipped because they have expired. It is 0 with Only.
 func (i *Importer) Expired() uint64 { return i.expired }
 
@@ -144,6 +137,9 @@ func (i *Importer) Apply(ctx context.Context) error {
 		return err
 	}
 	if err := i.storeDenyRules(ctx); err != nil {
+		return err
+	}
+	if err := i.preserveVersions(ctx); err != nil {
 		return err
 	}
 	if err := i.store(ctx); err != nil {
@@ -200,9 +196,10 @@ func (i *Importer) Check() error {
 	if other := summary.Pins - i.scope.total(); other > 0 {
 		fmt.Fprintf(i.Log, "skipped %d pins of other namespaces than %s\n", other, i.scope.from)
 	}
-	i.total, i.tenants = summary.Pins, i.scope.tenants(summary.Tenants)
+	i.total, i.export, i.tenants = summary.Pins, summary.Export, i.scope.tenants(summary.Tenants)
 	i.selectRecords(summary.Tenants.Records)
-	if i.scope.total() == 0 && len(i.records) == 0 && i.Replace {
+	inScope := func(r backup.Record) bool { return i.scope.selects(r.Stored.Namespace) }
+	if i.scope.total() == 0 && !slices.ContainsFunc(i.records, inScope) && i.Replace {
 		return errors.New("nothing was changed: the file has no pins, so --replace would remove every pin")
 	}
 	return nil
@@ -215,7 +212,7 @@ func (i *Importer) scan() (backup.Summary, error) {
 	var problems []string
 	i.lineOf, i.listed, i.scope.pinsIn = map[entryKey]int{}, map[entryKey]bool{}, map[string]uint64{}
 	i.depthLimited, i.hasRecord = map[string]int{}, map[state.RecordKey]bool{}
-	i.layouts = map[string]*savedLayout{}
+	i.layouts, i.partsOf = map[string]*savedLayout{}, map[state.RecordKey]uint64{}
 	summary, err := i.read(i.noteShard, func(e backup.Entry) error {
 		if err := i.note(e); err != nil && len(problems) < maxProblems {
 			problems = append(problems, fmt.Sprintf("line %d: %v", e.Line, err))
@@ -266,6 +263,10 @@ func (i *Importer) note(e backup.Entry) error {
 			if err := i.noteRecord(saved); err != nil {
 				return err
 			}
+			i.claimRecords = append(i.claimRecords, saved)
+		}
+		if record, found := partOf(e); found {
+			i.partsOf[record]++
 		}
 	}
 	if i.hasClaims {
@@ -317,7 +318,8 @@ func (i *Importer) readSelected(each func(backup.Entry) error) (backup.Summary, 
 		return each(e)
 	})
 	namespaces := slices.DeleteFunc(summary.Tenants.Namespaces, func(n backup.Namespace) bool { return !used[n.Name] })
-	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces}
+	rules := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind || i.Only(fieldsOf(r.Value).Cid) })
+	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces, Records: rules}
 	return summary, err
 }
 
@@ -329,18 +331,23 @@ func (i *Importer) store(ctx context.Context) error {
 	var replaced, detached []backup.Record
 	summary, err := i.read(nil, func(e backup.Entry) error {
 		switch {
-		case !i.scope.selects(namespaceOf(e)):
+		case !i.scope.selects(namespaceOf(e)), i.omits(e):
 			return nil
 		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // the file has no options for this pin, so storing it would erase the existing ones
 			present++
 			return nil
-		case e.Known && !i.scope.moves():
+		case e.Known && !i.scope.moves() && len(i.keptPins) == 0:
 			return out.addText(e.Text)
 		case e.Known:
 			if err := e.Pin.UnmarshalJSON(e.Text); err != nil {
 				return err
 			}
 		}
+		if i.keepsPin(e) {
+			present++
+			return nil
+		}
+		i.releaseTarget(e.Claim)
 		i.chooseForm(&e)
 		record := i.scope.record(e)
 		if i.Only != nil && len(record.Claims) > 0 && detach(&record.Claims[0]) {

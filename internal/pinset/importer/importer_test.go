@@ -145,7 +145,7 @@ func TestRevokedTokensNeedConsent(t *testing.T) {
 		var out strings.Builder
 		i := New(nil, test.Options)
 		i.Log, i.pinset, i.tenants.Tokens = &out, tokenHolder{}, test.tokens
-		err := i.planTenants(t.Context())
+		err := i.Plan(t.Context(), i.pinset)
 		if (err != nil) != (test.problem != "") || !strings.Contains(fmt.Sprint(err), test.problem) || err == nil && len(i.tenants.Tokens) != test.added {
 			t.Errorf("%s: adds %v, %v", name, i.tenants.Tokens, err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // Pinset is the pinset that an import changes.
@@ -48,6 +49,13 @@ type TenantsResult struct {
 	NeverRan       bool      // the peer has never been started, so it has not revoked any token
 	Members        []peer.ID `json:",omitempty"` // empty from a peer of a release without erasure coding
 	Draining       int       `json:",omitempty"` // how many of them take no new shards
+
+	// Peers of earlier releases send none of the following.
+
+	Secrets []state.Record `json:",omitempty"` // the names, without their keys, and the webhooks, as records without a value
+	History History
+	// NamesOnStandby says that restored names do not override the records of the original cluster.
+	NamesOnStandby bool `json:",omitempty"`
 }
 
 // FailureOf returns an ImportFailure that names the pin or claim of a record. Its Error is not set.

@@ -2,7 +2,6 @@ package importer
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -11,9 +10,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
-
-// denyKind is denyrules.Kind.Name. That package has too many dependencies for a client.
-const denyKind = "deny"
 
 // noteRecord checks and indexes a record that the file has, as a line of its own or as a claim.
 func (i *Importer) noteRecord(saved state.Record) error {
@@ -25,13 +21,10 @@ func (i *Importer) noteRecord(saved state.Record) error {
 }
 
 // selectRecords chooses the records to import. None is copied to another namespace, because a value may
-// depend on its own.
+// depend on its own. Deny rules are always chosen, because any pin may contain a denied block.
 func (i *Importer) selectRecords(all []state.Record) {
 	for k := range all {
-		if rule := (api.DenyRule{}); i.VisitDenied != nil && all[k].Kind == denyKind && json.Unmarshal([]byte(all[k].Value), &rule) == nil {
-			i.VisitDenied(rule.Cid)
-		}
-		if i.scope.selects(all[k].Namespace) && !i.scope.moves() {
+		if i.scope.selects(all[k].Namespace) && !i.scope.moves() || all[k].Kind == denyKind {
 			i.records = append(i.records, backup.Record{Stored: &all[k]})
 		}
 	}
@@ -64,12 +57,27 @@ func (i *Importer) compareRecord(key state.RecordKey) {
 
 func (i *Importer) keepsRecord(key state.RecordKey) bool { return i.hasRecord[key] && !i.scope.moves() }
 
+// Denied returns the CIDs of the deny rules in the plan.
+func (i *Importer) Denied() (cids []api.Cid) {
+	for _, record := range i.records {
+		if c := fieldsOf(record.Stored.Value).Cid; record.Stored.Kind == denyKind && c.Defined() {
+			cids = append(cids, c)
+		}
+	}
+	return cids
+}
+
+// recordsToSend omits, for a restore, the records that existed. One may be withdrawn while the content is sent.
+func (i *Importer) recordsToSend() []backup.Record {
+	return slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool { return i.Snapshot && i.Exists(r.Stored.RecordKey) })
+}
+
 // storeDenyRules stores the deny rules if they come first. storeRecords then finds them present.
 func (i *Importer) storeDenyRules(ctx context.Context) error {
 	if !i.DenyFirst {
 		return nil
 	}
-	rules := slices.DeleteFunc(slices.Clone(i.records), func(r backup.Record) bool { return r.Stored.Kind != denyKind })
+	rules := slices.DeleteFunc(i.recordsToSend(), func(r backup.Record) bool { return r.Stored.Kind != denyKind })
 	if _, err := sendInOrder(ctx, i.pinset.Import, rules); err != nil {
 		return i.errIncomplete(err)
 	}
@@ -79,7 +87,7 @@ func (i *Importer) storeDenyRules(ctx context.Context) error {
 // storeRecords runs after the pins are stored, so that a follow finds its versions, and before --replace
 // removes pins, which a follow that it removes would pin again.
 func (i *Importer) storeRecords(ctx context.Context) error {
-	stored, err := sendInOrder(ctx, i.pinset.Import, i.records)
+	stored, err := sendInOrder(ctx, i.pinset.Import, i.recordsToSend())
 	if err != nil {
 		return i.errIncomplete(err)
 	}

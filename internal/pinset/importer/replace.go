@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 // compare reads the cluster's pinset. It marks which of the file's bare CIDs are already pinned
@@ -27,6 +28,9 @@ func (i *Importer) compare(ctx context.Context) error {
 		if record.Stored != nil {
 			i.compareRecord(record.Stored.RecordKey)
 		}
+		if record.IsPin() && len(record.Claims) == 0 {
+			i.notePresent(state.PlainClaim(record.Pin))
+		}
 		pin := api.Pin{Cid: record.Pin.Cid, Revision: record.Pin.Revision, Timestamp: record.Pin.Timestamp}
 		if record.IsPin() && len(record.Claims) == 0 && i.compareClaim(api.DefaultNamespace, api.ClaimID{Cid: pin.Cid}) {
 			i.remove(backup.Record{Pin: pin}, record.Pin.Protect)
@@ -38,6 +42,7 @@ func (i *Importer) compare(ctx context.Context) error {
 			if claim.Trashed != nil { // a second run must not purge what the first has removed
 				continue
 			}
+			i.notePresent(claim)
 			if i.compareClaim(claim.Namespace, claim.ID) && !claim.ID.IsName() { // names stay, and release their own pins
 				bare := api.Claim{Namespace: claim.Namespace, ID: claim.ID, Created: claim.Created}
 				i.remove(backup.Record{Pin: pin, Claims: []api.Claim{bare}}, claim.Options.Protect)

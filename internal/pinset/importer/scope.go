@@ -20,7 +20,8 @@ import (
 type importScope struct {
 	from, into string
 	// pinsIn counts the pins and claims of each namespace that appears in the file, even an empty one.
-	pinsIn map[string]uint64
+	pinsIn  map[string]uint64
+	omitted map[string]bool // namespaces that were removed, and stay so
 }
 
 // resolve chooses the namespace to import from, once pinsIn is complete. It never moves pins out of
@@ -43,7 +44,17 @@ func (s *importScope) resolve(export bool, source string) error {
 }
 
 // selects reports whether a namespace of the file is imported.
-func (s importScope) selects(namespace string) bool { return s.from == "" || namespace == s.from }
+func (s importScope) selects(namespace string) bool {
+	return (s.from == "" || namespace == s.from) && !s.omitted[namespace]
+}
+
+func (s *importScope) omit(namespace string) {
+	if s.omitted == nil {
+		s.omitted = map[string]bool{}
+	}
+	s.omitted[namespace] = true
+	delete(s.pinsIn, namespace)
+}
 
 // moves reports whether pins are imported into a different namespace from the one they have in the file.
 func (s importScope) moves() bool { return s.from != s.into }

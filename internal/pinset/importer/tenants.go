@@ -1,9 +1,7 @@
 package importer
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -12,20 +10,34 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
 )
 
-// planTenants checks that the cluster can accept the file's namespaces and API tokens, and reduces
-// i.tenants to those that are missing or differ.
-func (i *Importer) planTenants(ctx context.Context) error {
-	needed := slices.DeleteFunc(i.scope.targets(), func(name string) bool { return name == api.DefaultNamespace })
+// planTenants checks that the cluster can accept the file's namespaces and records, and reduces them to those
+// that are stored. It returns what the cluster has, if that matters.
+func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err error) {
 	if i.SkipTokens {
 		i.tenants.Tokens = nil
 	}
-	if len(needed) == 0 && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records) == 0 && !i.hasClaims && !i.hasSharding {
-		return nil
+	onlyDefault := !slices.ContainsFunc(i.scope.targets(), func(name string) bool { return name != api.DefaultNamespace })
+	if onlyDefault && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records)+len(i.Secrets) == 0 && !i.hasClaims && !i.hasSharding {
+		return current, nil
 	}
-	current, err := i.pinset.Tenants(ctx)
-	if err != nil {
-		return fmt.Errorf("read the cluster's namespaces: %w", err)
+	if current, err = i.pinset.Tenants(ctx); err != nil {
+		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
 	}
+	i.present = indexPresent(current)
+	i.chooseNamespaces()
+	i.chooseRecords()
+	if err := i.checkSupported(current); err != nil {
+		return current, err
+	}
+	needed := i.scope.targets()
+	for _, token := range i.tenants.Tokens {
+		needed = append(needed, token.Namespace)
+	}
+	return current, i.planNamespaces(current.Namespaces, needed)
+}
+
+// checkSupported checks that the cluster's command version has all that the input needs.
+func (i *Importer) checkSupported(current TenantsResult) error {
 	if current.CommandVersion < api.ShardingSince && i.hasSharding {
 		return api.Errorf(api.CodeUnsupported, "sharded pins need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.ShardingSince)
@@ -48,13 +60,7 @@ func (i *Importer) planTenants(ctx context.Context) error {
 		return api.Errorf(api.CodeUnsupported, "the trash and the scope purge need command version %d; "+
 			"upgrade all peers and turn off cluster.hold_version", api.TrashSince)
 	}
-	for _, token := range i.tenants.Tokens {
-		needed = append(needed, token.Namespace)
-	}
-	if err := i.planNamespaces(current.Namespaces, needed); err != nil {
-		return err
-	}
-	return i.planTokens(current)
+	return nil
 }
 
 func needsAdministration(tenants backup.Tenants) bool {
@@ -84,49 +90,31 @@ func (i *Importer) planNamespaces(current []backup.Namespace, needed []string) e
 				"or %s the pins into another namespace with --from-namespace and --namespace", saved.Name, i.source(), i.action())
 		}
 	}
-	i.tenants.Namespaces = slices.DeleteFunc(i.tenants.Namespaces, func(saved backup.Namespace) bool {
+	var changed []backup.Namespace
+	for _, saved := range i.tenants.Namespaces {
 		known[saved.Name] = true
-		now, exists := existing[saved.Name]
-		switch {
+		switch now, exists := existing[saved.Name]; {
 		case !exists:
 			i.created = append(i.created, saved.Name)
 		case i.Only != nil:
-			return true
-		case saved.Quota != now.Quota || saved.UnpinGuard != now.UnpinGuard || !coversUsage(now.Days, saved.Days),
-			saved.Suspended() && !now.Suspended(), changesErasure(now, saved), changesAllowed(now, saved),
-			saved.Trash.RetentionSeconds > 0 && saved.Trash.RetentionSeconds != now.Trash.RetentionSeconds:
+			continue
+		case i.chooseSettings(now, saved):
 			i.updated = append(i.updated, saved.Name)
-			i.warnOfChange(now, saved)
+		case !coversUsage(now.Days, saved.Days):
+			saved.Namespace = api.Namespace{Name: saved.Name, Created: saved.Created, Quota: now.Quota, UnpinGuard: now.UnpinGuard}
+			i.updated = append(i.updated, saved.Name)
 		default:
-			return true
+			continue
 		}
-		return false
-	})
+		changed = append(changed, saved)
+	}
+	i.tenants.Namespaces = changed
 	missing := slices.DeleteFunc(needed, func(name string) bool { return known[name] })
 	if slices.Sort(missing); len(missing) > 0 {
 		return api.Errorf(api.CodeNotFound, "the cluster lacks these namespaces, and the %s does not define them: %s; "+
 			"create them with 'cluster-ctl namespace create'", i.action(), listNames(slices.Compact(missing)))
 	}
 	return nil
-}
-
-// warnOfChange shows the settings that an import replaces, because it may lower them.
-func (i *Importer) warnOfChange(now, saved backup.Namespace) {
-	if saved.Quota != now.Quota {
-		from, _ := json.Marshal(now.Quota) // it has only numbers
-		to, _ := json.Marshal(saved.Quota)
-		fmt.Fprintf(i.Log, "namespace %s: the quota %s becomes %s\n", saved.Name, from, to)
-	}
-	if changesErasure(now, saved) {
-		fmt.Fprintf(i.Log, "namespace %s: new pins from %s get erasure code %s\n", saved.Name, api.Bytes(saved.ErasureFrom()), saved.Erasure)
-	}
-	if changesAllowed(now, saved) {
-		fmt.Fprintf(i.Log, "namespace %s: the allowed erasure codes become %s instead of %s\n",
-			saved.Name, saved.ErasureAllowed, cmp.Or(now.ErasureAllowed, api.AnyErasure))
-	}
-	if from, to := now.Trash.RetentionSeconds, saved.Trash.RetentionSeconds; to > 0 && to != from {
-		fmt.Fprintf(i.Log, "namespace %s: the trash keeps pins for %d seconds instead of %d\n", saved.Name, to, from)
-	}
 }
 
 // coversUsage reports whether have records at least as many byte-hours as saved for each of its days.

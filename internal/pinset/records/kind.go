@@ -27,8 +27,8 @@ type Kind[T any] struct {
 	// Placement returns the replication and placement of a record's claim, if the kind has a claim form.
 	// It may be nil.
 	Placement func(T) api.PinOptions
-	// RestoredExpiry, if not nil, returns when a pin of the record that an import brings back expires. Zero means never.
-	RestoredExpiry func(current T, pin api.Cid, now time.Time) time.Time
+	// RestoreClaim, if not nil, adapts a claim that an import brings back to the record that owns it; see OwnerOf.
+	RestoreClaim func(current T, saved *api.Claim, now time.Time)
 }
 
 // In returns the store for the kind's records in a table.

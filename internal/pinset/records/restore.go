@@ -3,6 +3,7 @@ package records
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -13,7 +14,7 @@ import (
 type Restorer interface {
 	name() string
 	check(saved state.Record) error
-	expiry(current state.Record, pin api.Cid, now time.Time) time.Time
+	restoreClaim(current state.Record, saved *api.Claim, now time.Time)
 	restore(current stored, saved state.Record) (value string, placement api.PinOptions, err error)
 }
 
@@ -37,20 +38,32 @@ func (r Restorers) Check(saved state.Record) error {
 	return nil
 }
 
-// Expiry applies Kind.RestoredExpiry to a record of the cluster. It is zero if that is missing or unreadable.
-func (r Restorers) Expiry(current state.Record, pin api.Cid, now time.Time) time.Time {
-	if kind := r.of(current.Kind); kind != nil {
-		return kind.expiry(current, pin, now)
+// OwnerOf returns the record of a kind that has made a claim. The key of such a claim, which users cannot choose,
+// begins with the kind, and its metadata has the record's name.
+func OwnerOf(claim api.Claim, kind string) (owner state.RecordKey, found bool) {
+	if !strings.HasPrefix(claim.ID.Key, kind) {
+		return owner, false
 	}
-	return time.Time{}
+	name, found := claim.Options.Metadata["holdfast-"+kind]
+	return state.RecordKey{Kind: kind, Namespace: claim.Namespace, Name: name}, found
 }
 
-func (k Kind[T]) expiry(current state.Record, pin api.Cid, now time.Time) time.Time {
-	value, err := k.decode(current)
-	if err != nil || k.RestoredExpiry == nil {
-		return time.Time{}
+// RestoreClaim applies Kind.RestoreClaim, and reports whether the cluster has a record that owns the claim.
+func (t Table) RestoreClaim(saved *api.Claim, kinds Restorers, now time.Time) (owned bool, _ error) {
+	for _, kind := range kinds {
+		if owner, found := OwnerOf(*saved, kind.name()); found {
+			current, err := t.get(owner)
+			kind.restoreClaim(current.Record, saved, now)
+			return current.revision() != 0, err
+		}
 	}
-	return k.RestoredExpiry(value, pin, now)
+	return false, nil
+}
+
+func (k Kind[T]) restoreClaim(current state.Record, saved *api.Claim, now time.Time) {
+	if value, err := k.decode(current); err == nil && k.RestoreClaim != nil {
+		k.RestoreClaim(value, saved, now)
+	}
 }
 
 func (k Kind[T]) name() string { return k.Name }

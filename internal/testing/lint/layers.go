@@ -121,7 +121,7 @@ var layers = []layer{
 	{pkg: "internal/archive", may: with(storage, "internal/archive/target", "internal/content/dag"), why: "cluster-ctl runs it without a peer"},
 	{pkg: "internal/archive/source", may: []string{"internal/archive/secrets", "internal/pinset/backup"}, why: whyFeature},
 	{pkg: "internal/archive/restore", why: "cluster-ctl runs it without a peer",
-		may: []string{"internal/archive", "internal/pinset/backup", "internal/pinset/importer", "internal/replica/pinwait"}},
+		may: []string{"state", "internal/archive", "internal/pinset/backup", "internal/pinset/importer", "internal/replica/pinwait"}},
 	{pkg: "internal/archive/receiver", why: whyFeature,
 		may: []string{"state", "internal/archive/restore/wire", "internal/archive/secrets", "internal/pinset/importer"}},
 	{pkg: "internal/archive/secrets", may: []string{"state", "internal/parse/textfile"}, why: whyFeature},

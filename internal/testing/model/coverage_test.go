@@ -27,8 +27,8 @@ var exempt = map[string][]string{
 	"it keeps no content": {"POST /webhooks", "POST /webhooks/{webhook}/test", "POST /webhooks/{webhook}/retry", "DELETE /webhooks/{webhook}",
 		"POST /names/{key}", "POST /owned-names/{label}/rename"},
 	"not modelled: the cluster builds the content, so the model does not know its bytes": {"POST /orbitdb/{manifest}", "DELETE /orbitdb/{manifest}",
-		"POST /publications", "DELETE /publications", "POST /publications/rekey"},
-	"not modelled: the keys of names": {"POST /owned-names/{label}/adopt", "POST /owned-names/{label}/import", "POST /backup/secrets", "POST /restore/secrets"},
+		"POST /publications/rekey"},
+	"not modelled: the keys of names": {"POST /owned-names/{label}/adopt", "POST /owned-names/{label}/import"},
 	"not modelled: the leader writes to real files, which a simulated peer lacks": {"POST /backup/schedule", "DELETE /backup/schedule",
 		"POST /backup/schedule/run"},
 }

@@ -54,8 +54,8 @@ type Machines interface {
 // Operator runs the commands that need a peer's machine.
 type Operator interface {
 	Export(context.Context, Peer) ([]byte, error)
-	// Import restores no tokens.
-	Import(ctx context.Context, p Peer, export []byte) error
+	// Import restores no tokens. It reverts the changes of the given kinds, and keeps the others.
+	Import(ctx context.Context, p Peer, export []byte, revert []string) error
 	// Stored returns the blocks in a peer's store, without those that an empty node has.
 	Stored(context.Context, Peer) ([]cid.Cid, error)
 }

@@ -1,7 +1,5 @@
 package model
 
-import "slices"
-
 // knownFault is a fault of the product that is not fixed yet.
 type knownFault struct {
 	name    string // testdata/expected has a plan of this name, which must keep failing until the entry is removed
@@ -9,14 +7,7 @@ type knownFault struct {
 }
 
 // knownFaults lists the expected failures. An entry must match as little as it can.
-func knownFaults() []knownFault {
-	return []knownFault{
-		{"revived-follow-unpins", func(f *Failure, steps []Step) bool {
-			isGone := f.Violation == Unpinned || f.Violation == Unrestored && f.During == "backup" && f.revived
-			return (isGone && f.claim.is(byKeeping) || f.Violation == Misbilled && f.revived) && hasStep(steps, "restore", "import")
-		}},
-	}
-}
+func knownFaults() []knownFault { return nil }
 
 // KnownFaults returns the names of the expected failures.
 func KnownFaults() (names []string) {
@@ -34,8 +25,4 @@ func (r Result) Expected() string {
 		}
 	}
 	return ""
-}
-
-func hasStep(steps []Step, kinds ...string) bool {
-	return slices.ContainsFunc(steps, func(s Step) bool { return slices.Contains(kinds, s.Kind) })
 }

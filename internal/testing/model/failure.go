@@ -31,8 +31,7 @@ type Failure struct {
 	During string // the kind of step
 	Text   string
 
-	claim   claimID // as far as it is known
-	revived bool    // the namespace follows a name beside versions that it has kept
+	claim claimID // as far as it is known
 
 	grace time.Duration // for which the manual lets the cluster wait before it repairs this
 }
@@ -42,13 +41,7 @@ func (f *Failure) Error() string {
 }
 
 func (r *run) failure(v Violation, id claimID, format string, args ...any) *Failure {
-	f := &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id}
-	for other := range r.claims {
-		if other.namespace == id.namespace {
-			f.revived = f.revived || other.is(byKeeping) && r.sites.followers[id.namespace]
-		}
-	}
-	return f
+	return &Failure{Violation: v, During: r.step.Kind, Text: fmt.Sprintf(format, args...), claim: id}
 }
 
 // fail ends the run.

@@ -72,16 +72,6 @@ func (m *promises) adoptKept(namespace string, items ...string) {
 	}
 }
 
-// adoptRevived gives the kept versions that an import or a restore has brought back to the follows that ran before it.
-func (r *run) adoptRevived(followers map[string]bool) {
-	for _, namespace := range r.Namespaces {
-		if followers[namespace] {
-			r.adoptKept(namespace, r.Items...)
-			r.mayFollow(namespace)
-		}
-	}
-}
-
 // mayFollow records that a follow may pin the target of the feed at any time, and drop its other versions.
 func (r *run) mayFollow(namespace string) claimID {
 	id := claimID{namespace: namespace, item: r.sites.feed.target, key: byFollow}

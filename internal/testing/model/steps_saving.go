@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"filippo.io/age"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -22,38 +23,49 @@ type saved struct {
 	exports   map[string]savedState
 	snapshots map[string]savedState
 	target    target.Target
+	key       *age.X25519Identity
 }
 
 // savedState is an export or a snapshot, with the claims at its time.
 type savedState struct {
-	claims   map[claimID]claim
-	export   []byte
-	snapshot api.BackupSnapshot
-	foreign  bool            // one of its namespaces has been created again, so the cluster refuses it as another customer's
-	complete map[string]bool // the items whose recursive claims the snapshot calls complete
+	claims    map[claimID]claim
+	followers map[string]bool
+	export    []byte
+	snapshot  api.BackupSnapshot
+	foreign   bool            // one of its namespaces has been created again, so the cluster refuses it as another customer's
+	complete  map[string]bool // the items whose recursive claims the snapshot calls complete
 }
 
 func newSaved() saved {
-	return saved{exports: map[string]savedState{}, snapshots: map[string]savedState{}, target: target.Directory(vfs.NewMem(), "/backup")}
+	return saved{exports: map[string]savedState{}, snapshots: map[string]savedState{}, target: target.Directory(vfs.NewMem(), "/backup"),
+		key: must(age.GenerateX25519Identity())}
 }
 
 // savingKinds are the steps that save the cluster's state, and put an old one into the live cluster.
 func savingKinds() []kind {
 	drawName := func(g generator, s *Step) { clusterWide(g, s); s.Name = oneOf(g.rng, "first", "first", "second") }
+	drawChoice := func(g generator, s *Step) { // see reverts
+		drawName(g, s)
+		s.Protect = g.chance(40)
+		s.Force = !s.Protect && g.chance(50)
+	}
 	hasClaims := func(r *run, _ Step) bool { return len(r.claims) > 0 }
 	return []kind{
 		{name: "export", feature: exports, weight: 3, draw: drawName, perform: (*run).export,
 			possible: func(r *run, s Step) bool { return hasClaims(r, s) && r.saved.exports[s.Name].export == nil }},
-		{name: "import", feature: exports, weight: 5, draw: drawName, perform: (*run).importExport,
+		{name: "import", feature: exports, weight: 5, draw: drawChoice, perform: (*run).importExport,
 			possible: func(r *run, s Step) bool {
 				return r.saved.exports[s.Name].export != nil && !r.saved.exports[s.Name].foreign
 			}},
 		{name: "backup", feature: backups, weight: 3, routes: []string{"POST /backup/pinset", "POST /backup/blocks"}, draw: drawName, perform: (*run).backup,
 			possible: func(r *run, s Step) bool { return hasClaims(r, s) && r.saved.snapshots[s.Name].claims == nil }},
 		{name: "restore", feature: backups, weight: 4, routes: []string{"POST /restore/check", "POST /restore/records", "POST /restore/content"},
-			draw: drawName, perform: (*run).restore, possible: func(r *run, s Step) bool {
+			draw: drawChoice, perform: (*run).restore, possible: func(r *run, s Step) bool {
 				return r.saved.snapshots[s.Name].claims != nil && !r.saved.snapshots[s.Name].foreign
 			}},
+		{name: "restore withdrawn", feature: backups, weight: 1, perform: (*run).restoreWithdrawn,
+			routes: []string{"POST /backup/secrets", "POST /restore/secrets", "POST /publications", "DELETE /publications"},
+			draw:   func(g generator, s *Step) { clusterWide(g, s); s.Name = oneOf(g.rng, "name", "publication") }},
 		{name: "prune", feature: backups, weight: 1, draw: clusterWide, perform: (*run).prune,
 			possible: func(r *run, _ Step) bool { return len(r.saved.snapshots) > 1 }},
 	}
@@ -70,27 +82,29 @@ func (r *run) state() map[claimID]claim {
 func (r *run) export(s Step) {
 	r.awaitLeader()
 	export := ask(r, func(ctx context.Context) ([]byte, error) { return r.driver.Export(ctx, oneOf(r.rng, r.live...)) })
-	r.saved.exports[s.Name] = savedState{claims: r.state(), export: export}
+	r.saved.exports[s.Name] = savedState{claims: r.state(), followers: maps.Clone(r.sites.followers), export: export}
 	r.result.Reached[stepPrefix+s.Kind]++
 }
 
 func (r *run) importExport(s Step) {
-	defer r.adoptRevived(maps.Clone(r.sites.followers))
-	state := r.saved.exports[s.Name]
+	before := r.settings()
+	state := r.withKeptVersions(s, r.saved.exports[s.Name])
 	var err error
 	revive := func() { r.revive(state, true) }
 	if !r.write(func(ctx context.Context) error {
-		err = r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export)
+		err = r.driver.Import(ctx, oneOf(r.rng, r.live...), state.export, s.reverts())
 		return err
 	}, revive) && errors.Is(err, ErrPartial) { // only some of its pins were refused
 		r.maybe(revive)
 	}
 	r.adoptSettings()
+	r.checkOnlyAdds(s, before)
 }
 
 // revive records that saved claims are back. With overwrite, existing ones may get their saved options.
 func (r *run) revive(state savedState, overwrite bool) {
 	r.expire(time.Now())
+	r.preserveKept(state)
 	next := map[claimID]claim{}
 	for id, c := range state.claims {
 		live, exists := r.claims[id]
@@ -111,6 +125,9 @@ func (r *run) revive(state savedState, overwrite bool) {
 			c = either(c, live)
 		case overwrite, live.direct && (!c.direct || c.loose):
 			stays := c.successor == claimID{} && !managed
+			if overwrite && !r.step.Force { // it loses neither time nor depth
+				stays, c.until, c.loose, c.direct = true, live.until, c.loose || c.direct != live.direct, c.direct && live.direct
+			}
 			c.deepened = live.direct && !c.direct && c.source == nowhere
 			if c = either(c, live); stays || managed {
 				c.doubt, c.source, c.spare = false, live.source, min(live.spare, c.survives)
@@ -150,18 +167,27 @@ func (r *run) adoptSettings() {
 		r.changeTrash(name, time.Duration(namespace.Trash.RetentionSeconds)*time.Second)
 		if len(ask(r, func(ctx context.Context) ([]api.Follow, error) { return collect(r.reader(name).Follows(ctx)) })) > 0 {
 			r.sites.followers[name] = true
+			r.adoptKept(name, r.Items...)
 			r.mayFollow(name)
 		}
 	}
 }
 
 func (r *run) openArchive(ctx context.Context) (*archive.Archive, error) {
-	return archive.Open(ctx, r.saved.target, archive.Options{Cache: r.options.TempDir, Create: true})
+	return r.openTarget(ctx, r.saved.target)
+}
+
+func (s saved) withSecrets() archive.BackupOptions {
+	return archive.BackupOptions{Recipients: []string{s.key.Recipient().String()}}
+}
+
+func (r *run) openTarget(ctx context.Context, t target.Target) (*archive.Archive, error) {
+	return archive.Open(ctx, t, archive.Options{Cache: r.options.TempDir, Create: true})
 }
 
 // backup repeats the run, as the manual advises, until it has all that is stored.
 func (r *run) backup(s Step) {
-	state, repeated := savedState{}, false
+	state, repeated := savedState{followers: maps.Clone(r.sites.followers)}, false
 	r.await(func() *Failure {
 		if repeated {
 			r.heal()
@@ -172,7 +198,7 @@ func (r *run) backup(s Step) {
 			if err != nil {
 				return api.BackupSnapshot{}, err
 			}
-			return backups.Backup(ctx, r.admin(api.AllNamespaces), archive.BackupOptions{})
+			return backups.Backup(ctx, r.admin(api.AllNamespaces), r.saved.withSecrets())
 		})
 		if state.claims = r.state(); state.snapshot.Stale {
 			return r.failure(Unrestored, claimID{}, "the snapshot is stale")
@@ -210,6 +236,7 @@ func (r *run) checkSnapshot(state *savedState) *Failure {
 }
 
 func (r *run) prune(s Step) {
+	before := r.restorable()
 	result := ask(r, func(ctx context.Context) (archive.PruneResult, error) {
 		backups, err := r.openArchive(ctx)
 		if err != nil {
@@ -221,18 +248,19 @@ func (r *run) prune(s Step) {
 	if slices.Contains(result.Removed, newest.snapshot.ID) {
 		r.fail(Unrestored, claimID{}, "the prune has removed the newest snapshot")
 	}
+	r.checkStillRestorable(before, newest)
 	maps.DeleteFunc(r.saved.snapshots, func(_ string, state savedState) bool { return slices.Contains(result.Removed, state.snapshot.ID) })
 	r.result.Reached[stepPrefix+s.Kind]++
 }
 
 // restore puts a snapshot into the cluster as it is. It must bring back every complete claim, and remove nothing.
 func (r *run) restore(s Step) {
-	defer r.adoptRevived(maps.Clone(r.sites.followers))
-	state := r.saved.snapshots[s.Name]
+	before := r.settings()
+	state := r.withKeptVersions(s, r.saved.snapshots[s.Name])
 	var failures []api.RestoreFailure
 	for range 2 { // the manual advises a second run once peers or space are back
 		r.insist(func(ctx context.Context) (err error) {
-			failures, err = r.sendSnapshot(ctx, state.snapshot)
+			failures, err = r.sendSnapshot(ctx, r.saved.target, state.snapshot, choosing(s.reverts()))
 			return err
 		})
 		r.notef("  failures: %+v", failures)
@@ -244,6 +272,7 @@ func (r *run) restore(s Step) {
 	}
 	r.revive(state, false)
 	r.adoptSettings()
+	r.checkOnlyAdds(s, before)
 	for _, id := range slices.SortedFunc(maps.Keys(state.claims), compareIDs) {
 		c := r.claims[id]
 		if slices.ContainsFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() }) {
@@ -277,8 +306,8 @@ func (r *run) restore(s Step) {
 	r.result.Reached[stepPrefix+"restore"]++
 }
 
-func (r *run) sendSnapshot(ctx context.Context, snapshot api.BackupSnapshot) (failures []api.RestoreFailure, _ error) {
-	backups, err := r.openArchive(ctx)
+func (r *run) sendSnapshot(ctx context.Context, from target.Target, snapshot api.BackupSnapshot, o restore.Options) (failures []api.RestoreFailure, _ error) {
+	backups, err := r.openTarget(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -287,8 +316,9 @@ func (r *run) sendSnapshot(ctx context.Context, snapshot api.BackupSnapshot) (fa
 		return nil, fmt.Errorf("open the snapshot: %w", err)
 	}
 	defer reader.Close()
-	_, err = restore.Run(ctx, reader, r.admin(api.AllNamespaces), restore.Options{SkipTokens: true, SkipSecrets: true, WaitTimeout: time.Minute,
-		Log: io.Discard, Failure: func(f api.RestoreFailure) { failures = append(failures, f) }})
+	o.SkipTokens, o.Identities, o.WaitTimeout = true, []age.Identity{r.saved.key}, time.Minute
+	o.Log, o.Failure = io.Discard, func(f api.RestoreFailure) { failures = append(failures, f) }
+	_, err = restore.Run(ctx, reader, r.admin(api.AllNamespaces), o)
 	if errors.Is(err, restore.ErrWaitTimeout) { // the checks wait longer
 		err = nil
 	}

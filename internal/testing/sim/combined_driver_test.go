@@ -146,9 +146,9 @@ func (d *modelDriver) Export(ctx context.Context, p model.Peer) ([]byte, error) 
 	return out.Bytes(), err
 }
 
-func (d *modelDriver) Import(ctx context.Context, p model.Peer, export []byte) error {
+func (d *modelDriver) Import(ctx context.Context, p model.Peer, export []byte, revert []string) error {
 	i := importer.New(bytes.NewReader(export), importer.Options{Rules: backup.Rules{Memory: backup.NewMemory(), Now: time.Now()},
-		SkipTokens: true, Kinds: daemon.RecordKinds(), Log: io.Discard})
+		SkipTokens: true, Choices: importer.Choices{Revert: revert, KeepChanges: true}, Kinds: daemon.RecordKinds(), Log: io.Discard})
 	if err := i.Check(); err != nil {
 		return err
 	}

@@ -1,0 +1,125 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/internal/parse/syntax"
+)
+
+// The kinds of changes. Those of records are the names of their records.Kind, whose packages a client cannot import.
+const (
+	namespaceKind   = "namespace"
+	settingsKind    = "settings"
+	pinKind         = "pin"
+	denyKind        = "deny"
+	followKind      = "follow"
+	publicationKind = "publication"
+	nameKind        = "name"
+	webhookKind     = "webhook"
+)
+
+// ChangeKinds returns the kinds that Choices can name.
+func ChangeKinds() []string {
+	return []string{namespaceKind, settingsKind, pinKind, denyKind, followKind, publicationKind, nameKind, webhookKind}
+}
+
+// Outcome is what an import does about a Change.
+type Outcome string
+
+// The outcomes.
+const (
+	Undecided Outcome = "choose" // the import does not begin
+	Kept      Outcome = "keep"   // the cluster stays as it is
+	Reverted  Outcome = "revert" // the cluster gets the saved state
+)
+
+// Change is something that was withdrawn or changed since the input was written.
+type Change struct {
+	Kind      string  `json:"kind"`
+	Namespace string  `json:"namespace,omitempty"`
+	Name      string  `json:"name,omitempty"`
+	Detail    string  `json:"detail"`
+	Outcome   Outcome `json:"outcome"`
+}
+
+func (c Change) subject() string {
+	if c.Kind == namespaceKind {
+		return c.Kind + " " + c.Namespace
+	}
+	text := c.Kind
+	if c.Name != "" {
+		text += fmt.Sprintf(" %.200q", c.Name)
+	}
+	if c.Namespace != "" {
+		text += " of " + c.Namespace
+	}
+	return text
+}
+
+// Choices decide the outcome of changes.
+type Choices struct {
+	Revert      []string // of ChangeKinds
+	KeepChanges bool     // of the other kinds
+}
+
+// The usage of the flags for Choices.
+const (
+	RevertUsage      = "undo the listed changes of these comma-separated `KINDS`: namespace, settings, pin, deny, follow, publication, name, webhook, or all"
+	KeepChangesUsage = "leave what was withdrawn or changed since as it is, except the kinds of --revert"
+)
+
+// ParseChoices reads the flags --revert and --keep-changes.
+func ParseChoices(revert []string, keepChanges bool) (Choices, error) {
+	choices := Choices{KeepChanges: keepChanges}
+	for _, text := range syntax.List(strings.ToLower(strings.Join(revert, ","))) {
+		i := slices.IndexFunc(ChangeKinds(), func(kind string) bool { return text == kind || text == kind+"s" })
+		switch {
+		case text == "all":
+			choices.Revert = ChangeKinds()
+		case i < 0:
+			return choices, fmt.Errorf("--revert: %.40q is not a kind of change; use %s, or all", text, strings.Join(ChangeKinds(), ", "))
+		default:
+			choices.Revert = append(choices.Revert, ChangeKinds()[i])
+		}
+	}
+	return choices, nil
+}
+
+// decide adds a change to the plan, and reports whether the cluster keeps it. Its Outcome applies without a choice.
+func (i *Importer) decide(c Change) (kept bool) {
+	switch {
+	case slices.Contains(i.Revert, c.Kind):
+		c.Outcome = Reverted
+	case i.KeepChanges:
+		c.Outcome = Kept
+	case i.Replace && c.Kind != publicationKind: // which would make pins public before they are removed
+		c.Outcome = Reverted
+	}
+	i.changes = append(i.changes, c)
+	return c.Outcome == Kept
+}
+
+// Changes returns what Plan has found to be withdrawn or changed.
+func (i *Importer) Changes() []Change { return i.changes }
+
+// showChanges prints the changes, and fails if one needs a choice.
+func (i *Importer) showChanges() error {
+	if len(i.changes) == 0 {
+		return nil
+	}
+	var kinds, subjects []string
+	fmt.Fprintf(i.Log, "Changed since the %s was written:\n", i.source())
+	for _, c := range i.changes {
+		fmt.Fprintf(i.Log, "  %-6s  %s: %s\n", c.Outcome, c.subject(), c.Detail)
+		if c.Outcome == Undecided {
+			kinds, subjects = append(kinds, c.Kind), append(subjects, c.subject())
+		}
+	}
+	if slices.Sort(kinds); len(kinds) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the %s would undo changes to %s; use --keep-changes to leave them as they are, or --revert %s to undo them",
+		i.action(), listNames(subjects), strings.Join(slices.Compact(kinds), ","))
+}

@@ -1,0 +1,185 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/reduction"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// terms are the parts of a claim that an export must not take back. They are small, because each pin has them.
+type terms struct {
+	created, expires    int64 // in Unix microseconds; 0 for never
+	mode                api.PinMode
+	min, max            int32
+	labels              [8]byte // hash of the name and metadata
+	replaced, isPrimary bool
+}
+
+func termsOf(claim api.Claim) terms {
+	o := &claim.Options
+	labels := hashKey(o.Name)
+	if len(o.Metadata) > 0 {
+		labels = hashKey(fmt.Sprint(o.Name, o.Metadata))
+	}
+	t := terms{created: claim.Created.UnixMicro(), mode: o.Mode, min: int32(o.ReplicationFactorMin), max: int32(o.ReplicationFactorMax),
+		labels: [8]byte(labels[:]), replaced: claim.ReplacedBy.Defined(), isPrimary: claim.ID.Key == ""}
+	if !o.ExpireAt.IsZero() {
+		t.expires = o.ExpireAt.UnixMicro()
+	}
+	return t
+}
+
+func (t terms) copies() *api.PinOptions {
+	return &api.PinOptions{ReplicationFactorMin: int(t.min), ReplicationFactorMax: int(t.max)}
+}
+
+// wouldLose reports whether a claim has changed since it was saved, and would lose something to its saved options.
+// If a primary claim still has its saved time, a difference comes from an edit of the file.
+func (i *Importer) wouldLose(now, saved terms) bool {
+	switch {
+	case saved.replaced && !now.replaced:
+		return true
+	case now.isPrimary && now.created == saved.created:
+		return false
+	case !saved.mode.Covers(now.mode), saved.expires != 0 && (now.expires == 0 || saved.expires < now.expires):
+		return true
+	}
+	return now.created >= saved.created && (now.isPrimary && now.labels != saved.labels ||
+		i.Rules.Change == nil && reduction.FewerCopies(saved.copies(), now.copies()))
+}
+
+// overwritesPins reports whether the input has old options for pins that may exist. A restore leaves these alone,
+// and a list that is no export says what the user wants now.
+func (i *Importer) overwritesPins() bool { return i.export && !i.Snapshot }
+
+// notePresent examines a claim of the cluster.
+func (i *Importer) notePresent(claim api.Claim) {
+	source, covered := i.scope.sourceOf(claim.Namespace)
+	if !covered {
+		return
+	}
+	if key := claimKey(source, claim.ID); i.overwritesPins() && i.lineOf[key]+i.lineOf[pinKey(source, claim.ID.Cid)] != 0 {
+		i.presentTerms[key] = termsOf(claim)
+	}
+	if claim.ID.Key != "" && i.isRevived(claim) {
+		i.preserved = append(i.preserved, backup.Record{Pin: api.Pin{Cid: claim.ID.Cid}, Claims: []api.Claim{requestFor(claim)}})
+	}
+}
+
+// choosePins reads the input once more if the cluster has some of its pins, and decides about those that have changed.
+func (i *Importer) choosePins() error {
+	if len(i.presentTerms) == 0 {
+		return nil
+	}
+	defer func(memory *backup.Memory) { i.Rules.Memory, i.presentTerms = memory, nil }(i.Rules.Memory)
+	i.Rules.Memory = nil // it would leave the entries undecoded
+	changed, first := map[string][]entryKey{}, map[string]api.Cid{}
+	_, err := i.read(nil, func(e backup.Entry) error {
+		saved, target := claimOf(e), cmp.Or(i.Into, namespaceOf(e))
+		key := claimKey(namespaceOf(e), saved.ID)
+		if now, exists := i.presentTerms[key]; exists && !inTrash(e) && !i.omits(e) && i.wouldLose(now, termsOf(saved)) {
+			changed[target], first[target] = append(changed[target], key), cmp.Or(first[target], e.Pin.Cid)
+		}
+		return nil
+	})
+	for _, namespace := range slices.Sorted(maps.Keys(changed)) {
+		change := Change{Kind: pinKind, Namespace: namespace, Name: first[namespace].String(), Outcome: Kept,
+			Detail: "would lose time, depth, replicas, a name or metadata to the saved options (--revert pin)"}
+		if more := len(changed[namespace]) - 1; more > 0 {
+			change.Detail += fmt.Sprintf(", as would %d more", more)
+		}
+		if i.decide(change) {
+			for _, key := range changed[namespace] {
+				i.keptPins[key] = true
+			}
+		}
+	}
+	return err
+}
+
+func claimOf(e backup.Entry) api.Claim {
+	if e.Claim != nil {
+		return *e.Claim
+	}
+	return state.PlainClaim(e.Pin)
+}
+
+func (i *Importer) keepsPin(e backup.Entry) bool {
+	return len(i.keptPins) > 0 && !inTrash(e) && i.keptPins[claimKey(namespaceOf(e), claimOf(e).ID)]
+}
+
+// partOf returns the record without which an entry is of no use: its own, or the publication whose index it is.
+func partOf(e backup.Entry) (key state.RecordKey, found bool) {
+	if e.Claim == nil {
+		return key, false
+	}
+	if e.Claim.ID.Key == "published" {
+		return publicationKey(e.Claim.Namespace), true
+	}
+	saved, found := records.FromClaim(*e.Claim)
+	return saved.RecordKey, found
+}
+
+// omits reports whether the plan leaves out an entry with its record.
+func (i *Importer) omits(e backup.Entry) bool {
+	key, found := partOf(e)
+	return found && i.omitted[key]
+}
+
+// releaseTarget gives an expiry to the target of a name that was removed and stays so, because nothing else would.
+func (i *Importer) releaseTarget(claim *api.Claim) {
+	if claim == nil || !claim.ID.IsName() || !claim.Options.ExpireAt.IsZero() || i.scope.moves() {
+		return
+	}
+	key, _ := records.OwnerOf(*claim, nameKind)
+	if i.Exists(key) || i.present.removed[namespaceKey(key.Namespace)] { // its key may yet be imported
+		return
+	}
+	isSaved := func(r state.Record) bool { return r.RecordKey == key }
+	if i.present.removed[key] && (i.omitted[key] || !slices.ContainsFunc(i.Secrets, isSaved)) {
+		claim.Options.ExpireAt = time.Now().Add(api.DefaultNameLifetime).Truncate(time.Second)
+	}
+}
+
+// isRevived reports whether a follow that comes back takes over a claim, as a version or as an entry of its pinset.
+func (i *Importer) isRevived(claim api.Claim) bool {
+	id, isEntry := strings.CutPrefix(claim.ID.Key, "entry")
+	owner, _ := records.OwnerOf(claim, followKind)
+	return slices.ContainsFunc(i.revived, func(follow state.Record) bool {
+		return follow.RecordKey == owner || isEntry && follow.Namespace == claim.Namespace && fieldsOf(follow.Value).ID == id
+	})
+}
+
+// requestFor returns a claim with the same options that belongs to the user alone. It has the key of a Pinning
+// Service API request, so that it replaces no other pin of the CID.
+func requestFor(claim api.Claim) api.Claim {
+	key := hashKey(claim.ID.Key)
+	claim.Options.Metadata = maps.Clone(claim.Options.Metadata)
+	detach(&claim)
+	claim.ID.Key, claim.Created = hex.EncodeToString(key[:8]), time.Time{}
+	claim.ReplacedBy, claim.Fallback = api.ClaimID{}, false
+	return claim
+}
+
+// preserveVersions pins separately what 'follow rm --keep-pins' has left, before the follow can unpin it as outdated.
+func (i *Importer) preserveVersions(ctx context.Context) error {
+	send := i.ImportPresent
+	if send == nil {
+		send = i.pinset.Import
+	}
+	if _, err := sendInOrder(ctx, send, i.preserved); err != nil {
+		return i.errIncomplete(err)
+	}
+	return nil
+}

@@ -1,0 +1,152 @@
+package importer
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// recordFields are the parts of a record's value that a plan reads. The JSON of every kind is permanent.
+type recordFields struct {
+	Cid api.Cid // of a deny rule
+
+	ID       string // of a follow
+	Keep     int
+	Interval int64
+	Options  string
+	Pinset   bool
+	Removing bool
+
+	Label   string // of a name
+	Path    string
+	Removed bool
+	Standby bool
+}
+
+func fieldsOf(value string) (fields recordFields) {
+	_ = json.Unmarshal([]byte(value), &fields) // the kind's own check reports an invalid value
+	return fields
+}
+
+// OnStandby reports whether a saved name is on standby after a restore that does not take it over.
+func (i *Importer) OnStandby(saved state.Record) bool {
+	if value, known := i.present.values[saved.RecordKey]; known {
+		return fieldsOf(value).Standby && !i.omitted[saved.RecordKey]
+	}
+	return i.present.namesOnStandby && !i.omitted[saved.RecordKey] && !fieldsOf(saved.Value).Removed
+}
+
+// Omits reports whether the plan leaves out one of Options.Secrets that the cluster lacks.
+func (i *Importer) Omits(key state.RecordKey) bool { return i.omitted[key] }
+
+// Exists reports whether the cluster had a record or a webhook when the plan was made.
+func (i *Importer) Exists(key state.RecordKey) bool {
+	value, known := i.present.values[key]
+	return known && !fieldsOf(value).Removed
+}
+
+// chooseRecords decides which of the saved records, names and webhooks are stored.
+func (i *Importer) chooseRecords() {
+	all := slices.Concat(i.claimRecords, i.Secrets)
+	for _, record := range i.records {
+		all = append(all, *record.Stored)
+	}
+	added := map[string][]string{}
+	for _, saved := range all {
+		fields := fieldsOf(saved.Value)
+		change := Change{Kind: saved.Kind, Namespace: saved.Namespace, Name: cmp.Or(fields.Label, saved.Name)}
+		if saved.Kind == denyKind {
+			change.Name = fields.Cid.String()
+		}
+		switch {
+		case saved.Kind != denyKind && (!i.scope.selects(saved.Namespace) || i.scope.moves()),
+			i.Drill && saved.Kind == publicationKind,
+			fields.Removing: // its worker would unpin whatever versions it finds
+			i.omitted[saved.RecordKey] = true
+		case fields.Removed: // the record only keeps the name's sequence
+		case i.Exists(saved.RecordKey):
+			i.omitted[saved.RecordKey] = i.keepsExisting(change, fieldsOf(i.present.values[saved.RecordKey]), fields)
+		case i.keepsMissing(change, saved):
+			i.omitted[saved.RecordKey] = true
+		default:
+			added[saved.Kind] = append(added[saved.Kind], change.subject())
+		}
+	}
+	i.records = slices.DeleteFunc(i.records, func(r backup.Record) bool { return i.omitted[r.Stored.RecordKey] })
+	for _, kind := range slices.Sorted(maps.Keys(added)) {
+		i.additions = append(i.additions, listNames(added[kind]))
+	}
+	i.notePublished()
+}
+
+// keepsMissing reports whether a record that the cluster lacks stays missing.
+func (i *Importer) keepsMissing(change Change, saved state.Record) bool {
+	change.Detail, change.Outcome = i.present.withdrawal(saved.RecordKey), Undecided
+	switch {
+	case !slices.Contains(ChangeKinds(), saved.Kind):
+		return false
+	case saved.Kind == publicationKind && change.Detail == "" && i.mayHaveOtherPins(saved.Namespace):
+		change.Detail = "would make public the pins that the namespace has in this cluster"
+	case change.Detail == "":
+		return false
+	case saved.Kind == publicationKind:
+		change.Detail += "; it would make public all pins of the namespace, also the newer ones"
+	case saved.Kind == denyKind && change.Detail == wasRemoved && (i.Into != "" || i.Only != nil):
+		change.Outcome = Kept // the user has asked for pins, not for the rules of the cluster
+	}
+	kept := i.decide(change)
+	if !kept && saved.Kind == followKind && !i.Replace {
+		i.revived = append(i.revived, saved)
+	}
+	return kept
+}
+
+func (i *Importer) mayHaveOtherPins(namespace string) bool {
+	return slices.Contains(i.present.Pinning, namespace) || i.present.namespaces[namespace].Usage.Pins > i.scope.pinsIn[namespace]
+}
+
+// keepsExisting reports whether a saved record must not be merged with the one of the cluster.
+func (i *Importer) keepsExisting(change Change, now, saved recordFields) bool {
+	change.Outcome = Kept
+	mayUnpin := saved.Keep < now.Keep || saved.Options != now.Options || (now.Pinset || saved.Pinset) && saved.ID != now.ID
+	switch {
+	case change.Kind == nameKind && now.Path != saved.Path:
+		change.Detail = fmt.Sprintf("points to %.200q; 'cluster-ctl name publish' takes it back to %.200q", now.Path, saved.Path)
+	case change.Kind != followKind:
+		return false
+	case now.Removing:
+		change.Detail = "is being removed"
+	case !mayUnpin && saved.Keep == now.Keep && saved.Interval == now.Interval:
+		return false
+	case i.Snapshot:
+		change.Detail = "has other settings; 'cluster-ctl follow add' changes them"
+	case mayUnpin:
+		change.Detail = "has other settings, and the saved ones could unpin content (--revert follow)"
+		return i.decide(change)
+	default:
+		change.Detail, change.Outcome = "has other settings", Reverted
+		return i.decide(change)
+	}
+	i.changes = append(i.changes, change)
+	return !i.Snapshot // a restore sends no record that exists
+}
+
+// notePublished lists the namespaces that were private when their pins were saved, and are published now.
+func (i *Importer) notePublished() {
+	for _, namespace := range i.scope.targets() {
+		if key := publicationKey(namespace); i.export && i.Only == nil && i.Exists(key) && !i.keepsRecord(key) {
+			i.changes = append(i.changes, Change{Kind: publicationKind, Namespace: namespace, Outcome: Kept,
+				Detail: "is new, and will also list the pins that come back; 'cluster-ctl pinset unpublish' ends it"})
+		}
+	}
+}
+
+func publicationKey(namespace string) state.RecordKey {
+	return state.RecordKey{Kind: publicationKind, Namespace: namespace, Name: "pinset"}
+}

@@ -1,0 +1,97 @@
+package importer
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// History is what a cluster's audit log says. It tells an item that was withdrawn from one that the cluster never
+// had, so that a restore into a new cluster needs no choice, also when it is resumed.
+type History struct {
+	Complete bool              // no audit record has expired; otherwise the other fields are empty
+	Removed  []state.RecordKey // records, webhooks and namespaces
+	Pinning  []string          // the namespaces that got pins other than by an import
+}
+
+// ReadHistory summarizes an audit log that is read with api.AuditQuery.Complete.
+func ReadHistory(log iter.Seq2[api.AuditRecord, error]) (History, error) {
+	h, removed, pinning := History{Complete: true}, map[state.RecordKey]bool{}, map[string]bool{}
+	for record, err := range log {
+		if api.CodeOf(err) == api.CodeGone {
+			return History{}, nil
+		} else if err != nil {
+			return History{}, err
+		}
+		kind, isRemoval := strings.CutSuffix(record.Action, "_remove")
+		key := state.RecordKey{Kind: kind, Namespace: record.Namespace, Name: record.Detail}
+		if isRemoval && slices.Contains(ChangeKinds(), kind) && !removed[key] {
+			removed[key], h.Removed = true, append(h.Removed, key)
+		}
+		if (record.Action == "pin" || record.Action == "replace") && !pinning[record.Namespace] {
+			pinning[record.Namespace], h.Pinning = true, append(h.Pinning, record.Namespace)
+		}
+	}
+	return h, nil
+}
+
+// present is an index of a TenantsResult.
+type present struct {
+	History
+	namespaces map[string]api.Namespace
+	values     map[state.RecordKey]string // of the records; empty for webhooks
+	removed    map[state.RecordKey]bool
+
+	namesOnStandby bool
+}
+
+func indexPresent(current TenantsResult) present {
+	p := present{History: current.History, namespaces: map[string]api.Namespace{api.DefaultNamespace: {}},
+		values: map[state.RecordKey]string{}, removed: map[state.RecordKey]bool{}, namesOnStandby: current.NamesOnStandby}
+	for _, namespace := range current.Namespaces {
+		p.namespaces[namespace.Name] = namespace.Namespace
+	}
+	for _, key := range p.Removed {
+		p.removed[key] = true
+	}
+	for _, record := range slices.Concat(current.Records, current.Secrets) {
+		if fieldsOf(record.Value).Removed {
+			p.removed[record.RecordKey] = true
+		}
+		p.values[record.RecordKey] = record.Value
+	}
+	return p
+}
+
+// The reasons why an item is missing.
+const (
+	wasRemoved   = "was removed"
+	mayBeRemoved = "is missing, and the audit log does not show whether it was removed"
+)
+
+// withdrawal says why an item that the cluster lacks counts as withdrawn. It is empty if the cluster never had it.
+func (p present) withdrawal(key state.RecordKey) string {
+	key.Namespace = cmp.Or(key.Namespace, api.DefaultNamespace) // as in the audit log
+	switch {
+	case p.removed[key]:
+		return wasRemoved
+	case p.removed[namespaceKey(key.Namespace)] && key.Kind == webhookKind: // that has no audit record of its own
+		return wasRemoved
+	case !p.Complete:
+		return mayBeRemoved
+	}
+	return ""
+}
+
+func namespaceKey(name string) state.RecordKey {
+	return state.RecordKey{Kind: namespaceKind, Namespace: name}
+}
+
+// WebhookKey names a webhook among records.
+func WebhookKey(namespace, id string) state.RecordKey {
+	return state.RecordKey{Kind: webhookKind, Namespace: namespace, Name: id}
+}

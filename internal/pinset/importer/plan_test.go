@@ -1,0 +1,194 @@
+package importer
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
+	"github.com/holdfast-ipfs/holdfast/state"
+)
+
+// liveCluster has some records, and notes those that it is sent.
+type liveCluster struct {
+	Pinset
+	has     []backup.Record
+	history History
+	sent    []string
+}
+
+func (c *liveCluster) Tenants(context.Context) (TenantsResult, error) {
+	result := TenantsResult{Supported: true, CommandVersion: api.PromisesSince, History: c.history}
+	for _, record := range c.has {
+		result.Add(record)
+	}
+	return result, nil
+}
+
+func (c *liveCluster) Dump(_ context.Context, _ string, _ func(uint64) error, each func(backup.Record) error) ([]string, error) {
+	for _, record := range c.has {
+		if err := each(record); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+func (c *liveCluster) ImportTenants(ctx context.Context, lines *Lines) (ImportResult, error) {
+	return c.Import(ctx, lines)
+}
+
+func (c *liveCluster) Import(_ context.Context, lines *Lines) (ImportResult, error) {
+	for record, err := range lines.All() {
+		what := "pin"
+		switch {
+		case err != nil:
+			return ImportResult{}, err
+		case record.Namespace != nil:
+			what = "namespace"
+		case record.Stored != nil:
+			what = record.Stored.Kind
+		case len(record.Claims) == 0:
+		case record.Claims[0].ID.IsRequest():
+			what = "request"
+		case !record.Claims[0].Options.ExpireAt.IsZero():
+			what = "expiring"
+		}
+		c.sent = append(c.sent, what)
+	}
+	return ImportResult{}, nil
+}
+
+// outcomeOf imports an export of saved, and returns what the cluster is sent, or "stops".
+func (c liveCluster) outcomeOf(t *testing.T, saved []backup.Record, options Options) string {
+	var file bytes.Buffer
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	w := backup.NewWriter(&file)
+	for _, record := range saved {
+		must(w.WriteRecord(record))
+	}
+	must(w.End())
+	options.Log, options.Rules.Memory = io.Discard, backup.NewMemory()
+	i := New(bytes.NewReader(file.Bytes()), options)
+	must(i.Check())
+	err := i.Plan(t.Context(), &c)
+	if err != nil && len(c.sent) == 0 && slices.ContainsFunc(i.Changes(), func(c Change) bool { return c.Outcome == Undecided }) {
+		return "stops"
+	}
+	must(err)
+	must(i.Apply(t.Context()))
+	return strings.Join(c.sent, " ")
+}
+
+var (
+	savedAt  = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	savedCid = api.NewCid(cid.MustParse("bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"))
+)
+
+func acme(maxPins uint64) backup.Record {
+	return backup.Record{Namespace: &backup.Namespace{Namespace: api.Namespace{Name: "acme", Created: savedAt, Quota: api.Quota{MaxPins: maxPins}}}}
+}
+
+func recordOf(kind, namespace, name, value string) backup.Record {
+	return backup.Record{Stored: &state.Record{RecordKey: state.RecordKey{Kind: kind, Namespace: namespace, Name: name}, Value: value}}
+}
+
+func claimIn(key string, metadata map[string]string) backup.Record {
+	return backup.Record{Pin: api.Pin{Cid: savedCid}, Claims: []api.Claim{{Namespace: "acme", ID: api.ClaimID{Cid: savedCid, Key: key}, Created: savedAt,
+		Options: api.PinOptions{Mode: api.ModeRecursive, Metadata: metadata}}}}
+}
+
+func removed(kind, namespace, name string) History {
+	return History{Complete: true, Removed: []state.RecordKey{{Kind: kind, Namespace: namespace, Name: name}}}
+}
+
+// INV-RESTORE
+func TestChangesSinceTheExport(t *testing.T) {
+	type all = []backup.Record
+	follow := func(value string) backup.Record { return recordOf("follow", "acme", "/ipns/x", value) }
+	a, never := acme(5), History{Complete: true}
+	published := all{a, recordOf("publication", "acme", "pinset", "{}"), claimIn("published", nil)}
+	denied := all{a, recordOf("deny", "", "id", fmt.Sprintf(`{"cid":%q}`, savedCid))}
+	target := all{a, claimIn("name"+strings.Repeat("0", 24), map[string]string{"holdfast-name": "/ipns/n"})}
+	for name, test := range map[string]struct {
+		saved, has all
+		history    History
+		into       string
+		want       string // without a choice, with --keep-changes, and with --revert all
+	}{
+		"a new cluster":        {published, nil, never, "", "namespace pin publication|namespace pin publication|namespace pin publication"},
+		"a resumed import":     {published, all{a}, never, "", "pin publication|pin publication|pin publication"},
+		"unpublished":          {published, all{a}, removed("publication", "acme", "pinset"), "", "stops||pin publication"},
+		"an expired audit log": {published, all{a}, History{}, "", "stops||pin publication"},
+		"newer private pins":   {published, all{a}, History{Complete: true, Pinning: []string{"acme"}}, "", "stops||pin publication"},
+		"a removed namespace":  {published, nil, removed("namespace", "acme", ""), "", "stops||namespace pin publication"},
+		"a named namespace":    {all{a}, nil, removed("namespace", "acme", ""), "acme", "namespace|namespace|namespace"},
+		"a raised quota":       {all{a}, all{acme(0)}, never, "", "stops||namespace"},
+		"a lowered quota":      {all{a}, all{acme(2)}, never, "", "namespace||namespace"},
+		"a rule is lifted":     {denied, all{a}, removed("deny", "default", "id"), "", "stops||deny"},
+		"a namespace's rule":   {denied, all{a}, never, "acme", "deny|deny|deny"},
+		"its rule is lifted":   {denied, all{a}, removed("deny", "default", "id"), "acme", "||deny"},
+		"a removed name":       {target, all{a}, removed("name", "acme", "/ipns/n"), "", "expiring|expiring|expiring"},
+		"an unknown name":      {target, all{a}, History{}, "", "pin|pin|pin"},
+		"a follow keeps more":  {all{a, follow(`{"keep":1}`)}, all{a, follow(`{"keep":3}`)}, never, "", "||follow"},
+		"a follow was ending":  {all{a, follow(`{"removing":true}`)}, all{a, follow(`{}`)}, never, "", "||"},
+		"kept versions": {all{a, follow(`{}`)}, all{a, claimIn("follow1", map[string]string{"holdfast-follow": "/ipns/x"})},
+			removed("follow", "acme", "/ipns/x"), "", "stops||request follow"},
+		"kept entries": {all{a, follow(`{"id":"7"}`)}, all{a, claimIn("entry7", nil), claimIn("entry8", nil)},
+			removed("follow", "acme", "/ipns/x"), "", "stops||request follow"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var got []string
+			for _, choices := range []Choices{{}, {KeepChanges: true}, {Revert: ChangeKinds()}} {
+				got = append(got, liveCluster{has: test.has, history: test.history}.outcomeOf(t, test.saved, Options{Into: test.into, Choices: choices}))
+			}
+			if got := strings.Join(got, "|"); got != test.want {
+				t.Errorf("got %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestChangedPinLosesNothingToAnExport(t *testing.T) {
+	saved := api.Pin{Cid: savedCid, Type: api.TypeData, Timestamp: savedAt,
+		PinOptions: api.PinOptions{Mode: api.ModeDirect, ReplicationFactorMin: 1, ReplicationFactorMax: 1, ExpireAt: savedAt.Add(time.Hour)}}
+	for name, change := range map[string]func(*api.Pin){
+		"expiry":   func(p *api.Pin) { p.ExpireAt = time.Time{} },
+		"depth":    func(p *api.Pin) { p.Mode = api.ModeRecursive },
+		"replicas": func(p *api.Pin) { p.ReplicationFactorMax = 2 },
+		"metadata": func(p *api.Pin) { p.Metadata = map[string]string{"invoice": "7"} },
+	} {
+		now := saved
+		outcome := func(revert ...string) string {
+			return liveCluster{has: []backup.Record{{Pin: now}}}.outcomeOf(t, []backup.Record{{Pin: saved}}, Options{Choices: Choices{Revert: revert}})
+		}
+		if change(&now); outcome() != "pin" {
+			t.Errorf("%s: an edit of the file is ignored", name)
+		}
+		if now.Timestamp = savedAt.Add(time.Minute); outcome() != "" || outcome("pin") != "pin" {
+			t.Errorf("%s: got %q, and %q with --revert", name, outcome(), outcome("pin"))
+		}
+	}
+}
+
+func TestParseChoices(t *testing.T) {
+	if got, err := ParseChoices([]string{"Follows, name", "settings"}, false); err != nil || !slices.Equal(got.Revert, []string{"follow", "name", "settings"}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if _, err := ParseChoices([]string{"token"}, false); err == nil {
+		t.Error("an unknown kind is accepted")
+	}
+}
