@@ -195,3 +195,23 @@ func TestOmitRemote(t *testing.T) {
 		}
 	}
 }
+
+// A CID that has left the pinset may have been the last pin of another namespace.
+func TestTokenOfDefaultListsNoRemovedPins(t *testing.T) {
+	w := newWorld(t, 3, nil)
+	w.others[testPeer(1)].set(testCid(0), api.StatusUnpinning)
+	for scope, want := range map[api.Scope]bool{api.ScopeRead: false, api.ScopeMetrics: true, api.ScopeAdmin: true} {
+		ctx := api.WithCaller(t.Context(), api.Caller{Namespace: api.DefaultNamespace, Token: "t", Scopes: api.NewScopes(api.ScopeRead, scope)})
+		for _, filter := range []api.TrackerStatus{api.StatusUndefined, api.StatusUnpinning, api.StatusUnpinning | api.StatusStuck} {
+			listed := false
+			for _, err := range w.cluster.StatusAll(ctx, api.StatusQuery{Filter: filter, Pins: api.PinFilter{Namespace: api.DefaultNamespace}}) {
+				if listed = true; err != nil {
+					t.Fatal(err)
+				}
+			}
+			if listed != want {
+				t.Errorf("scope %s, filter %s: listed is %v", scope, filter, listed)
+			}
+		}
+	}
+}

@@ -152,11 +152,11 @@ func (c *Statuses) statusMerged(ctx context.Context, q api.StatusQuery) iter.Seq
 		defer cancel()
 		m := c.newMerge(ctx, q)
 		defer m.stop()
-		doubts, alone := c.peers.Doubts(), c.hasAllPins(ctx, q.Pins.Namespace)
+		doubts, removed := c.peers.Doubts(), c.listsRemoved(ctx, q.Pins.Namespace)
 		for sent := 0; q.Limit == 0 || sent < q.Limit; {
 			info, ok, err := m.next(ctx)
 			if ok && isScoped(q.Pins.Namespace) {
-				info, err = c.inDefault(info, q, alone)
+				info, err = c.inDefault(info, q, removed)
 			}
 			if err != nil {
 				yield(api.GlobalPinInfo{}, err)

@@ -151,13 +151,19 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 	return out, true, c.restrict(namespace, out)
 }
 
+// listsRemoved reports whether a listing has the CIDs that have left the pinset and are still being unpinned. Each may
+// have been the last pin of another namespace, so that needs the scope whose alerts name the CIDs of all namespaces.
+func (c *Statuses) listsRemoved(ctx context.Context, namespace string) bool {
+	return api.CallerOf(ctx).May(api.ScopeMetrics) && c.hasAllPins(ctx, namespace)
+}
+
 // inDefault converts a pin's status to what the default namespace may see. The result has no CID
-// if it may not see the pin. alone says that no other namespace has pins.
-func (c *Statuses) inDefault(info api.GlobalPinInfo, q api.StatusQuery, alone bool) (api.GlobalPinInfo, error) {
+// if it may not see the pin. removed is the result of listsRemoved.
+func (c *Statuses) inDefault(info api.GlobalPinInfo, q api.StatusQuery, removed bool) (api.GlobalPinInfo, error) {
 	switch {
 	case info.Namespace != "":
 		return api.GlobalPinInfo{}, nil
-	case info.Created.IsZero() && !alone: // being unpinned, so its namespace is no longer known
+	case info.Created.IsZero() && !removed: // being unpinned, so its namespace is no longer known
 		return api.GlobalPinInfo{}, nil
 	case !info.Claimed:
 		return info, nil
