@@ -16,8 +16,12 @@ import (
 // restrictions that settings have from there. It copies those to service.json. If that is not possible, it
 // gives the directory a format that earlier releases refuse, until the settings are given explicitly.
 // It does so too while the peer has other disks, whose packs those releases would take for lost.
+// A private peer is also recorded in inheritedFile, in case its settings are rolled back or lost.
 func GuardRollback(dir string, settings config.Effective) error {
 	have, err := readFormat(dir)
+	if err == nil && !settings.IPFSPublic {
+		err = rememberPrivate(dir)
+	}
 	if err != nil {
 		return err
 	}
