@@ -13,6 +13,13 @@ type ClusterRules interface {
 	Denies(multihash.Multihash) (bool, error)
 }
 
+// StripeRules are ClusterRules that know the erasure-coded shards.
+type StripeRules interface {
+	ClusterRules
+	// IsStripeHead reports whether a hash is that of the root block of such a shard.
+	IsStripeHead(multihash.Multihash) (bool, error)
+}
+
 // With adds the cluster's rules to l, which may be nil and must not be in use yet.
 func (l *Lists) With(cluster ClusterRules) *Lists {
 	if l == nil {
@@ -41,6 +48,23 @@ func (l *Lists) clusterDenial(s subject, what func() string) error {
 		return &Denial{Status: http.StatusServiceUnavailable, What: what(), why: "the cluster's deny rules cannot be read; try another peer"}
 	case denied:
 		return &Denial{Status: http.StatusGone, What: what(), why: "it is on the cluster's denylist"}
+	}
+	return l.stripeDenial(s.hash, what)
+}
+
+// stripeDenial withholds the heads of stripes, for Lists that are Active. A head leads to the parity, from which a
+// denied block can be computed. It covers every stripe, because most peers do not know which one has a block.
+func (l *Lists) stripeDenial(hash multihash.Multihash, what func() string) error {
+	stripes, known := l.cluster.(StripeRules)
+	if !known {
+		return nil
+	}
+	switch head, err := stripes.IsStripeHead(hash); {
+	case err != nil:
+		return &Denial{Status: http.StatusServiceUnavailable, What: what(), why: "the pinset cannot be read; try another peer"}
+	case head:
+		return &Denial{Status: http.StatusGone, What: what(),
+			why: "it is a shard whose parity could reveal a block that is on a denylist; use the CID of its pin"}
 	}
 	return nil
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -68,4 +70,15 @@ func (c *Checker) Denies(hash multihash.Multihash) (bool, error) {
 	}
 	record, err := c.pinset.Record(state.RecordKey{Kind: Kind.Name, Name: idOf(hash)})
 	return record.Revision != 0, err
+}
+
+var _ denylist.StripeRules = (*Checker)(nil)
+
+// IsStripeHead reports whether a multihash is that of an erasure-coded shard in the pinset.
+func (c *Checker) IsStripeHead(hash multihash.Multihash) (bool, error) {
+	if c.pinset.ShardCount() == 0 {
+		return false, nil
+	}
+	pin, found, err := c.pinset.Get(cid.NewCidV1(cid.DagCBOR, hash))
+	return found && layout.Of(pin).Coded(), err
 }
