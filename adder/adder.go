@@ -10,6 +10,7 @@ import (
 	"mime/multipart"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
@@ -322,6 +323,9 @@ func (a *Adder) commit(ctx context.Context, s *sink, holders []peer.ID, roots []
 			return api.Errorf(api.CodeUnknownOutcome, "%s is pinned, but has too few replicas: %w; %s", root.Cid, err, retryAdvice(pin))
 		}
 		root.Allocations, root.Copies = result.Allocations, result.Copies
+		if s.wroteTarget(pin) {
+			root.Warning = strings.TrimSpace(root.Warning + " " + s.shards.degradedWarning(root.Cid, root.Copies))
+		}
 	}
 	return nil
 }

@@ -30,6 +30,7 @@ type shardWriter struct {
 	bytes  uint64      // their size
 	placed map[string]uint64
 	failed []peer.ID // the destinations that the last shard lost
+	lacks  int       // the most shards that a stripe was pinned without
 }
 
 // openShard is a shard whose blocks are being sent.

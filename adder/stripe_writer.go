@@ -177,5 +177,16 @@ func (w *shardWriter) sealStripe(ctx context.Context) (err error) {
 	if s.each(func(shard *openShard) { stored.Add(int64(len(shard.close()))) }); int(stored.Load()) < s.needed() { // INV-KEPT
 		return notPinned(errors.New("too many peers restarted or disconnected before their stripe was pinned; try again"))
 	}
+	w.lacks = max(w.lacks, len(s.shards)-int(stored.Load()))
 	return nil
+}
+
+// degradedWarning says that an add which ends with a number of copies is less safe than its code, or returns "".
+func (w *shardWriter) degradedWarning(root api.Cid, copies int) string {
+	code := w.options.Erasure
+	if w.lacks == 0 || copies >= code.Copies() {
+		return ""
+	}
+	return fmt.Sprintf("%s survives only %d of the %d peer failures that erasure code %s allows, because a peer failed during the add. "+
+		"Keep the source until 'cluster-ctl status' shows that its shards are rebuilt.", root, code.Parity()-w.lacks, code.Parity(), code)
 }
