@@ -40,7 +40,7 @@ type marker struct {
 type Options struct {
 	// Cache is a local directory for temporary files and a copy of the indexes. It can be deleted when unused.
 	Cache string
-	// Create makes Open start an archive in an empty target.
+	// Create makes Open start an archive in an empty target, unless the cache knows of an earlier one there.
 	Create bool
 	Warn   func(string)     // may be nil
 	Now    func() time.Time // may be nil
@@ -55,6 +55,9 @@ type Archive struct {
 	markerProblem string
 	limits        packLimits
 }
+
+// ErrNoBackup means that a target has no archive, and that Open was not asked to create one.
+var ErrNoBackup = errors.New("no backup")
 
 // Open reads the archive's marker file.
 func Open(ctx context.Context, in target.Target, options Options) (*Archive, error) {
@@ -83,6 +86,7 @@ func Open(ctx context.Context, in target.Target, options Options) (*Archive, err
 	if err != nil {
 		return nil, err
 	}
+	a.remember()
 	return a, nil
 }
 
@@ -98,7 +102,7 @@ func (a *Archive) openUnmarked(ctx context.Context) error {
 		}
 	}
 	if !a.options.Create {
-		return fmt.Errorf("%s has no backup; check the location, and that its disk is mounted", a.target)
+		return fmt.Errorf("%s has %w; check the location, and that its disk is mounted", a.target, ErrNoBackup)
 	}
 	for object, err := range a.target.List(ctx, "") {
 		if err != nil {
@@ -109,6 +113,9 @@ func (a *Archive) openUnmarked(ctx context.Context) error {
 		if !incidental && !target.IsTemporary(object.Name) {
 			return fmt.Errorf("%s has no backup but other files, such as %q; choose an empty directory or prefix", a.target, object.Name)
 		}
+	}
+	if err := a.checkUnknown(); err != nil {
+		return err
 	}
 	if err := a.writeMarker(ctx); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ipfs/go-cid"
 
+	"github.com/holdfast-ipfs/holdfast/internal/archive/ownership"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
 )
@@ -85,6 +86,7 @@ func (c *catalog) open() (err error) {
 				o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 			}
 		}})
+	ownership.Inherit(c.dir) // so that the owner can replace the catalog if this process is killed
 	return err
 }
 

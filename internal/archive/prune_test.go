@@ -214,8 +214,10 @@ func TestPruneKeepsTheIntactDuplicate(t *testing.T) {
 	for _, name := range whole.names(packsDir) {
 		m := whole.clone()
 		m.flip(name, 400)
-		a, err := Open(t.Context(), m, Options{Cache: t.TempDir()})
-		check(t, errors.Join(err, os.CopyFS(a.options.Cache, os.DirFS(cached.options.Cache))))
+		cache := t.TempDir()
+		check(t, os.CopyFS(cache, os.DirFS(cached.options.Cache)))
+		a, err := Open(t.Context(), m, Options{Cache: cache})
+		check(t, err)
 		if _, err := a.Prune(t.Context(), PruneOptions{}); err != nil {
 			wantError(t, err, name+" is damaged")
 			verify(t, a, VerifyOptions{Repair: true})

@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-ipfs/holdfast/internal/archive/ownership"
 )
 
 // maxSlots limits the operations on one archive that share a cache directory at the same time.
@@ -25,7 +27,7 @@ type slot struct {
 func takeSlot(cache, archiveID string) (_ *slot, err error) {
 	for i := range maxSlots {
 		dir := filepath.Join(cache, cmp.Or(archiveID, "unknown"), strconv.Itoa(i))
-		if err := os.MkdirAll(dir, 0o700); err != nil {
+		if err := ownership.MkdirAll(dir); err != nil {
 			return nil, errCache(err)
 		}
 		var lock io.Closer
@@ -36,6 +38,7 @@ func takeSlot(cache, archiveID string) (_ *slot, err error) {
 		if err := errors.Join(os.RemoveAll(s.tempDir()), os.Mkdir(s.tempDir(), 0o700)); err != nil {
 			return nil, errCache(errors.Join(err, lock.Close()))
 		}
+		ownership.Inherit(dir)
 		return s, nil
 	}
 	return nil, errCache(err)
@@ -54,11 +57,13 @@ func (s *slot) swapOwner(lockName string) (previous string, err error) {
 	if err != nil {
 		return "", errCache(err)
 	}
+	ownership.Inherit(path)
 	return string(old), nil
 }
 
 func (s *slot) release() {
 	_ = os.RemoveAll(s.tempDir()) // the next user tries again
+	ownership.Inherit(s.dir)
 	_ = s.lock.Close()
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/holdfast-ipfs/holdfast/internal/archive/ownership"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 )
 
@@ -83,6 +84,7 @@ func (d *directory) put(ctx context.Context, name string, body io.ReaderAt, size
 	temporary := d.path(temporaryName())
 	err := d.write(ctx, temporary, body, size)
 	if err == nil {
+		d.keepOwner(temporary, path.Dir(name))
 		err = d.fs.Rename(temporary, d.path(name))
 	}
 	if err != nil {
@@ -90,6 +92,13 @@ func (d *directory) put(ctx context.Context, name string, body io.ReaderAt, size
 		return err
 	}
 	return d.syncDir(d.path(path.Dir(name)))
+}
+
+// keepOwner gives a new file or directory, which is meant for dir, to the user who owns the target.
+func (d *directory) keepOwner(created, dir string) {
+	if d.fs == vfs.Default && ownership.Applies(d.path(dir)) {
+		ownership.Inherit(created)
+	}
 }
 
 // write creates and syncs a file.
@@ -138,8 +147,12 @@ func (d *directory) makeDir(dir string) error {
 		if _, err := d.fs.Stat(needed); err != nil {
 			return err
 		}
+		_, absent := d.fs.Stat(d.path(at))
 		if err := d.fs.MkdirAll(d.path(at), 0o700); err != nil {
 			return err
+		}
+		if absent != nil && at != "." { // a target that root creates stays private to root
+			d.keepOwner(d.path(at), path.Dir(at))
 		}
 		// The parent of the target need not be readable.
 		if err := d.syncDir(parent); err != nil && (at != "." || !errors.Is(err, fs.ErrPermission)) {

@@ -118,7 +118,7 @@ var layers = []layer{
 	{pkg: "internal/observe/alertlog", may: storage, why: whyFeature},
 	{pkg: "internal/observe/alerts", why: "every component raises alerts"},
 	{pkg: "internal/pinset/backup", may: with(storage, "state", "internal/parse"), why: whyFeature},
-	{pkg: "internal/archive", may: with(storage, "internal/archive/target", "internal/content/dag"), why: "cluster-ctl runs it without a peer"},
+	{pkg: "internal/archive", may: with(storage, "internal/archive/ownership", "internal/archive/target", "internal/content/dag"), why: "cluster-ctl runs it without a peer"},
 	{pkg: "internal/archive/source", may: []string{"internal/archive/secrets", "internal/pinset/backup"}, why: whyFeature},
 	{pkg: "internal/archive/restore", why: "cluster-ctl runs it without a peer",
 		may: []string{"state", "internal/archive", "internal/pinset/backup", "internal/pinset/importer", "internal/replica/pinwait"}},
@@ -163,7 +163,8 @@ var layers = []layer{
 	{pkg: "internal/replica/watch", why: whyFeature},
 	{pkg: "internal/replica/writeack", may: []string{"internal/replica/watch"}, why: whyFeature},
 
-	{pkg: "internal/archive/target", may: storage, why: whySupport},
+	{pkg: "internal/archive/ownership", why: whySupport},
+	{pkg: "internal/archive/target", may: with(storage, "internal/archive/ownership"), why: whySupport},
 	{pkg: "internal/content/dag", may: storage, why: whySupport},
 	{pkg: "internal/content/dagbuild", why: whySupport},
 	{pkg: "internal/content/filetree", why: whySupport},
