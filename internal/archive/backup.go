@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"iter"
 
@@ -55,20 +54,21 @@ func (a *Archive) Backup(ctx context.Context, from Source, options BackupOptions
 	if err := newCopier(s, from, &snapshot, options.Progress).run(ctx, readPins(export)); err != nil {
 		return snapshot, err
 	}
-	if err := s.saveIncomplete(ctx, export, &snapshot); err != nil {
+	var used usage
+	if err := s.saveIncomplete(ctx, export, &snapshot, &used); err != nil {
 		return snapshot, err
 	}
 	if snapshot.Files.Pinset, err = s.store(ctx, export, ".ndjson.gz"); err != nil {
 		return snapshot, err
 	}
-	if err := s.lock.check(); err != nil {
+	if err := s.checkNeeded(ctx, snapshot, &used); err != nil {
 		return snapshot, err
 	}
 	snapshot.Finished = a.options.Now().UTC()
 	if err := a.writeSnapshot(ctx, &snapshot); err != nil {
 		return snapshot, err
 	}
-	return snapshot, s.lock.check() // the write may have been retried for minutes
+	return snapshot, s.checkNeeded(ctx, snapshot, &used) // any prune from now on sees the snapshot
 }
 
 // savePinset copies the export to the cache, and the secrets to the target.
@@ -133,11 +133,10 @@ func (s *session) saveSecrets(ctx context.Context, from Source, recipients []str
 }
 
 // saveIncomplete decides which pins are complete, from the archived links alone and by the walk that Verify uses.
-func (s *session) saveIncomplete(ctx context.Context, export localFile, snapshot *api.BackupSnapshot) error {
-	var used usage
+func (s *session) saveIncomplete(ctx context.Context, export localFile, snapshot *api.BackupSnapshot, used *usage) error {
 	list, err := s.slot.spool(func(to io.Writer) error {
 		return writePins(to, func(write func(Pin) error) error {
-			return survey(ctx, export, newWalker(s.catalog), &used, func(pin Pin) error {
+			return survey(ctx, export, newWalker(s.catalog), used, func(pin Pin) error {
 				if snapshot.Pins++; pin.Missing == nil {
 					return nil
 				}
@@ -153,24 +152,28 @@ func (s *session) saveIncomplete(ctx context.Context, export localFile, snapshot
 	defer list.remove()
 	snapshot.Blocks, snapshot.Bytes = used.blocks, used.bytes
 	if snapshot.Incomplete > 0 {
-		if snapshot.Files.Incomplete, err = s.store(ctx, list, ".ndjson.gz"); err != nil {
-			return err
-		}
+		snapshot.Files.Incomplete, err = s.store(ctx, list, ".ndjson.gz")
 	}
-	return s.checkPresent(ctx, &used)
+	return err
 }
 
-// checkPresent guards against a pack that something else has deleted during the run.
-func (s *session) checkPresent(ctx context.Context, used *usage) error {
+// checkNeeded fails if something that a snapshot needs was deleted or retired during the run, or if the lock has lapsed.
+func (s *session) checkNeeded(ctx context.Context, snapshot api.BackupSnapshot, used *usage) error {
 	sizes, err := s.listPacks(ctx)
 	if err != nil {
 		return err
 	}
+	var indexes []string
 	for id := range used.packs {
 		if info, _ := s.catalog.info(id); sizes[id] != info.size || info.size == 0 {
-			return fmt.Errorf("%s in %s was deleted or changed during the backup; check for a lifecycle rule or another program "+
-				"that deletes files, and run the backup again", id.packName(), s.target)
+			return s.errDeleted(id.packName())
+		}
+		indexes = append(indexes, id.indexName())
+	}
+	for dir, names := range map[string][]string{indexDir: indexes, snapshotsDir: s.reused, filesDir: filesOf(snapshot)} {
+		if err := s.checkPresent(ctx, dir, names); err != nil {
+			return err
 		}
 	}
-	return nil
+	return s.lock.check()
 }

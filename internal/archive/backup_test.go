@@ -166,8 +166,8 @@ func TestRunResumesAfterTheTargetWasFull(t *testing.T) {
 	c.pin(c.file(10), -1)
 	first, content := run(t, a, c), c.content(t)
 	c.pin(c.node(c.file(500), c.file(500)), -1)
-	m.before = func(operation, _ string) error {
-		if operation == "put" && m.size(packsDir) > 500<<10 {
+	m.before = func(operation, name string) error {
+		if operation == "put" && strings.HasPrefix(name, packsDir) && m.size(packsDir) > 500<<10 {
 			return syscall.ENOSPC
 		}
 		return nil

@@ -202,6 +202,19 @@ func (c *catalog) commit(id packID, info packInfo) error {
 	return c.fail(c.db.Set(append([]byte{packKeys}, id[:]...), value, pebble.NoSync))
 }
 
+// addRetired adds a pack without an index. Because it may soon be deleted, only its blocks that no other pack has count.
+func (c *catalog) addRetired(id packID, size int64, entries []entry) error {
+	var sole []entry
+	for _, e := range entries {
+		if _, found, err := c.find(e.cid); err != nil {
+			return err
+		} else if !found {
+			sole = append(sole, e)
+		}
+	}
+	return c.addPack(id, size, sole, false)
+}
+
 // addPack adds a pack of the target.
 func (c *catalog) addPack(id packID, size int64, entries []entry, indexed bool) error {
 	// These entries may replace those of another pack. If a crash keeps only some, this size makes the catalog start over.

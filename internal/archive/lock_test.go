@@ -12,8 +12,8 @@ func TestLocksExcludeRemoval(t *testing.T) {
 	for _, held := range []access{reading, checking, adding, removing} {
 		for _, wanted := range []access{reading, checking, adding, removing} {
 			m := newMemory()
-			check(t, newLock(m, held).acquire(t.Context(), held, ""))
-			err := newLock(m, wanted).acquire(t.Context(), wanted, "")
+			check(t, newLock(m, held).acquire(t.Context(), ""))
+			err := newLock(m, wanted).acquire(t.Context(), "")
 			if conflict := wanted == removing || held == removing && wanted != reading; conflict != errors.Is(err, ErrLocked) {
 				t.Errorf("access %d beside %d: got %v", wanted, held, err)
 			}
@@ -26,11 +26,11 @@ func TestLockLapsesBeforeItIsStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemory()
 		holder := newLock(m, adding)
-		check(t, holder.acquire(t.Context(), adding, ""))
+		check(t, holder.acquire(t.Context(), ""))
 		prune := func() error {
 			contender := newLock(m, removing)
 			defer contender.release(t.Context())
-			return contender.acquire(t.Context(), removing, "")
+			return contender.acquire(t.Context(), "")
 		}
 		ctx, suspend := context.WithCancel(t.Context())
 		go holder.keep(ctx)

@@ -22,8 +22,6 @@ type contents struct {
 	indexed bool     // the entries are from the pack's index, not from a scan
 	partial bool     // a scan could not follow the pack to its end
 	faults  []string // what is wrong with the pack, each a phrase that follows its name
-
-	corruptIndex bool // the index could be read, and is of no use
 }
 
 // readContents lists the blocks of a pack that has the given size. The index only saves reading the pack, so
@@ -39,7 +37,6 @@ func (a *Archive) readContents(ctx context.Context, id packID, size int64) (cont
 		return contents{}, err
 	} else if err != nil {
 		found, scanErr := a.scan(ctx, id)
-		found.corruptIndex = errors.Is(err, errCorrupt)
 		if !errors.Is(err, fs.ErrNotExist) { // an interrupted writer leaves a pack without an index
 			found.faults = append(found.faults, fmt.Sprintf("has an unusable index, %s: %v", id.indexName(), err))
 		}
@@ -131,11 +128,13 @@ func (a *Archive) scan(ctx context.Context, id packID) (found contents, err erro
 	return found, err
 }
 
+// maxBadReads is the number of bad sectors after which the rest of a pack is not tried.
+const maxBadReads = 64
+
 // readBlocks reads a whole pack, and calls each with those of the entries whose blocks are intact. It
 // reports whether everything that it read was intact, also the parts that only other CAR readers need.
 // After a bad sector it continues with the next block, and returns that error at the end.
 func (a *Archive) readBlocks(ctx context.Context, id packID, entries []entry, each func(int, []byte) error) (intact bool, err error) {
-	const maxBadReads = 64
 	intact = true
 	next, start := 0, int64(0)
 	for range maxBadReads {

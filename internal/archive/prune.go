@@ -89,7 +89,30 @@ func (a *Archive) Prune(ctx context.Context, options PruneOptions) (result Prune
 	if err = s.removeLeftovers(ctx, kept); err == nil {
 		err = s.prunePacks(ctx, plan, used, options.Progress)
 	}
+	if erases := options.MaxUnused != nil && *options.MaxUnused == 0; target.IsFull(err) && !erases {
+		err = s.postponeRewriting(ctx, plan, used, &result, err)
+	}
 	return result, withRemoved(err, removed)
+}
+
+// postponeRewriting corrects the result of a prune that had no space for a new pack. It returns cause unless
+// the prune has deleted its unused packs and freed something.
+func (s *session) postponeRewriting(ctx context.Context, plan prunePlan, used *usage, result *PruneResult, cause error) error {
+	sizes, err := s.listPacks(ctx)
+	stays := func(id packID) bool { _, listed := sizes[id]; return listed }
+	if err != nil || slices.ContainsFunc(plan.unused, stays) {
+		return cause
+	}
+	for _, id := range plan.rewritten {
+		if waste := uint64(used.unusedIn(id, plan.sizes[id])); stays(id) {
+			result.RewrittenPacks, result.FreedBytes, result.UnusedBytes = result.RewrittenPacks-1, result.FreedBytes-waste, result.UnusedBytes+waste
+		}
+	}
+	if result.FreedBytes == 0 {
+		return cause
+	}
+	s.options.Warn(fmt.Sprintf("%s has no space yet to rewrite partly needed packs; the next prune tries that again", s.target))
+	return nil
 }
 
 // withRemoved adds to the error of a prune, if any, the snapshots that it has removed.
@@ -190,13 +213,16 @@ func (s *session) checkSurvivors(ctx context.Context, plan prunePlan, used *usag
 	checked := map[packID]bool{}
 	for _, id := range slices.Concat(plan.unused, plan.rewritten) {
 		found, err := s.readContents(ctx, id, plan.sizes[id])
-		if err != nil {
+		if err != nil && (s.catalog.packs[id].indexed || !concernsOneFile(err)) {
 			return err
 		}
 		for _, e := range found.entries {
 			at, found, err := s.catalog.find(e.cid)
 			if err == nil && found && at.pack != id && !checked[at.pack] && used.needs(at) {
 				checked[at.pack], err = true, s.checkIntact(ctx, at.pack, plan.sizes[at.pack])
+				if s.catalog.packs[at.pack].indexed {
+					s.survivors[at.pack] = true
+				}
 			}
 			if err != nil {
 				return err
@@ -208,10 +234,8 @@ func (s *session) checkSurvivors(ctx context.Context, plan prunePlan, used *usag
 
 // prunePacks deletes before it rewrites, which makes room in a full target.
 func (s *session) prunePacks(ctx context.Context, plan prunePlan, used *usage, report func(Progress)) error {
-	for _, id := range plan.unused {
-		if err := s.removePack(ctx, id); err != nil {
-			return err
-		}
+	if err := s.removePacks(ctx, plan.unused); err != nil {
+		return err
 	}
 	var progress Progress
 	for _, id := range plan.rewritten {
@@ -252,6 +276,9 @@ func (s *session) removeLeftovers(ctx context.Context, kept []api.BackupSnapshot
 		if target.IsTemporary(object.Name) && object.Size > 0 { // an empty one may be a lock that is being written
 			names = append(names, object.Name)
 		}
+	}
+	if err := s.checkNoNewSnapshot(ctx); err != nil {
+		return err
 	}
 	for _, name := range names {
 		if err := s.remove(ctx, name); err != nil {

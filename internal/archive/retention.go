@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,9 +56,11 @@ func histories(all []api.BackupSnapshot) (orders [][]api.BackupSnapshot) {
 
 // retentionTime returns the present, but by the target's clock if that of this machine is ahead of it.
 func (s *session) retentionTime() time.Time {
-	now, limit := s.options.Now(), s.lock.acquired.Add(clockTolerance)
-	if s.lock.acquired.IsZero() || now.Before(limit) {
+	now, limit := s.options.Now(), cmp.Or(s.lock.acquired, s.lastWritten).Add(clockTolerance)
+	if now.Before(limit) {
 		return now
+	} else if s.lock.acquired.IsZero() { // the target took no lock, so its present is unknown
+		return limit
 	}
 	s.options.Warn(fmt.Sprintf("this machine's clock is ahead of that of %s, so no snapshot dated after %s UTC expires; correct the wrong clock",
 		s.target, limit.UTC().Format(time.DateTime)))

@@ -3,18 +3,20 @@ package archive
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // rewriter moves blocks into new packs, and deletes each old pack once its blocks are in the target again.
 type rewriter struct {
 	*session
-	pack    *packWriter
-	strict  bool
-	emptied []packID // old packs whose blocks are in pack
+	pack     *packWriter
+	strict   bool
+	emptied  []packID // old packs whose blocks are in pack
+	salvaged []packID // old packs that stay, and whose readable blocks are in pack
 }
 
 // rewrite replaces packs by ones that have their blocks which keep selects. If strict is set, a selected block
-// that is corrupt is an error. Otherwise it is dropped, but a pack stays if parts of it could not be read.
+// that is corrupt is an error. Otherwise it is dropped, but a pack is only retired if parts of it could not be read.
 func (s *session) rewrite(ctx context.Context, sizes map[packID]int64, ids []packID, strict bool,
 	keep func(location) (bool, error), done func(packID)) error {
 	pack, err := s.newPackWriter()
@@ -66,8 +68,8 @@ func (r *rewriter) empty(ctx context.Context, id packID, size int64, keep func(l
 		return errDamagedPack(id)
 	case err == nil && complete:
 		r.emptied = append(r.emptied, id)
-	case found.corruptIndex: // the pack stays, and every cache trusts its copy of the index while that file exists
-		return r.remove(ctx, id.indexName())
+	case left < maxBadReads: // with more, only the index leads to the blocks that were not tried
+		r.salvaged = append(r.salvaged, id)
 	}
 	return nil
 }
@@ -81,12 +83,19 @@ func (r *rewriter) flush(ctx context.Context) error {
 		if err := r.checkIntact(ctx, id, size); err != nil {
 			return fmt.Errorf("read a new pack back: %w", err)
 		}
+		if !slices.ContainsFunc(r.emptied, func(old packID) bool { return r.survivors[old] }) {
+			defer delete(r.survivors, id) // no later deletion depends on it
+		}
+		r.survivors[id] = true
 	}
-	for _, id := range r.emptied {
-		if err := r.removePack(ctx, id); err != nil {
+	if err := r.removePacks(ctx, r.emptied); err != nil {
+		return err
+	}
+	for _, id := range r.salvaged { // backups trust a pack while it has an index
+		if err := r.remove(ctx, id.indexName()); err != nil {
 			return err
 		}
 	}
-	r.emptied = nil
+	r.emptied, r.salvaged = nil, nil
 	return nil
 }

@@ -65,28 +65,43 @@ func filesOf(snapshot api.BackupSnapshot) []string {
 	return slices.DeleteFunc(files, func(name string) bool { return name == "" })
 }
 
+// listSnapshots returns the sorted IDs of the snapshots, and when the last was written, by the target's clock.
+func (a *Archive) listSnapshots(ctx context.Context) (ids []string, written time.Time, err error) {
+	for object, err := range a.target.List(ctx, snapshotsDir) {
+		if err != nil {
+			return nil, written, err
+		}
+		if id, ok := snapshotID(object.Name); ok {
+			if ids = append(ids, id); object.Modified.After(written) {
+				written = object.Modified
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids, written, nil
+}
+
+func (a *Archive) readSnapshot(ctx context.Context, id string) (api.BackupSnapshot, error) {
+	text, err := a.readSmall(ctx, snapshotName(id))
+	if err != nil {
+		return api.BackupSnapshot{}, err
+	}
+	return parseSnapshot(id, text)
+}
+
 // readSnapshots returns the snapshots, oldest first, and the IDs of those whose files are corrupt. Unless the
 // caller has locked the archive, a prune may remove a snapshot meanwhile.
 func (a *Archive) readSnapshots(ctx context.Context, locked bool) (all []api.BackupSnapshot, corrupt []string, err error) {
-	var ids []string
-	for object, err := range a.target.List(ctx, snapshotsDir) {
-		if err != nil {
-			return nil, nil, err
-		}
-		if id, ok := snapshotID(object.Name); ok {
-			ids = append(ids, id)
-		}
+	ids, _, err := a.listSnapshots(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
 	var mu sync.Mutex
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(8)
 	for _, id := range ids {
 		reading.Go(func() error {
-			var snapshot api.BackupSnapshot
-			text, err := a.readSmall(ctx, snapshotName(id))
-			if err == nil {
-				snapshot, err = parseSnapshot(id, text)
-			}
+			snapshot, err := a.readSnapshot(ctx, id)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

@@ -94,6 +94,9 @@ func (a *Archive) Verify(ctx context.Context, options VerifyOptions) (report Rep
 			report.Damaged = append(report.Damaged, damage)
 		}
 	}
+	if len(report.Damaged) == 0 {
+		v.ignoreReplaced(&c.used)
+	}
 	report.Faults, err = v.finish(ctx)
 	return report, err
 }
@@ -103,6 +106,7 @@ type verifier struct {
 	*session
 	options VerifyOptions
 	sizes   map[packID]int64
+	indexes map[packID]int64
 	lost    []packID // they have an index but no pack
 
 	mu         sync.Mutex
@@ -112,30 +116,45 @@ type verifier struct {
 }
 
 func (v *verifier) checkPacks(ctx context.Context) (err error) {
-	for object, err := range v.target.List(ctx, indexDir) {
-		if err != nil {
-			return err
-		}
-		if id, ok := parsePackID(object.Name); ok {
-			v.lost = append(v.lost, id)
-		}
+	if v.indexes, err = v.listByPack(ctx, indexDir); err != nil {
+		return err
 	}
 	if v.sizes, err = v.listPacks(ctx); err != nil {
 		return err
 	}
-	v.lost = slices.DeleteFunc(v.lost, func(id packID) bool { _, exists := v.sizes[id]; return exists })
+	v.lost = slices.DeleteFunc(slices.Collect(maps.Keys(v.indexes)), func(id packID) bool { _, exists := v.sizes[id]; return exists })
 	if v.catalog, err = openCatalog(filepath.Join(v.slot.tempDir(), "catalog"), nil); err != nil {
 		return err
 	}
 	for _, size := range v.sizes {
 		v.progress.TotalBytes += uint64(size)
 	}
-	checking, ctx := errgroup.WithContext(ctx)
+	checking, checkingCtx := errgroup.WithContext(ctx)
 	checking.SetLimit(packReaders)
 	for id, size := range v.sizes {
-		checking.Go(func() error { return v.checkPack(ctx, id, size) })
+		if v.indexes[id] > 0 {
+			checking.Go(func() error { return v.checkPack(checkingCtx, id, size) })
+		}
 	}
-	return checking.Wait()
+	if err := checking.Wait(); err != nil {
+		return err
+	}
+	for _, id := range retiredPacks(v.sizes, v.indexes) {
+		if err := v.checkPack(ctx, id, v.sizes[id]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ignoreReplaced drops the faults of the unreadable packs that are retired and that no snapshot needs.
+func (v *verifier) ignoreReplaced(used *usage) {
+	for _, id := range v.unreadable {
+		if v.indexes[id] == 0 && used.packs[id] == nil {
+			delete(v.faults, id)
+			v.Archive.options.Warn(fmt.Sprintf("%s is unreadable in part, but no snapshot needs it; the next prune deletes it", id.packName()))
+		}
+	}
 }
 
 func (v *verifier) checkPack(ctx context.Context, id packID, size int64) error {
@@ -153,12 +172,15 @@ func (v *verifier) checkPack(ctx context.Context, id packID, size int64) error {
 	defer v.mu.Unlock()
 	if err != nil || found.partial {
 		v.unreadable = append(v.unreadable, id)
-		v.faults[id] = fmt.Sprintf("is unreadable in part: %v; a repair copies the rest, and then you can move the file away", cmp.Or(err, errCorrupt))
+		v.faults[id] = fmt.Sprintf("is unreadable in part: %v; a repair copies the rest, and a prune deletes the file once no snapshot needs it", cmp.Or(err, errCorrupt))
 	} else if len(found.faults) > 0 {
 		v.faults[id] = found.faults[0]
 	}
 	if v.progress.Bytes += uint64(size); v.options.Progress != nil {
 		v.options.Progress(v.progress)
+	}
+	if v.indexes[id] == 0 {
+		return v.catalog.addRetired(id, size, found.entries)
 	}
 	return v.catalog.addPack(id, size, found.entries, found.indexed)
 }

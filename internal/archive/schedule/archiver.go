@@ -14,9 +14,6 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/archive/target"
 )
 
-// probeName is an empty file that shows whether a target can be written.
-const probeName = "tmp/schedule-check"
-
 // Archiver is the Engine of a peer. It writes only to an archive that exists and has the schedule's ID,
 // and so never to the mount point of an absent disk or to another directory of the peer.
 type Archiver struct {
@@ -56,10 +53,11 @@ func (a Archiver) Check(ctx context.Context, req api.BackupScheduleRequest) erro
 	if err != nil {
 		return err
 	}
-	if err := to.Put(ctx, probeName, strings.NewReader(""), 0); err != nil {
+	probe := target.TemporaryName()
+	if err := to.Put(ctx, probe, strings.NewReader(""), 0); err != nil {
 		return err
 	}
-	if err := to.Delete(ctx, probeName); err != nil && req.Keep != (api.BackupRetention{}) {
+	if err := to.Delete(ctx, probe); err != nil && req.Keep != (api.BackupRetention{}) {
 		return err // only a prune needs the right to delete
 	}
 	return nil

@@ -28,7 +28,8 @@ const temporaryDir = "tmp"
 
 var temporaryPattern = regexp.MustCompile(`^` + temporaryDir + `/[A-Z2-7]{26}$`)
 
-func temporaryName() string { return path.Join(temporaryDir, rand.Text()[:26]) }
+// TemporaryName returns a new name for which IsTemporary holds.
+func TemporaryName() string { return path.Join(temporaryDir, rand.Text()[:26]) }
 
 // IsTemporary reports whether an object has the name of a file that a Put has not finished.
 func IsTemporary(name string) bool { return temporaryPattern.MatchString(name) }
@@ -81,7 +82,7 @@ func (d *directory) put(ctx context.Context, name string, body io.ReaderAt, size
 			return err
 		}
 	}
-	temporary := d.path(temporaryName())
+	temporary := d.path(TemporaryName())
 	err := d.write(ctx, temporary, body, size)
 	if err == nil {
 		d.keepOwner(temporary, path.Dir(name))
@@ -267,7 +268,7 @@ func (d *directory) explain(action, name string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case IsFull(err):
 		remedy = remedyFull
 	case errors.Is(err, fs.ErrPermission):
 		remedy = "give this user access to the directory"

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"bytes"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -54,10 +55,24 @@ func (b *bucket) Put(ctx context.Context, name string, body io.ReaderAt, size in
 		err := b.upload(ctx, name, io.NewSectionReader(body, 0, size), sum, md5Sum)
 		if md5Sum == nil && asksForMD5(err) {
 			b.needsMD5.Store(true)
+		} else if err != nil && tries.failed > 0 && !b.diagnose(err).temporary && b.holds(ctx, name, sum) {
+			return nil // an earlier attempt has succeeded, and the store forbids overwriting
 		} else if err == nil || !tries.wait(ctx, err) {
 			return b.explain(ctx, "write", name, err)
 		}
 	}
+}
+
+// holds reports whether an object exists and has the given SHA-256.
+func (b *bucket) holds(ctx context.Context, name string, sum []byte) bool {
+	body, err := b.Get(ctx, name, 0, -1)
+	if err != nil {
+		return false
+	}
+	defer body.Close()
+	stored := sha256.New()
+	_, err = io.Copy(stored, body)
+	return err == nil && bytes.Equal(stored.Sum(nil), sum)
 }
 
 func digest(h hash.Hash, body io.ReaderAt, size int64) ([]byte, error) {

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -128,9 +129,9 @@ func (b *bucket) diagnoseResponse(r minio.ErrorResponse) diagnosis {
 	case aboutLock.MatchString(r.Code + " " + r.Message):
 		return diagnosis{cause: classed, remedy: "the bucket protects this object: try again when its retention or hold has ended"}
 	case strings.Contains(r.Message, "cap exceeded"): // Backblaze B2, with the code AccessDenied
-		return diagnosis{cause: classed, remedy: "raise the account's cap at the provider"}
+		return diagnosis{cause: refusal{said.text, errors.Join(classed.class, syscall.EDQUOT)}, remedy: "raise the account's cap at the provider"}
 	case status == http.StatusInsufficientStorage, strings.Contains(r.Code, "Quota"), is("XMinioStorageFull", "InsufficientCapacity"):
-		return diagnosis{cause: said, remedy: remedyFull}
+		return diagnosis{cause: refusal{said.text, syscall.ENOSPC}, remedy: remedyFull}
 	case is("AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException", "PermanentRedirect"):
 		return diagnosis{cause: said, remedy: fmt.Sprintf("the request was for the region %s: set --s3-region to %.40s, and use that region's endpoint",
 			b.region, cmp.Or(r.Region, "that of the bucket"))}

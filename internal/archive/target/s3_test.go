@@ -297,3 +297,24 @@ func TestS3ListResumes(t *testing.T) {
 		}
 	})
 }
+
+// A write-once store refuses the repetition of an upload whose response was lost.
+func TestRepeatedUploadToAWriteOnceStore(t *testing.T) {
+	for _, stored := range []string{"ours", "else"} {
+		synctest.Test(t, func(t *testing.T) {
+			to, _ := scripted(t, 0, func(n int, w http.ResponseWriter, r *http.Request) {
+				switch {
+				case n == 1:
+					refuse(w, r, http.StatusGatewayTimeout, "Timeout", "")
+				case r.Method == http.MethodPut:
+					refuse(w, r, http.StatusForbidden, "AccessDenied", "")
+				default:
+					serve(w, r, "1", []byte(stored))
+				}
+			})
+			if err := to.Put(t.Context(), "a", strings.NewReader("ours"), 4); (err == nil) != (stored == "ours") {
+				t.Errorf("with %q stored: %v", stored, err)
+			}
+		})
+	}
+}

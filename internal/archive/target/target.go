@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -24,8 +25,8 @@ type Object struct {
 
 // A Target stores named objects. It is safe for concurrent use. Refused access is fs.ErrPermission.
 type Target interface {
-	// Put stores all or nothing, durably, and replaces an existing object. It may read body more
-	// than once.
+	// Put stores all or nothing, durably, and replaces an existing object unless the store
+	// forbids that. It may read body more than once.
 	Put(ctx context.Context, name string, body io.ReaderAt, size int64) error
 	// Get reads length bytes from offset; -1 means to the end. A range past the end gives fewer
 	// bytes. A missing object is fs.ErrNotExist, from Get itself.
@@ -45,6 +46,9 @@ func KeepsVersions(t Target) bool {
 	versioned, ok := t.(interface{ KeepsVersions() bool })
 	return ok && versioned.KeepsVersions()
 }
+
+// IsFull reports whether a write was refused for lack of space or quota.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // Config describes a target. A directory uses only Location and BytesPerSecond.
 type Config struct {
