@@ -32,6 +32,9 @@ func BackupStatus(w io.Writer, s api.BackupStatus) {
 	success := "never"
 	if !s.LastSuccess.IsZero() {
 		success = utc(s.LastSuccess)
+		if last := s.Last; last != nil && last.Incomplete > 0 && !s.LastSuccess.Before(last.Finished) {
+			success += ", except for " + counted(last.Incomplete, "incomplete pin")
+		}
 	}
 	if s.Overdue {
 		success += " (overdue)"

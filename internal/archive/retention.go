@@ -186,6 +186,7 @@ func (s *session) readablePins(ctx context.Context, snapshot api.BackupSnapshot,
 }
 
 // checkShrink fails if a snapshot to remove has more than twice the pins or bytes of the next one that stays.
+// It also fails directly after such a shrink, so that the alert does not wait until that snapshot expires.
 func checkShrink(all []api.BackupSnapshot, removed []string) error {
 	for _, history := range histories(all) {
 		var next api.BackupSnapshot
@@ -198,11 +199,17 @@ func checkShrink(all []api.BackupSnapshot, removed []string) error {
 			case stays:
 				next, size = snapshot, snapshot.Bytes
 			case snapshot.Pins > 2*next.Pins || snapshot.Bytes > 2*size:
-				return fmt.Errorf("the cluster shrank by more than half between snapshots %s and %s (from %d to %d pins, and from %d to %d bytes); "+
-					"if that was a mistake, restore the former first. To resume pruning, run 'cluster-ctl backup prune' with the schedule's --keep flags",
-					snapshot.ID, next.ID, snapshot.Pins, next.Pins, snapshot.Bytes, next.Bytes)
+				return errShrink(snapshot, next, "To resume pruning, run 'cluster-ctl backup prune' with the schedule's --keep flags")
 			}
+		}
+		if last := len(history) - 1; last > 0 && (history[last-1].Pins > 2*history[last].Pins || history[last-1].Bytes > 2*history[last].Bytes) {
+			return errShrink(history[last-1], history[last], "Pruning resumes after the next backup, and stops again before it would remove the former")
 		}
 	}
 	return nil
+}
+
+func errShrink(from, to api.BackupSnapshot, outlook string) error {
+	return fmt.Errorf("the content shrank by more than half between snapshots %s and %s (from %d to %d pins, and from %d to %d bytes); "+
+		"if that was a mistake, restore the former first. %s", from.ID, to.ID, from.Pins, to.Pins, from.Bytes, to.Bytes, outlook)
 }

@@ -72,10 +72,10 @@ func TestShrinkHoldsThePruneForAPerson(t *testing.T) {
 		_, err := a.Backup(t.Context(), req, nil)
 		return errors.Join(err, a.Prune(t.Context(), req, "ours", nil))
 	}
-	if err := errors.Join(scheduled(3), scheduled(0)); err != nil {
+	if err := scheduled(3); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 {
+	for range 3 {
 		targettest.WantError(t, scheduled(0), "from 3 to 0 pins")
 	}
 	if result, err := manual.Prune(t.Context(), archive.PruneOptions{Keep: keep}); err != nil || len(result.Removed) != 2 {

@@ -148,11 +148,18 @@ func (s *Scheduler) backup(ctx context.Context, req api.BackupScheduleRequest, p
 			r.Attempted, r.PruneAt = now, time.Time{}
 			return
 		}
-		r.Attempts, r.Succeeded = 0, now
+		if r.Attempts = 0; !lacksAllPins(snapshot) {
+			r.Succeeded = now
+		}
 		if req.Keep != (api.BackupRetention{}) {
 			r.PruneAt = now
 		}
 	})
+}
+
+// lacksAllPins reports whether a snapshot has pins, but none that can be restored.
+func lacksAllPins(snapshot api.BackupSnapshot) bool {
+	return snapshot.Pins > 0 && snapshot.Incomplete == snapshot.Pins
 }
 
 // missed says what a snapshot lacks although the cluster may have it. Content that no peer has is not

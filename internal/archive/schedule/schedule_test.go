@@ -306,3 +306,17 @@ func TestNewRecipientStartsABackup(t *testing.T) {
 		w.until(20, "")
 	})
 }
+
+func TestSnapshotWithoutACompletePinIsNoSuccess(t *testing.T) {
+	inWorld(t, func(w *world) {
+		hollow := complete
+		hollow.Incomplete = hollow.Pins
+		w.change(func(s *script) { s.backup = takes(0, hollow, nil) })
+		w.set(hourly())
+		if s := w.until(1, "no complete pin", "backup at 0"); !s.LastSuccess.IsZero() || s.Error != "" {
+			t.Errorf("%+v", s)
+		}
+		w.change(func(s *script) { s.backup = takes(0, complete, nil) })
+		w.until(61, "", "backup at 60")
+	})
+}

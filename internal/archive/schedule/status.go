@@ -71,6 +71,8 @@ func (s *Scheduler) Conditions() []api.Condition {
 	}
 	if status.Error != "" {
 		problems = append(problems, "the last backup failed: "+status.Error)
+	} else if last := status.Last; last != nil && lacksAllPins(*last) {
+		problems = append(problems, fmt.Sprintf("snapshot %s has no complete pin; 'cluster-ctl backup schedule run' makes another", last.ID))
 	}
 	if status.PruneError != "" {
 		problems = append(problems, "old snapshots cannot be removed: "+status.PruneError)
