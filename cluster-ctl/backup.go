@@ -170,12 +170,17 @@ func backupRetention(c *cli.Context) (keep api.BackupRetention, err error) {
 	return keep, err
 }
 
-// decimalFlag reads a number from a string flag, because a cli.UintFlag takes 010 for 8.
+// decimalFlag reads a number from a string flag, because a cli.UintFlag takes 010 for 8. It still accepts
+// the other notations of that flag, such as 0x10.
 func decimalFlag(c *cli.Context, flag string, unset uint32) (uint32, error) {
 	if !c.IsSet(flag) {
 		return unset, nil
 	}
-	n, err := strconv.ParseUint(strings.TrimSpace(c.String(flag)), 10, 64)
+	text := strings.TrimSpace(c.String(flag))
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		n, err = strconv.ParseUint(text, 0, 64)
+	}
 	if err != nil {
 		return 0, usagef("--%s: expected a decimal integer such as 7, not %q", flag, c.String(flag))
 	}

@@ -14,6 +14,7 @@ import (
 func TestRetentionFlags(t *testing.T) {
 	const ambiguous = "months or minutes"
 	for arg, want := range map[string]string{
+		"daily=0x10": "daily 16", "daily=0o10": "daily 8", "last=1_000": "last 1000",
 		"daily=010": "daily 10", "last=08": "last 8", "weekly=-1": "decimal integer", "monthly=": "decimal integer",
 		"within=6m": ambiguous, "within=6 M": ambiguous, "within=2m3d": ambiguous, "within=1m12h": ambiguous, "within=1y6m": ambiguous,
 		"within=6min": "within 6m", "within=1h30m": "within 1h30m", "within=6m0s": "within 6m", "within=720h0m0s": "within 30d",
