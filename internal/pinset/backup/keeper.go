@@ -73,15 +73,15 @@ func NewKeeper(config KeeperConfig, source Source, fs vfs.FS, logger *slog.Logge
 		k.config.Dir, k.mistake = filepath.Join(config.DataDir, config.Dir), mistakeIn(config.Dir)
 	}
 	if k.mistake != "" {
-		logger.Warn("pinset backups are in the wrong place", "detail", k.mistake)
+		logger.Error("pinset backups are off", "detail", k.mistake)
 	}
 	return k, nil
 }
 
-// mistakeIn explains a relative path that was meant to lead out of the data directory. Backups are still written
-// to it, because they can undo a mistaken unpin. It does not quote the path, since a URL may contain a password.
+// mistakeIn explains a relative path that was meant to lead out of the data directory. Nothing is written to it.
+// It does not quote the path, since a URL may contain a password.
 func mistakeIn(dir string) string {
-	const effect = ", so the backups are inside the data directory and would be lost with it; "
+	const effect = ", so no backups are written; "
 	switch first, _, _ := strings.Cut(dir, "/"); {
 	case strings.HasPrefix(first, "~"), strings.HasPrefix(first, "$"):
 		return "~ and variables are not expanded in backup.folder" + effect + "give the full path"
@@ -104,6 +104,10 @@ const (
 // Run writes a backup whenever the last one is an interval old, until ctx is done. Failures are
 // logged and retried; they do not stop the peer.
 func (k *Keeper) Run(ctx context.Context) error {
+	if k.mistake != "" { // Report has it
+		<-ctx.Done()
+		return nil
+	}
 	for stale := false; ; {
 		k.setStarted(time.Now())
 		wait, err := k.untilDue(k.Wall())
@@ -168,6 +172,9 @@ func (k *Keeper) untilDue(now time.Time) (time.Duration, error) {
 // Backup writes a backup unless the pinset is unchanged since the newest one. Once it has verified
 // the new file, it prunes old backups.
 func (k *Keeper) Backup(ctx context.Context, now time.Time) error {
+	if k.mistake != "" {
+		return errors.New(k.mistake)
+	}
 	files, err := k.list()
 	if err != nil {
 		return err

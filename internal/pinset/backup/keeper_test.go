@@ -506,7 +506,7 @@ func TestBackupNoticesTenants(t *testing.T) {
 	}
 }
 
-// A folder that was not meant to be in the data directory is reported, and still gets its backups.
+// A folder that was not meant to be in the data directory is reported, and not written to.
 func TestReportOfMistakenFolder(t *testing.T) {
 	for _, c := range []struct{ dir, path, want string }{
 		{"s3://key:hunter2@bucket/x", "/data/s3:/key:hunter2@bucket/x", "backup schedule set"},
@@ -519,13 +519,11 @@ func TestReportOfMistakenFolder(t *testing.T) {
 	} {
 		fs, config := vfs.NewMem(), backup.KeeperConfig{Dir: c.dir, DataDir: "/data", Interval: time.Hour, Keep: 1}
 		k, err := backup.NewKeeper(config, &fakeSource{cluster: "0123456789abcdef"}, fs, slog.New(slog.DiscardHandler))
-		if err == nil {
-			err = k.Backup(t.Context(), time.Now())
-		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if names, err := fs.List(c.path); len(names) != 1 {
+		err = k.Backup(t.Context(), time.Now())
+		if names, _ := fs.List(c.path); (len(names) == 1) != (c.want == "") || (err == nil) != (c.want == "") {
 			t.Errorf("%s has %v: %v", c.path, names, err)
 		}
 		r, fine := k.Report(), c.want == ""
