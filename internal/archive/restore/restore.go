@@ -29,6 +29,7 @@ type Snapshot interface {
 	Pinset(context.Context) (*os.File, error)
 	Secrets(context.Context) ([]byte, error)
 	Measure(context.Context, archive.Root) (archive.Extent, error)
+	List(ctx context.Context, roots []archive.Root, limit int) iter.Seq2[[]archive.ListedBlock, error]
 	Blocks(ctx context.Context, roots []archive.Root, verify bool) iter.Seq2[blocks.Block, error]
 }
 
@@ -37,6 +38,7 @@ type Cluster interface {
 	BackupPinset(context.Context) (api.BackupInfo, io.ReadCloser, error)
 	RestoreTenants(context.Context) (io.ReadCloser, error)
 	RestoreCheck(context.Context, []api.Cid) ([]api.RestoreState, error)
+	RestoreBlocks(context.Context, []api.Cid) ([]api.Cid, error)
 	RestoreRecords(context.Context, []byte) (api.RestoreResult, error)
 	RestoreContent(context.Context, io.Reader) (api.RestoreResult, error)
 	RestoreSecrets(context.Context, []byte) (api.RestoreResult, error)

@@ -15,7 +15,7 @@ import (
 
 // exempt has the writing operations that no step uses, under the reason.
 var exempt = map[string][]string{
-	"it changes nothing":                                  {"POST /debug/bundle", "POST /token", "POST /sync/links/{cid}", "POST /owned-names/{label}/export", "POST /peers"},
+	"it changes nothing":                                  {"POST /debug/bundle", "POST /token", "POST /sync/links/{cid}", "POST /owned-names/{label}/export", "POST /peers", "POST /restore/blocks"},
 	"the cluster must repair itself without it":           {"POST /pins/recover", "POST /pins/sync", "POST /pins/{cid}/recover", "POST /pins/{cid}/sync"},
 	"the oracle uses it":                                  {"POST /scrub"},
 	"it resolves a path, and then is the route for a CID": {"POST /pins/{space}/{path}", "DELETE /pins/{space}/{path}"},
