@@ -19,11 +19,20 @@ func (c *Client) RestoreTenants(ctx context.Context) (io.ReadCloser, error) {
 
 // RestoreCheck returns the state of those CIDs that are pinned or denied. It takes up to 10,000.
 func (c *Client) RestoreCheck(ctx context.Context, cids []api.Cid) ([]api.RestoreState, error) {
+	return invoke(ctx, c.sender, ops.RestoreCheck, cidLines(cids))
+}
+
+// RestoreBlocks returns those CIDs whose blocks some peer has, pinned or not. It takes up to 4,096.
+func (c *Client) RestoreBlocks(ctx context.Context, cids []api.Cid) ([]api.Cid, error) {
+	return invoke(ctx, c.sender, ops.RestoreBlocks, cidLines(cids))
+}
+
+func cidLines(cids []api.Cid) []byte {
 	body := []byte{}
 	for _, id := range cids {
 		body = append(append(body, id.String()...), '\n')
 	}
-	return invoke(ctx, c.sender, ops.RestoreCheck, body)
+	return body
 }
 
 // RestoreRecords stores a batch of namespaces, tokens, records, or pins without their content.

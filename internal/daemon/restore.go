@@ -12,6 +12,8 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
+	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -22,6 +24,8 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 	r := receiver.Receiver{
 		Cluster: d.cluster, Pinset: d.state, Adder: d.adder, Denies: denyrules.NewChecker(d.state).Denies,
 		Importer: admin.Importer{Cluster: d.cluster, Pinset: d.state, Kinds: append(records.Restorers{follows}, RecordKinds()...)},
+		Peers:    d.reusePeers(), LocalBlock: d.node.LocalBlock,
+		NewSession: func() contract.Reading { return d.blockSources().NewSession() },
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
 			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)
 		},
@@ -37,6 +41,6 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 		},
 	}
 	return append(r.Bindings(), ops.PlaceRestored.Bind(func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
-		return d.cluster.AsLeader().Allocate(ctx, "", placement.PinOptions())
+		return d.cluster.AsLeader().Allocate(affinity.With(ctx, placement.Affinity), "", placement.PinOptions())
 	}))
 }

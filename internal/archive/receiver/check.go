@@ -15,7 +15,7 @@ const maxChecked = 10_000
 
 // check returns the state of those CIDs of body that are denied or pinned.
 func (r Receiver) check(ctx context.Context, body []byte) (states []api.RestoreState, _ error) {
-	cids, err := parseCids(body)
+	cids, err := parseCids(body, maxChecked)
 	if err != nil {
 		return nil, err
 	}
@@ -49,14 +49,14 @@ func (r Receiver) check(ctx context.Context, body []byte) (states []api.RestoreS
 	return states, nil
 }
 
-func parseCids(body []byte) (cids []cid.Cid, _ error) {
+func parseCids(body []byte, limit int) (cids []cid.Cid, _ error) {
 	for text := range strings.FieldsSeq(string(body)) {
 		c, err := api.DecodeCid(text)
 		if err != nil {
 			return nil, err
 		}
-		if cids = append(cids, c.Cid); len(cids) > maxChecked {
-			return nil, api.Errorf(api.CodeTooLarge, "the request has too many CIDs; send at most %d", maxChecked)
+		if cids = append(cids, c.Cid); len(cids) > limit {
+			return nil, api.Errorf(api.CodeTooLarge, "the request has too many CIDs; send at most %d", limit)
 		}
 	}
 	return cids, nil

@@ -14,10 +14,12 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/archive/restore/wire"
+	"github.com/holdfast-ipfs/holdfast/internal/content/reuse"
 	"github.com/holdfast-ipfs/holdfast/internal/operation"
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/statusquery"
+	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
 
@@ -62,6 +64,10 @@ type Receiver struct {
 	Adder    Adder
 	Place    func(context.Context, ops.RestorePlacement) (api.Placement, error)
 	Denies   func(multihash.Multihash) (bool, error)
+	// Peers finds the blocks that an interrupted restore has left. LocalBlock and NewSession read them.
+	Peers      *reuse.Peers
+	LocalBlock func(context.Context, cid.Cid) ([]byte, error)
+	NewSession func() contract.Reading
 	// RestoreRecord stores a record with its secret unless the cluster has it.
 	RestoreRecord func(_ context.Context, _ state.Record, _ state.Secret, standby bool) (changed bool, err error)
 	Public        bool // IPNS records may leave the cluster
@@ -72,6 +78,7 @@ func (r Receiver) Bindings() []operation.Binding {
 	return []operation.Binding{
 		ops.RestoreTenants.Bind(operation.NoRequest(r.tenants)),
 		ops.RestoreCheck.Bind(r.check),
+		ops.RestoreBlocks.Bind(r.stored),
 		ops.RestoreRecords.Bind(r.records),
 		ops.RestoreContent.Bind(r.content),
 		ops.RestoreSecrets.Bind(r.secrets),
@@ -115,6 +122,7 @@ func (r Receiver) whole(ctx context.Context, request wire.Request) (result api.R
 	request.Holders = slices.DeleteFunc(request.Holders, func(id peer.ID) bool { // a pin without a copy keeps its removed holders
 		return !slices.ContainsFunc(members, func(m api.Member) bool { return m.ID == id })
 	})
+	request.Affinity = r.peersWith(ctx, request.Stored)
 	placement, err := r.Place(ctx, request.RestorePlacement)
 	if err != nil {
 		return result, err
@@ -125,7 +133,7 @@ func (r Receiver) whole(ctx context.Context, request wire.Request) (result api.R
 	}
 	options := request.PinOptions()
 	options.UserAllocations = nil
-	err = r.Adder.Store(ctx, placement, options, request.Blocks(), func(holders []peer.ID) (err error) {
+	err = r.Adder.Store(ctx, placement, options, r.blocksOf(ctx, request), func(holders []peer.ID) (err error) {
 		if result, err = resultOf(r.Importer.Import(ctx, pins, holders)); err == nil && request.Exists {
 			r.retry(ctx, pins)
 		}

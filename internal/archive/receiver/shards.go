@@ -35,7 +35,7 @@ func (r Receiver) single(ctx context.Context, request wire.Request) (api.Restore
 	case current.RootOnly() && request.Intact:
 		return r.sharded(ctx, request, lines, current)
 	case current.RootOnly(): // its shards may have what the request lacks (INV-FORM)
-		for _, err := range request.Blocks() {
+		for _, err := range r.blocksOf(ctx, request) {
 			if err != nil {
 				return api.RestoreResult{}, err
 			}
@@ -82,7 +82,7 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	if len(members) >= form.Erasure.Width() {                           // otherwise the importer has warned that the shards get replicas
 		options.Erasure = form.Erasure
 	}
-	err = r.Adder.StoreLayout(ctx, options, request.Blocks(), func(layout string) (err error) {
+	err = r.Adder.StoreLayout(ctx, options, r.blocksOf(ctx, request), func(layout string) (err error) {
 		sharding := &api.Sharding{State: api.ShardsBuilding, Layout: layout, ShardSize: options.ShardSize, Erasure: options.Erasure}
 		if request.Intact {
 			sharding.State = api.ShardsStored

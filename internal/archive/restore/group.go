@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/importer"
 )
 
-// The limits of a group. All its pins get the same holders, and a failure repeats all of it.
+// The limits of a group. All its pins get the same holders.
 const (
 	groupPins  = 1000
 	groupBytes = 64 << 20 // a larger pin is a group of its own

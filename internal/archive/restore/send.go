@@ -79,22 +79,12 @@ func (r *run) count(g *group, it *item, stored uint64, result *api.RestoreResult
 // sendContent sends the pins of a group with their blocks. It sets the problem of the items that the cluster
 // refuses, or whose blocks cannot be read.
 func (r *run) sendContent(ctx context.Context, g *group) (api.RestoreResult, error) {
-	var last attempt
-	result, err := r.change(ctx, func() (api.RestoreResult, error) {
-		// The peer verifies every block. Only if it refuses a request is it worth finding the corrupt ones here.
-		for {
-			last = attempt{run: r, group: g, verify: last.group != nil || g.bytes > maxUnverified}
-			if result, err := last.send(ctx); g.header.Intact && last.damage != nil {
-				g.header.Intact = false
-			} else if last.verify || api.CodeOf(err) != api.CodeInvalid {
-				return result, err
-			}
-		}
-	})
+	t := transfer{run: r, group: g}
+	result, err := t.complete(ctx)
 	switch code := api.CodeOf(err); {
 	case err == nil:
-		r.update(func() { r.summary.Bytes += last.bytes })
-		return result, r.findDamaged(ctx, g.items, last.damage)
+		r.update(func() { r.summary.Bytes += t.last.bytes })
+		return result, r.findDamaged(ctx, g.items, t.last.damage)
 	case ctx.Err() == nil && slices.Contains([]api.Code{api.CodeNotEnoughPeers, api.CodeNoSpace, api.CodeUnsupported, api.CodeInvalid}, code):
 		for _, it := range g.items {
 			it.problem = api.Errorf(code, "it was not restored: %w", err)
@@ -132,26 +122,88 @@ func (r *run) findDamaged(ctx context.Context, items []*item, damage error) erro
 
 func isDamage(err error) bool { return errors.As(err, new(*archive.BlockError)) }
 
+// transfer is the series of requests with the content of a group.
+type transfer struct {
+	*run
+	group    *group
+	last     attempt
+	referred uint64 // the most bytes that a request has found in the cluster
+	refusals int    // of requests that resumed
+	anywhere bool   // the peers that have some of the blocks lack the space for the rest
+}
+
+// complete retries for as long as the cluster gains blocks, since a large pin may outlast several failures.
+func (t *transfer) complete(ctx context.Context) (api.RestoreResult, error) {
+	for {
+		before := t.referred
+		result, err := t.change(ctx, func() (api.RestoreResult, error) { return t.try(ctx) })
+		if err == nil || !isTransient(api.CodeOf(err)) || t.referred == before {
+			return result, err
+		}
+	}
+}
+
+// try sends the group, and repeats that at once if a different request may succeed.
+func (t *transfer) try(ctx context.Context) (api.RestoreResult, error) {
+	for {
+		if err := t.prepare(ctx); err != nil {
+			return api.RestoreResult{}, err
+		}
+		result, err := t.last.send(ctx)
+		t.referred = max(t.referred, t.last.referred)
+		switch code := api.CodeOf(err); {
+		case t.group.header.Intact && t.last.damage != nil:
+			t.group.header.Intact = false
+		case t.last.resumes && (code == api.CodeNotFound || code == api.CodeInvalid):
+			t.refusals++
+		case code == api.CodeNoSpace && len(t.last.header.Stored) > 0:
+			t.anywhere = true
+		case t.last.verify || code != api.CodeInvalid:
+			return result, err
+		}
+	}
+}
+
+// prepare replaces t.last by the next attempt.
+func (t *transfer) prepare(ctx context.Context) (err error) {
+	g, repeated := t.group, t.last.group != nil
+	// The peer verifies every block. Only if it refuses a request is it worth finding the corrupt ones here.
+	t.last = attempt{run: t.run, group: g, header: g.header, verify: repeated || g.bytes > maxUnverified}
+	if t.refusals < maxRefusals && (repeated || !g.header.Verify) { // copies that are in doubt are verified first
+		err = t.last.probe(ctx)
+	}
+	if t.anywhere {
+		t.last.header.Stored = nil
+	}
+	return err
+}
+
 // attempt is one request with the content of a group.
 type attempt struct {
 	*run
-	group  *group
-	verify bool   // corrupt blocks are left out
-	bytes  uint64 // of the blocks sent
-	damage error  // the first block that could not be read
+	group   *group
+	header  wire.Header
+	verify  bool // corrupt blocks are left out
+	resumes bool // it refers to the blocks that the cluster has
+
+	out      wire.Writer
+	stall    *time.Timer
+	bytes    uint64 // of the blocks sent
+	referred uint64 // the bytes of the others
+	damage   error  // the first block that could not be read
 }
 
 func (a *attempt) send(ctx context.Context) (api.RestoreResult, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stalled := api.Errorf(api.CodeUnavailable, "a request made no progress for %s; check the peers and the target", stallTime)
-	stall := time.AfterFunc(stallTime, func() { cancel(stalled) })
-	defer stall.Stop()
+	a.stall = time.AfterFunc(stallTime, func() { cancel(stalled) })
+	defer a.stall.Stop()
 	body, to := io.Pipe()
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
-		to.CloseWithError(a.write(ctx, to, stall))
+		to.CloseWithError(a.write(ctx, to))
 	}()
 	result, err := a.cluster.RestoreContent(ctx, body)
 	if err != nil {
@@ -160,17 +212,28 @@ func (a *attempt) send(ctx context.Context) (api.RestoreResult, error) {
 	cancel(nil)
 	_ = body.Close()
 	<-written
-	a.update(func() { a.done -= a.bytes }) // the group counts when it is finished
+	a.update(func() { a.done -= a.bytes + a.referred }) // the group counts when it is finished
 	return result, err
 }
 
-func (a *attempt) write(ctx context.Context, to io.Writer, stall *time.Timer) error {
-	w, err := wire.NewWriter(to, a.group.header, a.group.lines().Text())
+func (a *attempt) write(ctx context.Context, to io.Writer) (err error) {
+	if a.out, err = wire.NewWriter(to, a.header, a.group.lines().Text()); err != nil {
+		return err
+	}
+	if a.resumes {
+		err = a.writeMissing(ctx)
+	} else {
+		err = a.writeBlocks(ctx, rootsOf(a.group.items))
+	}
 	if err != nil {
 		return err
 	}
-	for block, err := range a.snapshot.Blocks(ctx, rootsOf(a.group.items), a.verify) {
-		stall.Reset(stallTime)
+	return a.out.End()
+}
+
+func (a *attempt) writeBlocks(ctx context.Context, roots []archive.Root) error {
+	for block, err := range a.snapshot.Blocks(ctx, roots, a.verify) {
+		a.stall.Reset(stallTime)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -185,12 +248,12 @@ func (a *attempt) write(ctx context.Context, to io.Writer, stall *time.Timer) er
 		case len(block.RawData()) > wire.MaxBlockBytes: // count reports its pins
 			continue
 		}
-		if err := w.Block(block.Cid(), block.RawData()); err != nil {
+		if err := a.out.Block(block.Cid(), block.RawData()); err != nil {
 			return err
 		}
 		size := uint64(len(block.RawData()))
 		a.bytes += size
 		a.update(func() { a.done += size })
 	}
-	return w.End()
+	return nil
 }

@@ -59,7 +59,7 @@ var (
 			"DELETE /peers/{peer}/drain, GET /health/graph, POST /ipfs/gc, GET /ipfs/pins, DELETE /ipfs/pins/{cid}, " +
 			"POST /ipfs/pins/handover, GET /repair, GET /workers, GET /disks, POST /disks/retire, POST /disks/use, POST /debug/bundle, POST /publications, DELETE /publications, " +
 			"POST /backup/pinset, POST /backup/secrets, POST /backup/blocks, " +
-			"GET /restore/tenants, POST /restore/check, POST /restore/records, POST /restore/content, POST /restore/secrets, " +
+			"GET /restore/tenants, POST /restore/check, POST /restore/blocks, POST /restore/records, POST /restore/content, POST /restore/secrets, " +
 			"POST /publications/rekey, POST /owned-names/{label}/adopt, " +
 			"GET /denylist, POST /denylist/{cid}, DELETE /denylist/{cid}, GET /claims/{cid}, DELETE /claims/{cid}, " +
 			"POST /backup/schedule, DELETE /backup/schedule, POST /backup/schedule/run, GET /backup/status, " +

@@ -22,7 +22,7 @@ var All = []operation.Declaration{
 	Convert, LeaseShards, PlaceShard, PinShard, PinStripe, ReportBuild,
 	SyncVersions, SyncCheck, SyncLinks, SyncUpload, SyncPromote, SyncRetire, SyncDropParts,
 	BackupPinset, BackupSecrets, BackupBlocks,
-	RestoreTenants, RestoreCheck, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
+	RestoreTenants, RestoreCheck, RestoreBlocks, RestoreRecords, RestoreContent, RestoreSecrets, PlaceRestored,
 	Deny, DenyRules, RemoveDenyRule, Claimants, RemoveClaims,
 	CreateWebhook, Webhooks, Webhook, WebhookFailures, TestWebhook, RetryWebhook, RemoveWebhook, PutWebhook,
 	AddFollow, Follows, Follow, CheckFollow, RemoveFollow,

@@ -35,6 +35,17 @@ var RestoreCheck = operation.Op[[]byte, []api.RestoreState]{
 	Errors:  []api.Code{api.CodeNoLeader, api.CodeTooLarge}, Sample: []api.RestoreState{},
 }
 
+// MaxRestoreBlocks is the most CIDs in a request of RestoreBlocks.
+const MaxRestoreBlocks = 4096
+
+// RestoreBlocks lets a restore resume inside a pin. It changes nothing.
+var RestoreBlocks = operation.Op[[]byte, []api.Cid]{
+	Method: "POST", Path: "/restore/blocks", Scope: api.ScopeAdmin, Strict: true, Audited: true, ReadOnly: true,
+	Summary: restoreStep + "Returns those CIDs whose blocks some peer has, pinned or not.",
+	Body:    restoreBody("Up to 4,096 CIDs, one per line.", "--data-binary @cids.txt"),
+	Errors:  []api.Code{api.CodeTooLarge}, Sample: []api.Cid{},
+}
+
 // RestoreRecords imports a batch without content.
 var RestoreRecords = operation.Op[[]byte, api.RestoreResult]{
 	Method: "POST", Path: "/restore/records", Scope: api.ScopeAdmin, Strict: true, Audited: true,
@@ -68,7 +79,8 @@ type RestorePlacement struct {
 	Require  []string    `json:"require,omitempty"`
 	Avoid    []string    `json:"avoid,omitempty"`
 	SpreadBy []string    `json:"spread_by,omitempty"`
-	Holders  []peer.ID   `json:"holders,omitempty"` // of pins that exist
+	Holders  []peer.ID   `json:"holders,omitempty"`  // of pins that exist
+	Affinity []peer.ID   `json:"affinity,omitempty"` // the peers that have some of the blocks
 }
 
 // PinOptions returns the placement as options of a pin. Their minimum is one replica, because a restore

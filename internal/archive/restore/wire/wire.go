@@ -22,6 +22,14 @@ const (
 	maxBlock  = MaxBlockBytes + 1024 // with its CID
 	// bufferBytes is large enough to make few system calls for small blocks. Larger blocks bypass the buffer.
 	bufferBytes = 64 << 10
+
+	referenceMark = 0
+	// paddingRatio is the size of a block over the padding of a reference to it. Without padding, the buffers of
+	// the connection could hold hours of work for the peer, which the client and any proxy would take for a stall.
+	paddingRatio = 128
+	// The limits of the referenced blocks that are read at once.
+	batchBlocks = 256
+	batchBytes  = 8 << 20
 )
 
 // Header applies to all pins of a request.
@@ -35,6 +43,8 @@ type Header struct {
 	Single bool `json:"single,omitempty"`
 	// Intact means that the request has every block of that DAG, so they may replace the shards that it has.
 	Intact bool `json:"intact,omitempty"`
+	// Stored is a sample of the blocks that an earlier request has left. Their peers are preferred as holders.
+	Stored []api.Cid `json:"stored,omitempty"`
 }
 
 // Writer writes a request. After an error, every call fails.
@@ -55,6 +65,11 @@ func (w Writer) frame(prefix string, data []byte) error {
 
 // Block writes a block.
 func (w Writer) Block(c cid.Cid, data []byte) error { return w.frame(c.KeyString(), data) }
+
+// Reference writes the CID of a block that the peer is to read from the cluster.
+func (w Writer) Reference(c cid.Cid, size int) error {
+	return w.frame(string(rune(referenceMark))+c.KeyString(), make([]byte, size/paddingRatio))
+}
 
 // End completes the request.
 func (w Writer) End() error { return errors.Join(w.frame("", nil), w.out.Flush()) }
@@ -95,23 +110,48 @@ func (r Request) frame(limit uint64) (data []byte, err error) {
 	return data, nil
 }
 
-// Blocks yields the blocks, which it does not verify, and ends at the first error.
-func (r Request) Blocks() iter.Seq2[api.Block, error] {
+// next returns the next block, which has no CID at the end of the request. The data of a reference is its padding.
+func (r Request) next() (_ api.Block, isReference bool, _ error) {
+	data, err := r.frame(maxBlock)
+	if len(data) == 0 {
+		return api.Block{}, false, err
+	}
+	if isReference = data[0] == referenceMark; isReference {
+		data = data[1:]
+	}
+	n, c, err := cid.CidFromBytes(data)
+	if err != nil {
+		return api.Block{}, false, api.Errorf(api.CodeInvalid, "a block of the request has no valid CID: %w", err)
+	}
+	return api.Block{Cid: api.NewCid(c), Data: data[n:]}, isReference, nil
+}
+
+// Blocks yields the blocks, which it does not verify, and ends at the first error. fill must set the data of
+// those that the request only refers to.
+func (r Request) Blocks(fill func([]api.Block) error) iter.Seq2[api.Block, error] {
 	return func(yield func(api.Block, error) bool) {
-		for {
-			data, err := r.frame(maxBlock)
+		var batch []api.Block
+		for size := 0; ; {
+			block, isReference, err := r.next()
+			if isReference {
+				batch, size = append(batch, api.Block{Cid: block.Cid}), size+len(block.Data)*paddingRatio
+				if len(batch) < batchBlocks && size < batchBytes {
+					continue
+				}
+			}
+			if err == nil && len(batch) > 0 {
+				err = fill(batch)
+			}
 			if err != nil {
 				yield(api.Block{}, err)
-			}
-			if len(data) == 0 {
 				return
 			}
-			n, c, err := cid.CidFromBytes(data)
-			if err != nil {
-				yield(api.Block{}, api.Errorf(api.CodeInvalid, "a block of the request has no valid CID: %w", err))
-				return
+			for _, filled := range batch {
+				if !yield(filled, nil) {
+					return
+				}
 			}
-			if !yield(api.Block{Cid: api.NewCid(c), Data: data[n:]}, nil) {
+			if batch, size = nil, 0; !block.Cid.Defined() || !isReference && !yield(block, nil) {
 				return
 			}
 		}

@@ -11,11 +11,40 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/operation/ops"
 )
 
+func fillWithCids(wanted []api.Block) error {
+	for i := range wanted {
+		wanted[i].Data = wanted[i].Cid.Bytes()
+	}
+	return nil
+}
+
+func TestReferencesKeepTheirPlace(t *testing.T) {
+	c := cid.MustParse("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn")
+	var body bytes.Buffer
+	var want []api.Block
+	w, _ := NewWriter(&body, Header{}, nil)
+	for i := range 3 * batchBlocks {
+		if want = append(want, api.Block{Cid: api.NewCid(c), Data: c.Bytes()}); i%300 == 1 {
+			want[i].Data = []byte("sent")
+			_ = w.Block(c, want[i].Data)
+		} else {
+			_ = w.Reference(c, i*100)
+		}
+	}
+	_ = w.End()
+	if _, got, err := readAll(body.Bytes()); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %d blocks, %v", len(got), err)
+	}
+	if _, _, err := cid.CidFromBytes(append([]byte{referenceMark}, c.Bytes()...)); err == nil {
+		t.Error("earlier releases would take a reference for a block")
+	}
+}
+
 func readAll(body []byte) (r Request, blocks []api.Block, err error) {
 	if r, err = Read(bytes.NewReader(body)); err != nil {
 		return r, nil, err
 	}
-	for block, err := range r.Blocks() {
+	for block, err := range r.Blocks(fillWithCids) {
 		if err != nil {
 			return r, blocks, err
 		}
