@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/cluster/agreement"
 	"github.com/holdfast-ipfs/holdfast/cluster/internal/claims"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/promise"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/trash"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -28,6 +29,11 @@ func (c *Decider) planImport(ctx context.Context, line *api.BulkLine, caller api
 	if errors.Is(err, agreement.ErrNothingToDo) && set.Pin.Sharding != nil {
 		form := state.PinCommand{Pin: set.Pin, Expect: set.Pin.Revision, RequestID: line.RequestID, At: now}
 		form.Sharding, err = c.restoredForm(line, &form.Pin)
+		if put := set.Unrecorded(); err == nil && len(put) > 0 && promise.FormOf(form.Pin.Sharding) != promise.FormOf(set.Pin.Sharding) {
+			// The restore lacked peers for the form that these claims still ask for.
+			return state.ClaimCommand{Cid: set.Cid.Cid, Pin: &form.Pin, Expect: form.Expect, Put: put, RequestID: line.RequestID,
+				At: now, NoQuota: true, Sharding: form.Sharding}, nil
+		}
 		return form, err
 	}
 	if err != nil {
