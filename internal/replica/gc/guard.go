@@ -153,7 +153,7 @@ func (g *Guard) Await(ctx context.Context) (proceed bool, err error) {
 	case err != nil:
 	case horizon >= target:
 		proceed = true
-	case horizon > g.collected, horizon > 0 && urgent:
+	case horizon > g.collected && !g.incomplete.awaitsShards(), horizon > 0 && urgent:
 		proceed, err = true, g.incomplete.explain("recently unpinned content was kept")
 	default:
 		err = g.incomplete.explain("nothing was removed")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/observe/alerts"
+	"github.com/holdfast-ipfs/holdfast/internal/pinset/layout"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/copies"
 	"github.com/holdfast-ipfs/holdfast/internal/shard/owner"
 )
@@ -44,6 +45,7 @@ type entry struct {
 	stalled  bool
 	empty    bool      // being fetched with all members up, but no holder has a block
 	failed   bool      // still pending only because holders are waiting to retry a failed attempt
+	unlinked bool      // it may need shards that are not in the pinset yet, to which no root leads
 	blocks   uint64    // highest block count of any holder so far
 	unknown  time.Time // since when it is pending only because holders do not respond
 	why      string    // why it is pending
@@ -144,6 +146,7 @@ func (in *incomplete) record(checker *stallChecker, pins []api.Pin, infos map[ci
 		if infos[c].HasCopy() && (len(in.pins)-in.stalled >= maxWithCopy || !awaitsSecondCopy(pin, infos[c])) {
 			continue
 		}
+		e.unlinked = layout.Of(pin).ShardsMayHaveAll()
 		if checker.update(e, pin, infos[c]); e.stalled {
 			if in.stalled == maxStalled {
 				continue
@@ -182,6 +185,17 @@ func (in *incomplete) advance() {
 		in.horizon = lowest
 		maps.DeleteFunc(in.unpinned, func(_ cid.Cid, index uint64) bool { return index <= lowest })
 	}
+}
+
+// awaitsShards reports whether a pending pin may need blocks that were unpinned before the horizon, as one does
+// whose shards an import has yet to add.
+func (in *incomplete) awaitsShards() bool {
+	for _, e := range in.pins {
+		if e.unlinked && !e.stalled {
+			return true
+		}
+	}
+	return false
 }
 
 // explain returns an error that says why a GC had the given outcome, naming the oldest pin that is
