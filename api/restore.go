@@ -18,6 +18,7 @@ type RestoreResult struct {
 	Changed   uint64           `json:"changed"`   // items that were stored
 	Unchanged uint64           `json:"unchanged"` // items that the cluster already had
 	Failed    []RestoreFailure `json:"failed,omitempty"`
+	Warning   string           `json:"warning,omitempty"` // says why a pin has another form than it asks for
 }
 
 // RestoreFailure is an item that was not restored, or not completely.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/denyrules"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/records"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/affinity"
+	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
 	"github.com/holdfast-ipfs/holdfast/node/contract"
 	"github.com/holdfast-ipfs/holdfast/state"
 )
@@ -28,6 +29,9 @@ func (d *Daemon) restoreOperations() []operation.Binding {
 		NewSession: func() contract.Reading { return d.blockSources().NewSession() },
 		Place: func(ctx context.Context, placement ops.RestorePlacement) (api.Placement, error) {
 			return ops.PlaceRestored.Call(ctx, d.cluster.Operations(), placement)
+		},
+		PlaceShard: func(ctx context.Context, request ops.PlaceShardRequest) (ops.ShardPlacement, error) {
+			return ops.PlaceShard.Call(caller.Self(ctx), d.cluster.Operations(), request)
 		},
 		Public: c.IPFSPublic || c.IPFSNode != "" || len(c.IPFSAdmit) > 0,
 		RestoreRecord: func(ctx context.Context, saved state.Record, secret state.Secret, standby bool) (bool, error) {

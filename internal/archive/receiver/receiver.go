@@ -40,6 +40,7 @@ type Pinset interface {
 	Webhook(namespace, id string) (api.StoredWebhook, bool, error)
 	Members() ([]api.Member, error)
 	Awaited() uint64
+	Version() uint32
 }
 
 // Importer stores the batches of an import.
@@ -64,6 +65,8 @@ type Receiver struct {
 	Adder    Adder
 	Place    func(context.Context, ops.RestorePlacement) (api.Placement, error)
 	Denies   func(multihash.Multihash) (bool, error)
+	// PlaceShard reserves nothing.
+	PlaceShard func(context.Context, ops.PlaceShardRequest) (ops.ShardPlacement, error)
 	// Peers finds the blocks that an interrupted restore has left. LocalBlock and NewSession read them.
 	Peers      *reuse.Peers
 	LocalBlock func(context.Context, cid.Cid) ([]byte, error)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"time"
@@ -40,7 +41,9 @@ func (r *run) restoreGroup(ctx context.Context, g *group) (result api.RestoreRes
 		failed[failure.Cid]++
 	}
 	r.update(func() {
-		r.done += g.bytes
+		if r.done += g.bytes; result.Warning != "" {
+			fmt.Fprintln(r.Log, "warning:", result.Warning)
+		}
 		for _, it := range g.items {
 			if stored := it.lines.Pins() - failed[it.cid]; stored > 0 {
 				r.count(g, it, uint64(stored), &result)
