@@ -197,8 +197,9 @@ func TestOmitRemote(t *testing.T) {
 }
 
 // A CID that has left the pinset may have been the last pin of another namespace.
-func TestTokenOfDefaultListsNoRemovedPins(t *testing.T) {
-	w := newWorld(t, 3, nil)
+func TestTokenOfDefaultListsNoRemovedPins(t *testing.T) { tenants(t, 3, nil, testListsNoRemovedPins) }
+
+func testListsNoRemovedPins(t *testing.T, w *tenantWorld) {
 	w.others[testPeer(1)].set(testCid(0), api.StatusUnpinning)
 	for scope, want := range map[api.Scope]bool{api.ScopeRead: false, api.ScopeMetrics: true, api.ScopeAdmin: true} {
 		ctx := api.WithCaller(t.Context(), api.Caller{Namespace: api.DefaultNamespace, Token: "t", Scopes: api.NewScopes(api.ScopeRead, scope)})

@@ -152,9 +152,10 @@ func (c *Statuses) StatusAsSeenIn(namespace string, info api.GlobalPinInfo) (api
 }
 
 // listsRemoved reports whether a listing has the CIDs that have left the pinset and are still being unpinned. Each may
-// have been the last pin of another namespace, so that needs the scope whose alerts name the CIDs of all namespaces.
+// have been the last pin of another namespace, if there is one, so that needs the scope whose alerts name all CIDs.
 func (c *Statuses) listsRemoved(ctx context.Context, namespace string) bool {
-	return api.CallerOf(ctx).May(api.ScopeMetrics) && c.hasAllPins(ctx, namespace)
+	isOther := func(n api.Namespace) bool { return n.Name != namespace }
+	return c.hasAllPins(ctx, namespace) && (api.CallerOf(ctx).May(api.ScopeMetrics) || !slices.ContainsFunc(c.state.Namespaces(), isOther))
 }
 
 // inDefault converts a pin's status to what the default namespace may see. The result has no CID
