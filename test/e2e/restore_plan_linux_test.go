@@ -24,7 +24,7 @@ func TestRestoreOnlyAdds(t *testing.T) {
 
 		bob name publish feed $v2; current() { alice follow check $feed --wait | grep $1; }; soon current $v2
 		alice follow rm --keep-pins $feed; bob name publish feed $v3
-		alice pinset unpublish; alice name rm www; alice webhook rm $hook`)
+		alice pinset unpublish; alice name rm --yes www; alice webhook rm $hook`)
 
 	drill := d.NewPeer("drill")
 	drill.Run("cluster-service", "init")

@@ -36,11 +36,11 @@ func (l *Leader) restore(ctx context.Context, saved state.Record, secret state.S
 	sequence := e.Value.Sequence
 	switch old, err := l.store.Get(e.Namespace, e.Name); {
 	case errors.Is(err, api.ErrNotFound):
-	case err == nil && old.Value.Standby && !standby && !old.Value.Removed && !e.Value.Removed:
-		e = old
-	case err != nil || !old.Value.Removed || e.Value.Removed:
+	case err != nil || e.Value.Removed || !old.Value.Removed && (standby || !old.Value.Standby):
 		return false, err
-	default: // it was removed after the backup
+	case !old.Value.Removed && old.Value.Sequence >= sequence: // its standby ends
+		e = old
+	default: // it was removed after the backup, or is on standby with an earlier target
 		e.Revision, e.Value.ValidUntil = old.Revision, later(e.Value.ValidUntil, old.Value.ValidUntil)
 		standby = standby && old.Value.Standby
 		e.Value.Sequence = max(e.Value.Sequence, old.Value.Sequence)
@@ -70,7 +70,7 @@ func Restorer() records.Restorer { return kind }
 // restoreTarget gives an earlier target its expiry, except for a name that the cluster does not publish, whose record
 // may yet be restored.
 func restoreTarget(r record, saved *api.Claim, now time.Time) {
-	if saved.Options.ExpireAt.IsZero() && !r.Removed && r.Path != "" && !r.needs(saved.ID.Cid) {
+	if saved.Options.ExpireAt.IsZero() && !r.Removed && !r.Standby && r.Path != "" && !r.needs(saved.ID.Cid) {
 		saved.Options.ExpireAt = later(r.ValidUntil, now.Add(grace))
 	}
 }

@@ -54,7 +54,7 @@ func (r Receiver) secrets(ctx context.Context, body []byte) (result api.RestoreR
 	}
 	for _, record := range contents.Records {
 		store(record.Namespace, fmt.Sprintf("%s %.300q", record.Kind, record.Name), func() (bool, error) {
-			return r.RestoreRecord(ctx, record.Stored(), record.Secret, r.Public && !contents.TakeOver)
+			return r.RestoreRecord(ctx, record.Stored(), record.Secret, r.Public && contents.Standby)
 		})
 	}
 	awaitEvents := sync.OnceFunc(func() { r.awaitEvents(ctx) })

@@ -103,7 +103,7 @@ func (r *run) storeWebhooks(ctx context.Context) error {
 
 func (r *run) storeSecrets(ctx context.Context, some secrets.Contents) error {
 	some.Version = r.secrets.Version
-	body, err := json.Marshal(secrets.Request{Contents: some, TakeOver: r.TakeOver})
+	body, err := json.Marshal(secrets.Request{Contents: some, Standby: !r.TakeOver})
 	if err != nil {
 		return err
 	}

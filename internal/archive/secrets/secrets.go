@@ -30,7 +30,7 @@ type Contents struct {
 // Request asks a peer to restore contents.
 type Request struct {
 	Contents
-	TakeOver bool `json:"take_over,omitempty"` // the names override the records of the original cluster
+	Standby bool `json:"standby,omitempty"` // the names must not override the records of the original cluster
 }
 
 // Webhook is a webhook without the state of its deliveries.

@@ -63,7 +63,7 @@ func withContents(ctx context.Context, out importer.TenantsResult, pinset *state
 		}
 		out.Secrets = append(out.Secrets, state.Record{RecordKey: importer.WebhookKey(webhook.Namespace, webhook.ID)})
 	}
-	out.History, err = importer.ReadHistory(pinset.Audit(ctx, api.AuditQuery{Complete: true}))
+	out.History, err = importer.ReadHistory(ctx, pinset.Audit)
 	return out, err
 }
 

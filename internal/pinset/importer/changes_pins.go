@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -44,16 +43,14 @@ func (t terms) copies() *api.PinOptions {
 	return &api.PinOptions{ReplicationFactorMin: int(t.min), ReplicationFactorMax: int(t.max)}
 }
 
-// wouldLose reports whether a claim has changed since it was saved, and would lose something to its saved options.
-// If a primary claim still has its saved time, a difference comes from an edit of the file.
+// wouldLose reports whether a claim would lose something to its saved options. If a primary claim still has its
+// saved time, other labels or factors come from an edit of the file.
 func (i *Importer) wouldLose(now, saved terms) bool {
 	switch {
-	case saved.replaced && !now.replaced:
+	case saved.replaced && !now.replaced, !saved.mode.Covers(now.mode), saved.expires != 0 && (now.expires == 0 || saved.expires < now.expires):
 		return true
 	case now.isPrimary && now.created == saved.created:
 		return false
-	case !saved.mode.Covers(now.mode), saved.expires != 0 && (now.expires == 0 || saved.expires < now.expires):
-		return true
 	}
 	return now.created >= saved.created && (now.isPrimary && now.labels != saved.labels ||
 		i.Rules.Change == nil && reduction.FewerCopies(saved.copies(), now.copies()))
@@ -82,16 +79,14 @@ func (i *Importer) choosePins() error {
 	if len(i.presentTerms) == 0 {
 		return nil
 	}
-	defer func(memory *backup.Memory) { i.Rules.Memory, i.presentTerms = memory, nil }(i.Rules.Memory)
-	i.Rules.Memory = nil // it would leave the entries undecoded
+	defer func() { i.presentTerms = nil }()
 	changed, first := map[string][]entryKey{}, map[string]api.Cid{}
-	_, err := i.read(nil, func(e backup.Entry) error {
+	err := i.readPins(func(e backup.Entry) {
 		saved, target := claimOf(e), cmp.Or(i.Into, namespaceOf(e))
 		key := claimKey(namespaceOf(e), saved.ID)
-		if now, exists := i.presentTerms[key]; exists && !inTrash(e) && !i.omits(e) && i.wouldLose(now, termsOf(saved)) {
+		if now, exists := i.presentTerms[key]; exists && !i.omits(e) && i.wouldLose(now, termsOf(saved)) {
 			changed[target], first[target] = append(changed[target], key), cmp.Or(first[target], e.Pin.Cid)
 		}
-		return nil
 	})
 	for _, namespace := range slices.Sorted(maps.Keys(changed)) {
 		change := Change{Kind: pinKind, Namespace: namespace, Name: first[namespace].String(), Outcome: Kept,
@@ -105,6 +100,19 @@ func (i *Importer) choosePins() error {
 			}
 		}
 	}
+	return err
+}
+
+// readPins reads the input once more, without the entries of a trash.
+func (i *Importer) readPins(each func(backup.Entry)) error {
+	defer func(memory *backup.Memory) { i.Rules.Memory = memory }(i.Rules.Memory)
+	i.Rules.Memory = nil // it would leave the entries undecoded
+	_, err := i.read(nil, func(e backup.Entry) error {
+		if !inTrash(e) {
+			each(e)
+		}
+		return nil
+	})
 	return err
 }
 
@@ -124,7 +132,7 @@ func partOf(e backup.Entry) (key state.RecordKey, found bool) {
 	if e.Claim == nil {
 		return key, false
 	}
-	if e.Claim.ID.Key == "published" {
+	if e.Claim.ID.Key == indexKey {
 		return publicationKey(e.Claim.Namespace), true
 	}
 	saved, found := records.FromClaim(*e.Claim)
@@ -147,18 +155,20 @@ func (i *Importer) releaseTarget(claim *api.Claim) {
 		return
 	}
 	isSaved := func(r state.Record) bool { return r.RecordKey == key }
-	if i.present.removed[key] && (i.omitted[key] || !slices.ContainsFunc(i.Secrets, isSaved)) {
+	if i.omitted[key] || i.present.removed[key] && !slices.ContainsFunc(i.Secrets, isSaved) {
 		claim.Options.ExpireAt = time.Now().Add(api.DefaultNameLifetime).Truncate(time.Second)
 	}
 }
 
 // isRevived reports whether a follow that comes back takes over a claim, as a version or as an entry of its pinset.
 func (i *Importer) isRevived(claim api.Claim) bool {
-	id, isEntry := strings.CutPrefix(claim.ID.Key, "entry")
 	owner, _ := records.OwnerOf(claim, followKind)
-	return slices.ContainsFunc(i.revived, func(follow state.Record) bool {
-		return follow.RecordKey == owner || isEntry && follow.Namespace == claim.Namespace && fieldsOf(follow.Value).ID == id
-	})
+	return i.revived[owner] || i.revived[entriesKey(claim.Namespace, claim.ID.Key)]
+}
+
+// entriesKey stands for the entries of a followed pinset, whose claims share a key.
+func entriesKey(namespace, key string) state.RecordKey {
+	return state.RecordKey{Namespace: namespace, Name: key}
 }
 
 // requestFor returns a claim with the same options that belongs to the user alone. It has the key of a Pinning

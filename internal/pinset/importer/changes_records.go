@@ -66,8 +66,11 @@ func (i *Importer) chooseRecords() {
 		}
 		switch {
 		case saved.Kind != denyKind && (!i.scope.selects(saved.Namespace) || i.scope.moves()),
-			i.Drill && saved.Kind == publicationKind,
-			fields.Removing: // its worker would unpin whatever versions it finds
+			i.Drill && saved.Kind == publicationKind:
+			i.omitted[saved.RecordKey] = true
+		case fields.Removing: // its worker would unpin whatever versions it finds
+			change.Detail, change.Outcome = "was being removed, so only its pins come back", Kept
+			i.changes = append(i.changes, change)
 			i.omitted[saved.RecordKey] = true
 		case fields.Removed: // the record only keeps the name's sequence
 		case i.Exists(saved.RecordKey):
@@ -82,7 +85,6 @@ func (i *Importer) chooseRecords() {
 	for _, kind := range slices.Sorted(maps.Keys(added)) {
 		i.additions = append(i.additions, listNames(added[kind]))
 	}
-	i.notePublished()
 }
 
 // keepsMissing reports whether a record that the cluster lacks stays missing.
@@ -91,24 +93,24 @@ func (i *Importer) keepsMissing(change Change, saved state.Record) bool {
 	switch {
 	case !slices.Contains(ChangeKinds(), saved.Kind):
 		return false
-	case saved.Kind == publicationKind && change.Detail == "" && i.mayHaveOtherPins(saved.Namespace):
+	case saved.Kind == publicationKind && change.Detail == "" && i.hasOtherPins[saved.Namespace]:
 		change.Detail = "would make public the pins that the namespace has in this cluster"
 	case change.Detail == "":
 		return false
 	case saved.Kind == publicationKind:
 		change.Detail += "; it would make public all pins of the namespace, also the newer ones"
+	case saved.Kind == denyKind && change.Detail == mayBeRemoved && !i.present.olderPeer: // in doubt, content stays denied
+		change.Outcome = Reverted
+		i.changes = append(i.changes, change)
+		return false
 	case saved.Kind == denyKind && change.Detail == wasRemoved && (i.Into != "" || i.Only != nil):
 		change.Outcome = Kept // the user has asked for pins, not for the rules of the cluster
 	}
 	kept := i.decide(change)
 	if !kept && saved.Kind == followKind && !i.Replace {
-		i.revived = append(i.revived, saved)
+		i.revived[saved.RecordKey], i.revived[entriesKey(saved.Namespace, "entry"+fieldsOf(saved.Value).ID)] = true, true
 	}
 	return kept
-}
-
-func (i *Importer) mayHaveOtherPins(namespace string) bool {
-	return slices.Contains(i.present.Pinning, namespace) || i.present.namespaces[namespace].Usage.Pins > i.scope.pinsIn[namespace]
 }
 
 // keepsExisting reports whether a saved record must not be merged with the one of the cluster.
@@ -116,7 +118,7 @@ func (i *Importer) keepsExisting(change Change, now, saved recordFields) bool {
 	change.Outcome = Kept
 	mayUnpin := saved.Keep < now.Keep || saved.Options != now.Options || (now.Pinset || saved.Pinset) && saved.ID != now.ID
 	switch {
-	case change.Kind == nameKind && now.Path != saved.Path:
+	case change.Kind == nameKind && now.Path != saved.Path && !now.Standby:
 		change.Detail = fmt.Sprintf("points to %.200q; 'cluster-ctl name publish' takes it back to %.200q", now.Path, saved.Path)
 	case change.Kind != followKind:
 		return false
@@ -135,18 +137,4 @@ func (i *Importer) keepsExisting(change Change, now, saved recordFields) bool {
 	}
 	i.changes = append(i.changes, change)
 	return !i.Snapshot // a restore sends no record that exists
-}
-
-// notePublished lists the namespaces that were private when their pins were saved, and are published now.
-func (i *Importer) notePublished() {
-	for _, namespace := range i.scope.targets() {
-		if key := publicationKey(namespace); i.export && i.Only == nil && i.Exists(key) && !i.keepsRecord(key) {
-			i.changes = append(i.changes, Change{Kind: publicationKind, Namespace: namespace, Outcome: Kept,
-				Detail: "is new, and will also list the pins that come back; 'cluster-ctl pinset unpublish' ends it"})
-		}
-	}
-}
-
-func publicationKey(namespace string) state.RecordKey {
-	return state.RecordKey{Kind: publicationKind, Namespace: namespace, Name: "pinset"}
 }

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"slices"
 	"strings"
@@ -13,28 +14,25 @@ import (
 // History is what a cluster's audit log says. It tells an item that was withdrawn from one that the cluster never
 // had, so that a restore into a new cluster needs no choice, also when it is resumed.
 type History struct {
-	Complete bool              // no audit record has expired; otherwise the other fields are empty
+	Complete bool              // no audit record has expired
 	Removed  []state.RecordKey // records, webhooks and namespaces
-	Pinning  []string          // the namespaces that got pins other than by an import
 }
 
-// ReadHistory summarizes an audit log that is read with api.AuditQuery.Complete.
-func ReadHistory(log iter.Seq2[api.AuditRecord, error]) (History, error) {
-	h, removed, pinning := History{Complete: true}, map[state.RecordKey]bool{}, map[string]bool{}
-	for record, err := range log {
-		if api.CodeOf(err) == api.CodeGone {
-			return History{}, nil
-		} else if err != nil {
-			return History{}, err
+// ReadHistory summarizes an audit log.
+func ReadHistory(ctx context.Context, log func(context.Context, api.AuditQuery) iter.Seq2[api.AuditRecord, error]) (*History, error) {
+	h, removed := &History{Complete: true}, map[state.RecordKey]bool{}
+	for record, err := range log(ctx, api.AuditQuery{}) {
+		if err != nil {
+			return nil, err
 		}
 		kind, isRemoval := strings.CutSuffix(record.Action, "_remove")
 		key := state.RecordKey{Kind: kind, Namespace: record.Namespace, Name: record.Detail}
 		if isRemoval && slices.Contains(ChangeKinds(), kind) && !removed[key] {
 			removed[key], h.Removed = true, append(h.Removed, key)
 		}
-		if (record.Action == "pin" || record.Action == "replace") && !pinning[record.Namespace] {
-			pinning[record.Namespace], h.Pinning = true, append(h.Pinning, record.Namespace)
-		}
+	}
+	for _, err := range log(ctx, api.AuditQuery{Complete: true, Limit: 1}) {
+		h.Complete = err == nil
 	}
 	return h, nil
 }
@@ -47,11 +45,13 @@ type present struct {
 	removed    map[state.RecordKey]bool
 
 	namesOnStandby bool
+	olderPeer      bool // it tells no history, and to a restore no records
 }
 
 func indexPresent(current TenantsResult) present {
-	p := present{History: current.History, namespaces: map[string]api.Namespace{api.DefaultNamespace: {}},
-		values: map[state.RecordKey]string{}, removed: map[state.RecordKey]bool{}, namesOnStandby: current.NamesOnStandby}
+	p := present{History: *cmp.Or(current.History, &History{}), olderPeer: current.History == nil,
+		namespaces: map[string]api.Namespace{api.DefaultNamespace: {}},
+		values:     map[state.RecordKey]string{}, removed: map[state.RecordKey]bool{}, namesOnStandby: current.NamesOnStandby}
 	for _, namespace := range current.Namespaces {
 		p.namespaces[namespace.Name] = namespace.Namespace
 	}

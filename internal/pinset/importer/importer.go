@@ -42,7 +42,7 @@ type Options struct {
 	// Trusted says that the input is an unchanged export. It is not searched for duplicates, which takes
 	// memory for each pin, and cannot be combined with Replace.
 	Trusted bool
-	// Only, if not nil, selects pins. Of the rest of the input, only the deny rules for other CIDs
+	// Only, if not nil, selects pins. Of the rest of the input, only the deny rules
 	// and the namespaces that they lack are imported.
 	// The pins of follows, names and published pinsets become ordinary pins.
 	Only func(api.Cid) bool
@@ -318,7 +318,10 @@ func (i *Importer) readSelected(each func(backup.Entry) error) (backup.Summary, 
 		return each(e)
 	})
 	namespaces := slices.DeleteFunc(summary.Tenants.Namespaces, func(n backup.Namespace) bool { return !used[n.Name] })
-	rules := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind || i.Only(fieldsOf(r.Value).Cid) })
+	for _, record := range summary.Tenants.Records {
+		i.hasRecord[record.RecordKey] = true
+	}
+	rules := slices.DeleteFunc(summary.Tenants.Records, func(r state.Record) bool { return r.Kind != denyKind })
 	summary.Pins, summary.Expired, summary.Tenants = selected, 0, backup.Tenants{Namespaces: namespaces, Records: rules}
 	return summary, err
 }

@@ -53,7 +53,7 @@ type TenantsResult struct {
 	// Peers of earlier releases send none of the following.
 
 	Secrets []state.Record `json:",omitempty"` // the names, without their keys, and the webhooks, as records without a value
-	History History
+	History *History       `json:",omitempty"`
 	// NamesOnStandby says that restored names do not override the records of the original cluster.
 	NamesOnStandby bool `json:",omitempty"`
 }

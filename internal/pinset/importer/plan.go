@@ -18,7 +18,8 @@ type plan struct {
 	omitted      map[state.RecordKey]bool // saved records and secrets that are left out
 	presentTerms map[entryKey]terms       // of the claims that the input has too
 	keptPins     map[entryKey]bool        // those of them that keep their options
-	revived      []state.Record           // follows that were removed, and come back
+	revived      map[state.RecordKey]bool // follows that were removed and come back, and the entriesKey of each
+	hasOtherPins map[string]bool          // see findOtherPins
 	preserved    []backup.Record          // see preserveVersions
 }
 
@@ -26,7 +27,8 @@ type plan struct {
 // a change or a token needs a choice (INV-RESTORE).
 func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	i.pinset = pinset
-	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]bool{}}
+	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]bool{},
+		revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{}}
 	current, err := i.planTenants(ctx)
 	if err == nil && (i.Replace || len(i.listed)+len(i.revived) > 0 || i.overwritesPins()) {
 		err = i.compare(ctx)

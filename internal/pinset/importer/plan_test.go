@@ -26,7 +26,7 @@ type liveCluster struct {
 }
 
 func (c *liveCluster) Tenants(context.Context) (TenantsResult, error) {
-	result := TenantsResult{Supported: true, CommandVersion: api.PromisesSince, History: c.history}
+	result := TenantsResult{Supported: true, CommandVersion: api.PromisesSince, History: &c.history}
 	for _, record := range c.has {
 		result.Add(record)
 	}
@@ -133,7 +133,10 @@ func TestChangesSinceTheExport(t *testing.T) {
 		"a resumed import":     {published, all{a}, never, "", "pin publication|pin publication|pin publication"},
 		"unpublished":          {published, all{a}, removed("publication", "acme", "pinset"), "", "stops||pin publication"},
 		"an expired audit log": {published, all{a}, History{}, "", "stops||pin publication"},
-		"newer private pins":   {published, all{a}, History{Complete: true, Pinning: []string{"acme"}}, "", "stops||pin publication"},
+		"newer private pins":   {published, all{a, claimIn("", nil)}, never, "", "stops||pin publication"},
+		"only saved pins":      {append(published, claimIn("", nil)), all{a, claimIn("", nil)}, never, "", "pin pin publication|pin pin publication|pin pin publication"},
+		"published since":      {all{a, claimIn("", nil)}, published, never, "", "stops|pin|pin"},
+		"a rule in doubt":      {denied, all{a}, History{}, "", "deny|deny|deny"},
 		"a removed namespace":  {published, nil, removed("namespace", "acme", ""), "", "stops||namespace pin publication"},
 		"a named namespace":    {all{a}, nil, removed("namespace", "acme", ""), "acme", "namespace|namespace|namespace"},
 		"a raised quota":       {all{a}, all{acme(0)}, never, "", "stops||namespace"},
@@ -175,8 +178,8 @@ func TestChangedPinLosesNothingToAnExport(t *testing.T) {
 		outcome := func(revert ...string) string {
 			return liveCluster{has: []backup.Record{{Pin: now}}}.outcomeOf(t, []backup.Record{{Pin: saved}}, Options{Choices: Choices{Revert: revert}})
 		}
-		if change(&now); outcome() != "pin" {
-			t.Errorf("%s: an edit of the file is ignored", name)
+		if change(&now); (outcome() == "pin") != (name == "replicas" || name == "metadata") {
+			t.Errorf("%s: got %q after an edit of the file", name, outcome())
 		}
 		if now.Timestamp = savedAt.Add(time.Minute); outcome() != "" || outcome("pin") != "pin" {
 			t.Errorf("%s: got %q, and %q with --revert", name, outcome(), outcome("pin"))

@@ -17,14 +17,24 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 		i.tenants.Tokens = nil
 	}
 	onlyDefault := !slices.ContainsFunc(i.scope.targets(), func(name string) bool { return name != api.DefaultNamespace })
-	if onlyDefault && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records)+len(i.Secrets) == 0 && !i.hasClaims && !i.hasSharding {
+	onlyPins := onlyDefault && len(i.tenants.Namespaces)+len(i.tenants.Tokens)+len(i.records)+len(i.Secrets) == 0 && !i.hasClaims && !i.hasSharding
+	if onlyPins && !i.export {
 		return current, nil
 	}
-	if current, err = i.pinset.Tenants(ctx); err != nil {
+	if current, err = i.pinset.Tenants(ctx); err != nil && (!onlyPins || isTransient(err)) { // the first releases lack the route
 		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
 	}
 	i.present = indexPresent(current)
+	if i.notePublished(); onlyPins {
+		return current, nil
+	}
+	if i.present.olderPeer && i.Snapshot {
+		fmt.Fprintln(i.Log, "warning: the peer runs an earlier release, which does not tell what was withdrawn, and restores names as with --take-over")
+	}
 	i.chooseNamespaces()
+	if err := i.findOtherPins(ctx); err != nil {
+		return current, err
+	}
 	i.chooseRecords()
 	if err := i.checkSupported(current); err != nil {
 		return current, err

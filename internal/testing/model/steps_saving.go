@@ -283,19 +283,12 @@ func (r *run) restore(s Step) {
 			if i >= 0 && failures[i].Reason == api.CodeInvalid && !c.doubt && !r.denied[id.item] {
 				r.fail(Unrestored, id, "%s is listed in the snapshot, and is refused: %s", id, failures[i].Message)
 			}
-			lacksPeers := i >= 0 && failures[i].Reason == api.CodeNotEnoughPeers && len(r.dead) > 0
-			c.doubt = c.doubt || (r.denied[id.item] || lacksPeers) && c.source != complete
+			c.doubt = c.doubt || r.denied[id.item] && c.source != complete
 			r.claims[id] = c
 			continue
 		}
 		if i := slices.IndexFunc(failures, func(f api.RestoreFailure) bool { return f.Cid == r.pool[id.item].cid() }); i >= 0 && !c.doubt {
-			// A code needs all its peers up, or the dead ones removed.
-			if failures[i].Reason != api.CodeNotEnoughPeers || len(r.dead) == 0 {
-				r.fail(Unrestored, id, "%s is complete in the snapshot, and is not restored: %s", id, failures[i].Message)
-			}
-			c.doubt = true
-			r.claims[id] = c
-			continue
+			r.fail(Unrestored, id, "%s is complete in the snapshot, and is not restored: %s", id, failures[i].Message)
 		}
 		// The restore trusts holders that report their copy as complete.
 		if c.source == nowhere && !r.unnoticed && !state.claims[id].direct {
