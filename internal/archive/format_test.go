@@ -76,7 +76,7 @@ func FuzzScan(f *testing.F) {
 		found, err := a.scan(t.Context(), packID{})
 		check(t, err)
 		read := 0
-		_, err = a.readBlocks(t.Context(), packID{}, found.entries, func(i int, data []byte) error {
+		_, err = a.readBlocks(t.Context(), packID{}, found.entries, maxBadReads, func(i int, data []byte) error {
 			if e := found.entries[i]; bytes.Equal(data, pack[e.offset:e.end()]) {
 				read++
 			}

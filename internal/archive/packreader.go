@@ -128,16 +128,16 @@ func (a *Archive) scan(ctx context.Context, id packID) (found contents, err erro
 	return found, err
 }
 
-// maxBadReads is the number of bad sectors after which the rest of a pack is not tried.
+// maxBadReads is the number of bad sectors after which a check does not try the rest of a pack.
 const maxBadReads = 64
 
 // readBlocks reads a whole pack, and calls each with those of the entries whose blocks are intact. It
 // reports whether everything that it read was intact, also the parts that only other CAR readers need.
-// After a bad sector it continues with the next block, and returns that error at the end.
-func (a *Archive) readBlocks(ctx context.Context, id packID, entries []entry, each func(int, []byte) error) (intact bool, err error) {
+// After a bad sector it continues with the next block, up to maxReads times, and returns that error at the end.
+func (a *Archive) readBlocks(ctx context.Context, id packID, entries []entry, maxReads int, each func(int, []byte) error) (intact bool, err error) {
 	intact = true
 	next, start := 0, int64(0)
-	for range maxBadReads {
+	for range maxReads {
 		failure := a.stream(ctx, id, start, func(s *packStream) error {
 			for ; next < len(entries) && s.err == nil; next++ {
 				data, whole := s.nextEntry(entries[next])
@@ -182,7 +182,7 @@ func (a *Archive) checkIntact(ctx context.Context, id packID, size int64) error 
 	found, err := a.readContents(ctx, id, size)
 	intact := len(found.faults) == 0
 	if err == nil && intact && found.indexed {
-		intact, err = a.readBlocks(ctx, id, found.entries, func(int, []byte) error { return nil })
+		intact, err = a.readBlocks(ctx, id, found.entries, maxBadReads, func(int, []byte) error { return nil })
 	}
 	if err == nil && !intact {
 		return errDamagedPack(id)

@@ -53,7 +53,11 @@ func (r *rewriter) empty(ctx context.Context, id packID, size int64, keep func(l
 			left++
 		}
 	}
-	_, err = r.readBlocks(ctx, id, found.entries, func(i int, data []byte) error {
+	maxReads := maxBadReads
+	if !r.strict { // without its index, nothing leads to the blocks of a pack that were not tried
+		maxReads += len(found.entries)
+	}
+	_, err = r.readBlocks(ctx, id, found.entries, maxReads, func(i int, data []byte) error {
 		if !selected[i] {
 			return nil
 		}
@@ -68,7 +72,7 @@ func (r *rewriter) empty(ctx context.Context, id packID, size int64, keep func(l
 		return errDamagedPack(id)
 	case err == nil && complete:
 		r.emptied = append(r.emptied, id)
-	case left < maxBadReads: // with more, only the index leads to the blocks that were not tried
+	default:
 		r.salvaged = append(r.salvaged, id)
 	}
 	return nil

@@ -188,7 +188,7 @@ func (v *verifier) checkPack(ctx context.Context, id packID, size int64) error {
 // dropCorrupt reads a pack, and keeps only the entries that describe an intact block.
 func (v *verifier) dropCorrupt(ctx context.Context, id packID, found *contents) error {
 	var good []entry
-	intact, err := v.readBlocks(ctx, id, found.entries, func(i int, data []byte) error {
+	intact, err := v.readBlocks(ctx, id, found.entries, maxBadReads, func(i int, data []byte) error {
 		e := found.entries[i]
 		if actual := describe(e.cid, data); e.opaque || bytes.Equal(e.links, actual.links) {
 			good = append(good, e)
