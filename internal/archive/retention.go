@@ -188,7 +188,8 @@ func (s *session) readablePins(ctx context.Context, snapshot api.BackupSnapshot,
 // checkShrink fails if a snapshot to remove has more than twice the pins or bytes of the next one that stays.
 // It also fails directly after such a shrink, so that the alert does not wait until that snapshot expires.
 func checkShrink(all []api.BackupSnapshot, removed []string) error {
-	for _, history := range histories(all) {
+	orders := histories(all)
+	for _, history := range orders {
 		var next api.BackupSnapshot
 		var size uint64 // of next, or of a later one that has what next could not copy
 		for _, snapshot := range slices.Backward(history) {
@@ -202,11 +203,23 @@ func checkShrink(all []api.BackupSnapshot, removed []string) error {
 				return errShrink(snapshot, next, "To resume pruning, run 'cluster-ctl backup prune' with the schedule's --keep flags")
 			}
 		}
-		if last := len(history) - 1; last > 0 && (history[last-1].Pins > 2*history[last].Pins || history[last-1].Bytes > 2*history[last].Bytes) {
+		last := len(history) - 1
+		if last == 0 || !isNewest(history[last], orders) { // after a wrong clock or a forced recovery, an old one stays last
+			continue
+		}
+		if history[last-1].Pins > 2*history[last].Pins || history[last-1].Bytes > 2*history[last].Bytes {
 			return errShrink(history[last-1], history[last], "Pruning resumes after the next backup, and stops again before it would remove the former")
 		}
 	}
 	return nil
+}
+
+// isNewest reports whether a snapshot is the last in every order of its cluster.
+func isNewest(snapshot api.BackupSnapshot, orders [][]api.BackupSnapshot) bool {
+	return !slices.ContainsFunc(orders, func(history []api.BackupSnapshot) bool {
+		last := history[len(history)-1]
+		return last.Cluster == snapshot.Cluster && last.ID != snapshot.ID
+	})
 }
 
 func errShrink(from, to api.BackupSnapshot, outlook string) error {

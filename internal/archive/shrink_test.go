@@ -26,3 +26,15 @@ func TestSharpShrink(t *testing.T) {
 		}
 	}
 }
+
+func TestGrowthBesideAMisplacedSnapshotIsNoShrink(t *testing.T) {
+	t.Parallel()
+	for name, all := range map[string][]api.BackupSnapshot{
+		"dated in the future":      {{ID: "old", Index: 2, Pins: 10}, {ID: "new", Index: 3, Pins: 10}, {ID: "first", Index: 1, Pins: 1}},
+		"before a forced recovery": {{ID: "first", Index: 9, Pins: 1}, {ID: "old", Index: 2, Pins: 10}, {ID: "new", Index: 3, Pins: 10}},
+	} {
+		if err := checkShrink(all, []string{"old"}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
