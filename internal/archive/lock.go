@@ -87,6 +87,9 @@ func (l *lock) name(count uint32) string {
 // known to have ended.
 func (l *lock) acquire(ctx context.Context, ended string) error {
 	if err := l.write(ctx); err != nil && (l.mode == adding || l.mode == removing && !target.IsFull(err)) {
+		if target.IsFull(err) { // the prune that follows no longer knows which holder has ended
+			_, _, _ = l.survey(ctx, ended)
+		}
 		return err
 	}
 	rivals, now, err := l.survey(ctx, ended)

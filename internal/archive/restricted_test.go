@@ -186,3 +186,17 @@ func TestUnreadablePackGoesOnceItIsReplaced(t *testing.T) {
 		wantContent(t, a, snapshot, c.content(t))
 	}
 }
+
+func TestRefusedBackupEndsTheLockOfAKilledOne(t *testing.T) {
+	t.Parallel()
+	c, m, _ := replaced(t)
+	a := open(t, m)
+	m.before = m.writeOnce // it leaves the lock
+	run(t, a, c)
+	m.before = m.quota(0)
+	if _, err := a.Backup(t.Context(), c, BackupOptions{}); !errors.Is(err, syscall.EDQUOT) {
+		t.Fatalf("the backup gave %v", err)
+	}
+	_, err := a.Prune(t.Context(), keepOne)
+	check(t, err)
+}
