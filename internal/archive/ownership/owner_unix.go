@@ -16,3 +16,8 @@ func otherOwner(info fs.FileInfo) (user, group int, other bool) {
 	}
 	return int(stat.Uid), int(stat.Gid), stat.Uid != 0 && os.Geteuid() == 0
 }
+
+func hasOneName(info fs.FileInfo) bool {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && stat.Nlink == 1
+}

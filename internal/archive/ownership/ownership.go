@@ -17,7 +17,8 @@ func Applies(dir string) bool {
 	return other
 }
 
-// Inherit gives path and everything below it the owner of its directory. It follows no link out of that directory.
+// Inherit gives path and everything below it the owner of its directory. It leaves out links of both kinds,
+// which that owner may have made to files of others.
 func Inherit(path string) {
 	if os.Geteuid() != 0 {
 		return
@@ -33,7 +34,11 @@ func Inherit(path string) {
 	}
 	if user, group, other := otherOwner(info); other {
 		_ = fs.WalkDir(parent.FS(), filepath.Base(path), func(name string, _ fs.DirEntry, _ error) error {
-			_ = parent.Lchown(name, user, group)
+			if found, err := parent.Lstat(name); err == nil && (found.IsDir() || found.Mode().IsRegular() && hasOneName(found)) {
+				_ = parent.Lchown(name, user, group)
+			} else if name == filepath.Base(path) { // WalkDir follows a symbolic link only there
+				return fs.SkipAll
+			}
 			return nil
 		})
 	}
