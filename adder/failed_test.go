@@ -16,7 +16,7 @@ func TestFailedUploadsCannotFillTheDisk(t *testing.T) {
 		const quota = 2 << 20
 		w := newTenant(api.Quota{MaxBytes: quota}, api.NamespaceUsage{})
 		a, seed := w.adder(), uint64(0)
-		a.deps.Unpinned = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 })
+		a.deps.Unpinned = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 }, nil)
 		add := func(what string, size int, want api.Code) error {
 			t.Helper()
 			seed++

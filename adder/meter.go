@@ -145,6 +145,9 @@ func (m *meter) measure(ctx context.Context, roots []api.AddedOutput) error {
 		if err := m.quota.check(ctx, total, len(m.sizes)); err != nil {
 			return err
 		}
+		if !m.quota.pins {
+			m.quota.deps.Unpinned.NoteRoot(m.quota.namespace, root.Cid.Cid, min(size, m.bytes))
+		}
 	}
 	return m.chargeUnpinned()
 }

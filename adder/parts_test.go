@@ -134,7 +134,7 @@ func TestPartsCountAsUnpinned(t *testing.T) {
 	for _, noPin := range []bool{false, true} {
 		w := newTenant(api.Quota{MaxBytes: uint64(len(root.RawData()) + len("onetwo"))}, api.NamespaceUsage{})
 		a, params := w.adder(), partParams()
-		a.deps.Unpinned, params.NoPin = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 }), noPin
+		a.deps.Unpinned, params.NoPin = share.NewUnpinned(a.deps.Namespace, func() uint64 { return 0 }, nil), noPin
 		withPeers(a, []blocks.Block{root, one})
 		for i, car := range [][]byte{carOf(nil, root, one), carOf([]cid.Cid{root.Cid()}, two), carOf(nil, root)} {
 			err := a.Add(actingIn(t, "acme"), parts(t, part{"x", bytes.NewReader(car)}), params, func(api.AddedOutput) error { return nil })

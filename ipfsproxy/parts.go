@@ -144,6 +144,9 @@ type blockAccount struct {
 	batch []dag.Shape // the blocks that the node may still hold, oldest first
 	total dag.Shape   // of batch
 	peak  share.Peak
+
+	root      cid.Cid // the first block of the CARs, which is usually their root
+	rootBytes uint64
 }
 
 func newBlockAccount(ctx context.Context, command blockWriter, query url.Values, unpinned *share.Unpinned) *blockAccount {
@@ -183,5 +186,25 @@ func (a *blockAccount) admit(ctx context.Context, c cid.Cid, data []byte) error 
 		stored.Add(size)
 		return request.Hold(ctx, pinMemory)
 	}
-	return request.Refuse(a.unpinned.Charge(namespace, int64(size)))
+	if err := a.unpinned.Charge(namespace, int64(size)); err != nil {
+		return request.Refuse(err)
+	}
+	return a.noteRoot(namespace, c, data)
+}
+
+// noteRoot records the CID by which an unpinned block will probably be pinned. Only the node knows that of dag put.
+func (a *blockAccount) noteRoot(namespace string, c cid.Cid, data []byte) error {
+	switch {
+	case namespace == api.DefaultNamespace: // it has no quota
+	case c.Defined():
+		a.root, a.rootBytes = cmp.Or(a.root, c), a.rootBytes+uint64(len(data))
+		a.unpinned.NoteRoot(namespace, a.root, a.rootBytes)
+	case !a.command.decodes:
+		root, err := cid.V0Builder{}.Sum(data) // only its hash matters
+		if err != nil {
+			return err
+		}
+		a.unpinned.NoteRoot(namespace, root, uint64(len(data)))
+	}
+	return nil
 }

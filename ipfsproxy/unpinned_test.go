@@ -21,7 +21,7 @@ func (fullCluster) Pin(context.Context, api.PinRequest) (api.PinResult, error) {
 func TestBlocksThatStayUnpinnedAreLimited(t *testing.T) {
 	unpinned := share.NewUnpinned(func(string) (api.Namespace, bool) {
 		return api.Namespace{Quota: api.Quota{MaxBytes: 1 << 20}}, true
-	}, func() uint64 { return 0 })
+	}, func() uint64 { return 0 }, nil)
 	proxy := New(Deps{Service: fullCluster{newFakeCluster()}, Node: newKubo(t).handler, Unpinned: unpinned}, Config{})
 	post := func(command, form, want string) {
 		t.Helper()

@@ -26,7 +26,7 @@ func (d *Daemon) newUnpinned() *share.Unpinned {
 	return share.NewUnpinned(d.state.Namespace, func() uint64 {
 		stats := d.node.Stats()
 		return stats.Collections - stats.CollectionsFailed
-	})
+	}, d.state)
 }
 
 // The memory of requests whose handlers do not account for it as they go.

@@ -110,7 +110,7 @@ func TestUnpinned(t *testing.T) {
 				return api.Namespace{}, true
 			}
 			return limited, true
-		}, func() uint64 { return collections })
+		}, func() uint64 { return collections }, nil)
 		fits := func(when string, bytes int64) {
 			t.Helper()
 			wantCode(t, when, u.Charge("a", bytes), "")

@@ -18,6 +18,7 @@ const unpinnedDrain = 24 * time.Hour
 type Unpinned struct {
 	lookup      func(name string) (api.Namespace, bool)
 	collections func() uint64
+	events      EventLog
 
 	mu       sync.Mutex
 	accounts map[string]unpinnedAccount
@@ -26,6 +27,7 @@ type Unpinned struct {
 
 type unpinnedAccount struct {
 	bytes float64
+	pins  *pinHistory // nil for failed uploads
 
 	// At the last charge:
 	at          time.Time
@@ -40,8 +42,10 @@ func (a unpinnedAccount) continues(old unpinnedAccount) bool {
 }
 
 // NewUnpinned returns an empty ledger. collections returns the number of this peer's successful GC runs.
-func NewUnpinned(lookup func(name string) (api.Namespace, bool), collections func() uint64) *Unpinned {
-	return &Unpinned{lookup: lookup, collections: collections, accounts: map[string]unpinnedAccount{}, failed: map[string]unpinnedAccount{}}
+// events may be nil.
+func NewUnpinned(lookup func(name string) (api.Namespace, bool), collections func() uint64, events EventLog) *Unpinned {
+	return &Unpinned{lookup: lookup, collections: collections, events: events,
+		accounts: map[string]unpinnedAccount{}, failed: map[string]unpinnedAccount{}}
 }
 
 // Charge counts bytes that are about to be stored without a pin, or fails with api.CodeOverQuota.
@@ -49,6 +53,14 @@ func (u *Unpinned) Charge(namespace string, bytes int64) error {
 	if u == nil {
 		return nil
 	}
+	if err := u.charge(namespace, bytes); err == nil || u.events == nil {
+		return err
+	}
+	u.creditRemovedPins(namespace)
+	return u.charge(namespace, bytes)
+}
+
+func (u *Unpinned) charge(namespace string, bytes int64) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	n, _ := u.lookup(namespace)
@@ -61,6 +73,12 @@ func (u *Unpinned) Charge(namespace string, bytes int64) error {
 		drained := float64(n.Quota.MaxBytes) * now.at.Sub(old.at).Seconds() / unpinnedDrain.Seconds()
 		pinned := now.pinned - min(now.pinned, old.pinned) // clients store blocks first and then pin their root
 		now.bytes = max(0, old.bytes-drained-float64(pinned))
+	}
+	if now.pins = old.pins; now.pins == nil {
+		now.pins = &pinHistory{uploaded: rootSizes{}, measured: rootSizes{}}
+	}
+	if now.bytes == 0 && u.events != nil {
+		now.pins.settled = u.events.LastEvent()
 	}
 	if u.accounts[namespace] = now; now.bytes+float64(bytes) > float64(left) {
 		return api.Errorf(api.CodeOverQuota, "namespace %s has %s of its quota left and has stored %s without a pin, so %s more do not fit; "+
