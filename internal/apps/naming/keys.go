@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"time"
 
@@ -227,4 +228,11 @@ func (l *Leader) deleteKey(ctx context.Context, of entry, request string) error 
 			}
 		}
 	})
+}
+
+// IsUnused reports whether a record is that of a removed name, or of one that a manager keeps. A manager has a
+// record of its own for as long as it uses the name.
+func IsUnused(stored state.Record) bool {
+	var r record
+	return stored.Kind == KindName && json.Unmarshal([]byte(stored.Value), &r) == nil && (r.Removed || r.Manager != "")
 }

@@ -3,11 +3,13 @@ package tenancy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/util/caller"
+	"github.com/holdfast-ipfs/holdfast/state"
 )
 
 func requireAdmin(ctx context.Context) error {
@@ -44,7 +46,39 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 	if err := requireAdmin(ctx); err != nil {
 		return err
 	}
-	return s.cluster.RemoveNamespace(ctx, name, force)
+	err := s.cluster.RemoveNamespace(ctx, name, force)
+	if s.unused == nil || !errors.Is(err, api.ErrConflict) {
+		return err
+	}
+	if err := s.removeUnusedRecords(ctx, name); err != nil {
+		return err
+	}
+	return s.cluster.RemoveNamespace(ctx, name, false)
+}
+
+// removeUnusedRecords removes the records of a namespace if all are unused and it has no pins.
+func (s *Service) removeUnusedRecords(ctx context.Context, name string) error {
+	if err := s.cluster.Barrier(ctx); err != nil {
+		return err
+	}
+	if namespace, _ := s.pinset.Namespace(name); namespace.Usage.Pins+namespace.Trash.Pins > 0 {
+		return nil
+	}
+	var changes []state.RecordChange
+	for record, err := range s.pinset.Records("", name) {
+		if err != nil || !s.unused(record) {
+			return err
+		}
+		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})
+	}
+	for _, change := range changes {
+		if err := s.cluster.ChangeRecord(ctx, change, api.ClaimID{}, 0); errors.Is(err, api.ErrConflict) { // a worker has changed it
+			return s.removeUnusedRecords(ctx, name)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Namespace returns the named namespace. Only an administrator may name another than their own.

@@ -18,6 +18,8 @@ type Deps struct {
 	// OverQuota is called for each write that a quota refuses.
 	OverQuota func()
 	Wall      func() time.Time
+	// Unused reports whether a record is no reason to keep an otherwise empty namespace. It may be nil.
+	Unused func(state.Record) bool
 }
 
 // Service implements the service interfaces of the REST API, the proxy and the Pinning Service API
@@ -30,11 +32,12 @@ type Service struct {
 	pinset    *state.Pinset
 	overQuota func()
 	wall      func() time.Time
+	unused    func(state.Record) bool
 }
 
 // New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
-	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall}
+	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused}
 }
 
 func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }
