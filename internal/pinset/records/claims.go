@@ -44,6 +44,9 @@ func claimOf(key state.RecordKey) api.ClaimID {
 	return api.ClaimID{Cid: api.NewCid(cid.NewCidV1(cid.Raw, inline)), Key: key.Kind}
 }
 
+// ClaimID returns the ID of the claim that holds a record below state.RecordsSince.
+func (k Kind[T]) ClaimID(namespace, name string) api.ClaimID { return claimOf(k.key(namespace, name)) }
+
 // FromClaim returns the record that a claim holds, if it holds one. The kind is the key of the claim, which
 // users cannot choose, so a pin with the same CID and metadata is not a record.
 func FromClaim(claim api.Claim) (state.Record, bool) {
