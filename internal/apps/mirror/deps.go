@@ -31,6 +31,7 @@ type Pinset interface {
 	Get(cid.Cid) (api.Pin, bool, error)
 	ClaimsOf(namespace string, c cid.Cid) ([]api.Claim, error)
 	NewestClaims(context.Context, api.PinFilter) iter.Seq2[api.Claim, error]
+	Audit(context.Context, api.AuditQuery) iter.Seq2[api.AuditRecord, error]
 	Applied() uint64
 	HasClaims() bool
 	Namespaces() []api.Namespace

@@ -57,11 +57,33 @@ func (p *Publisher) chooseName(ctx context.Context, derived string) (string, err
 	if len(kept) > 0 {
 		return kept[0].Name, nil
 	}
+	if used, err := p.endedAsClaim(ctx); used || err != nil {
+		return derived, err
+	}
 	created, err := p.owned.Create(ctx, newLabel())
 	if api.CodeOf(err) == api.CodeUnsupported {
 		return derived, nil
 	}
 	return created.Name, err
+}
+
+// endedAsClaim reports whether the last publication of the caller's namespace ended while its record was a claim,
+// and so had the derived name. Only the audit log has a trace of it. An IPNS record would prove nothing, because
+// anyone who has had a join token can sign one.
+func (p *Publisher) endedAsClaim(ctx context.Context) (ended bool, _ error) {
+	namespace := caller.Of(ctx).In()
+	claim := Kind.ClaimID(namespace, recordName)
+	for record, err := range p.Pinset.Audit(ctx, api.AuditQuery{Namespace: namespace}) {
+		switch {
+		case err != nil:
+			return false, fmt.Errorf("look for an earlier publication in the audit log: %w", err)
+		case record.Cid == claim.Cid && record.Detail == claim.Key:
+			ended = record.Action == "unpin"
+		case record.Action == Kind.Name+"_put", record.Action == Kind.Name+"_import", record.Action == "namespace_remove":
+			ended = false
+		}
+	}
+	return ended, nil
 }
 
 // removeNames deletes the keys of names, except that of keep.

@@ -158,3 +158,37 @@ func TestRestoredPublicationWaitsForItsKey(t *testing.T) {
 		w.wantOwned(t, p, first.Name, true)
 	})
 }
+
+func TestNameFromBeforeTheUpgradeReturns(t *testing.T) {
+	claim := Kind.ClaimID(api.DefaultNamespace, recordName)
+	unpinned := api.AuditRecord{Action: "unpin", Cid: claim.Cid, Detail: claim.Key}
+	put, removed := api.AuditRecord{Action: "publication_put"}, api.AuditRecord{Action: "publication_remove"}
+	for name, test := range map[string]struct {
+		audit   []api.AuditRecord
+		derived bool
+	}{
+		"ended by the old release":      {[]api.AuditRecord{unpinned, {Action: "pin"}}, true},
+		"ended at a held version":       {[]api.AuditRecord{put, unpinned, removed}, true},
+		"never published":               {nil, false},
+		"a pin of the record's CID":     {[]api.AuditRecord{{Action: "unpin", Cid: claim.Cid}}, false},
+		"ended after the upgrade":       {[]api.AuditRecord{unpinned, {Action: "migrate", Cid: claim.Cid, Detail: claim.Key}, removed}, false},
+		"its key was removed since":     {[]api.AuditRecord{unpinned, put, removed}, false},
+		"ended in an earlier namespace": {[]api.AuditRecord{unpinned, {Action: "namespace_remove"}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld()
+				w.audit = test.audit
+				w.owned.upgrade()
+				p, stop := w.lead(t)
+				defer stop()
+				_, derived, _ := p.key(api.DefaultNamespace)
+				got, err := p.Publish(caller.Self(t.Context()))
+				if err != nil || (got.Name == derived) != test.derived {
+					t.Fatalf("%+v, %v; the derived name is %s", got, err, derived)
+				}
+				w.wantOwned(t, p, got.Name, !test.derived)
+			})
+		})
+	}
+}

@@ -34,6 +34,7 @@ type world struct {
 	signed   []byte // the encoding of record
 	failFrom int    // the number of changes from which writes fail; 0 means never
 	scans    int
+	audit    []api.AuditRecord
 	owned    fakeNames
 	records  records.Table // set by the first leader
 
@@ -258,4 +259,14 @@ func (w *world) Recover(_ context.Context, c api.Cid, _ bool) (api.GlobalPinInfo
 		delete(w.missing, c.Cid)
 	}
 	return api.GlobalPinInfo{}, nil
+}
+
+func (w *world) Audit(context.Context, api.AuditQuery) iter.Seq2[api.AuditRecord, error] {
+	return func(yield func(api.AuditRecord, error) bool) {
+		for _, record := range w.audit {
+			if !yield(record, nil) {
+				return
+			}
+		}
+	}
 }
