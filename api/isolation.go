@@ -6,6 +6,7 @@ const IsolationSince uint32 = 10
 
 // MaxClaimsPerCid is the number of claims that a namespace other than the default may have on one CID. Every
 // write to a CID reads all claims on it, so this bounds what a tenant adds to the cost of others' writes.
+// With those that are being replaced, it may have twice as many.
 const MaxClaimsPerCid = 100
 
 // Ref identifies a claim among the claims of all namespaces on its CID.

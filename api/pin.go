@@ -185,6 +185,9 @@ type PinRequest struct {
 	// Annotate marks a request with a Revision by which the cluster stores its own notes in the metadata of an
 	// existing Claim. It causes no event and no audit record. Only peers set it.
 	Annotate bool `json:"-" codec:",omitempty"`
+	// Replacing marks a new Claim whose caller is about to retire another on the same CID, so it may exceed
+	// MaxClaimsPerCid. Only peers set it, and older leaders ignore it.
+	Replacing bool `json:"-" codec:",omitempty"`
 	// Force allows the options to remove an existing pin's protection, expire it earlier or reduce its depth.
 	Force bool `json:",omitempty"`
 	// Keep merges Options into an existing pin instead of replacing it: unset options are preserved,

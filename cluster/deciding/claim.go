@@ -32,7 +32,7 @@ func (c *Decider) planClaim(ctx context.Context, req api.PinRequest, set claims.
 	if err := c.checkDenied(&req); err != nil {
 		return state.ClaimCommand{}, err
 	}
-	if err := checkClaimCount(set, namespace.Name, req.Claim); err != nil {
+	if err := checkClaimCount(set, namespace.Name, req.Claim, req.Replacing); err != nil {
 		return state.ClaimCommand{}, err
 	}
 	old, exists := set.Find(namespace.Name, req.Claim)

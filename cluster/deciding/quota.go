@@ -72,11 +72,24 @@ func (c *Decider) checkSharedOptions(options api.PinOptions) error {
 
 // checkClaimCount rejects a new claim with a key beyond api.MaxClaimsPerCid. The limit is exact, because
 // every new claim changes the pin's revision. The default namespace is the operator's and has no limit.
-func checkClaimCount(set claims.Set, namespace, key string) error {
+func checkClaimCount(set claims.Set, namespace, key string, replacing bool) error {
 	if namespace == api.DefaultNamespace {
 		return nil
 	}
-	if _, exists := set.Find(namespace, key); exists || key == "" || len(set.Of(namespace)) < api.MaxClaimsPerCid {
+	if _, exists := set.Find(namespace, key); exists || key == "" {
+		return nil
+	}
+	own, replaced := set.Of(namespace), 0
+	for _, claim := range own {
+		if claim.ReplacedBy.Defined() {
+			replaced++
+		}
+	}
+	switch {
+	case len(own) >= 2*api.MaxClaimsPerCid:
+		return api.Errorf(api.CodeOverQuota, "namespace %s has %d pin requests for %s, including %d that wait for their replacements, "+
+			"and the limit for both is %d; delete some, or wait until those are pinned", namespace, len(own), set.Cid, replaced, 2*api.MaxClaimsPerCid)
+	case replacing || len(own)-replaced < api.MaxClaimsPerCid:
 		return nil
 	}
 	return api.Errorf(api.CodeOverQuota, "namespace %s has reached the limit of %d pin requests for %s; use or delete one of them",

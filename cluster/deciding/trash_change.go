@@ -140,7 +140,7 @@ func (t TrashChanger) planRestore(by api.Caller, set claims.Set, ref ops.TrashRe
 	case pinned:
 		return cmd, api.Errorf(api.CodeConflict, "%s was pinned again with another depth or an earlier expiry; unpin it, then restore it", ref.ID)
 	}
-	for _, err := range []error{namespace.CheckActive(), c.checkDenied(&api.PinRequest{Cid: set.Cid}), checkClaimCount(set, namespace.Name, ref.ID.Key)} {
+	for _, err := range []error{namespace.CheckActive(), c.checkDenied(&api.PinRequest{Cid: set.Cid}), checkClaimCount(set, namespace.Name, ref.ID.Key, false)} {
 		if err != nil {
 			return cmd, err
 		}

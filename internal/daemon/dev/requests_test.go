@@ -213,3 +213,21 @@ func TestRequestsOnHeldVersion(t *testing.T) {
 	_, err = collect(c.Audit(t.Context(), api.AuditQuery{}))
 	wantCode(t, "reading the audit log", err, api.CodeUnsupported)
 }
+
+func TestReplaceAtTheLimitOfRequests(t *testing.T) {
+	c := newTenant(t, startPeers(t, 2, freeShift(t, 2))[1], "a", api.NamespaceChange{})
+	body, last := pinBody(rawCid(t, multihash.SHA2_256, 1), ""), ""
+	for range api.MaxClaimsPerCid {
+		last = c.pinning(202, "POST", "", body).RequestID
+	}
+	last = c.pinning(202, "POST", "/"+last, body).RequestID
+	c.pinning(409, "POST", "", body)
+	moved := c.pinning(202, "POST", "/"+last, pinBody(rawCid(t, multihash.SHA2_256, 2), ""))
+	last = c.pinning(202, "POST", "", body).RequestID
+	c.pinning(409, "POST", "/"+moved.RequestID, body)
+	// The content never arrives, so the replaced requests stay.
+	for range api.MaxClaimsPerCid - 2 {
+		last = c.pinning(202, "POST", "/"+last, body).RequestID
+	}
+	c.pinning(409, "POST", "/"+last, body)
+}
