@@ -103,11 +103,17 @@ func readExpireAt(o *PinOptions, in Given) error {
 	return nil
 }
 
+// metaSyncTime is outside the limits on metadata, because syncs could reach those before versions had a time.
+const metaSyncTime = "holdfast-sync-time"
+
 func checkMetadata(o *PinOptions) error {
-	if len(o.Metadata) > MaxMetadataKeys {
-		return Errorf(CodeInvalid, "%d metadata keys given; the limit is %d", len(o.Metadata), MaxMetadataKeys)
+	keys, size := len(o.Metadata), 0
+	if at := o.Metadata[metaSyncTime]; at != "" && len(at) <= len(time.RFC3339Nano) {
+		keys, size = keys-1, -len(metaSyncTime)-len(at)
 	}
-	size := 0
+	if keys > MaxMetadataKeys {
+		return Errorf(CodeInvalid, "%d metadata keys given; the limit is %d", keys, MaxMetadataKeys)
+	}
 	for k, v := range o.Metadata {
 		if k == "" {
 			return Errorf(CodeInvalid, "a metadata key is empty")

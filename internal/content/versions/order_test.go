@@ -1,7 +1,9 @@
 package versions
 
 import (
+	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,5 +35,24 @@ func TestOrderOfVersions(t *testing.T) {
 	}
 	if again := sync(2, today, saved); !maps.Equal(again.Options.Metadata, today.Options.Metadata) {
 		t.Errorf("an unchanged version gets %v", again.Options.Metadata)
+	}
+}
+
+func TestTimeTakesNoneOfTheMetadataLimits(t *testing.T) {
+	h, s := newHistory(2)
+	h.version, s.Wall = api.PromisesSince, time.Now
+	metadata, left := map[string]string{}, api.MaxMetadataBytes-len(metaName+"site"+metaNumber+"1")
+	for i := range api.MaxMetadataKeys - 2 {
+		metadata[fmt.Sprintf("%04d", i)], left = "", left-4
+	}
+	for extra, want := range []api.Code{"", api.CodeInvalid} {
+		metadata["0000"] = strings.Repeat("x", left+extra)
+		o := s.asNewest(api.PinRequest{Cid: h.versions[0].ID.Cid}, api.SyncPin{Options: api.PinOptions{Name: "site", Metadata: metadata}}, nil).Options
+		if err := o.Validate(); api.CodeOf(err) != want || o.Metadata[metaTime] == "" {
+			t.Errorf("%d bytes over the limit, with the time %q: %v", extra, o.Metadata[metaTime], err)
+		}
+	}
+	if o := (api.PinOptions{Metadata: map[string]string{metaTime: strings.Repeat("x", api.MaxMetadataBytes)}}); o.Validate() == nil {
+		t.Error("the key of the time lifts the limit")
 	}
 }
