@@ -305,7 +305,7 @@ func (n *Node) openCore(closing context.Context) (*openNode, error) {
 	o := &openNode{core: kubo, gcLock: n.gcLock, space: space, store: repo.store, corrupt: repo.store.Corrupt(),
 		marker: marker, missingRoot: missing, names: names, provider: filterProvider(kubo, n.config.Denied)}
 	n.attachNetwork(o)
-	kubo.IsDaemon = true
+	kubo.IsDaemon, kubo.DAG = true, pacedDAG{kubo.DAG, kubo.Blocks}
 	publishForUsers(kubo)
 	hideRelay(kubo)
 	if n.config.Denied != nil {

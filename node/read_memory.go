@@ -6,9 +6,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/repo"
 
@@ -46,6 +49,23 @@ func (s meteredBlocks) Put(ctx context.Context, b blocks.Block) error {
 	return s.Blockstore.Put(ctx, b)
 }
 
+// readsFilesKey marks the context of a command that sends the content of files, and none of their nodes.
+type readsFilesKey struct{}
+
+// pacedDAG applies readahead.Pace to the sessions of such commands.
+type pacedDAG struct {
+	ipld.DAGService
+	blocks blockservice.BlockService
+}
+
+// Session implements merkledag.SessionMaker.
+func (d pacedDAG) Session(ctx context.Context) ipld.NodeGetter {
+	if ctx.Value(readsFilesKey{}) == nil {
+		return merkledag.NewSession(ctx, d.DAGService)
+	}
+	return merkledag.NewDAGService(readahead.PacedService{BlockService: d.blocks, Source: blockservice.NewSession(ctx, d.blocks)})
+}
+
 // firstBlockMemory is what a read holds from its start, because a block is counted only once it is in memory.
 const firstBlockMemory = 2 << 20
 
@@ -62,6 +82,9 @@ func meterCommand(ctx context.Context, call kuborpc.Call) (context.Context, erro
 		retention = dag.KeepsNothing
 	}
 	ctx, _ = dag.MeterReads(ctx, retention)
+	if call.Name == "cat" || call.Name == "get" {
+		ctx = context.WithValue(ctx, readsFilesKey{}, true)
+	}
 	dag.SetGrowth(ctx, growthOf(call))
 	return ctx, share.Of(ctx).Hold(ctx, firstBlockMemory)
 }
@@ -73,7 +96,9 @@ func growthOf(call kuborpc.Call) dag.Growth {
 		return value || call.Options.Has(option) && call.Options.Get(option) == ""
 	}
 	switch call.Name {
-	case "dag/export", "dag/stat":
+	case "dag/export":
+		return dag.Growth{Visited: true, NoReadAhead: true}
+	case "dag/stat":
 		return dag.Growth{Visited: true}
 	case "refs":
 		return dag.Growth{Visited: isSet("unique") || isSet("u")}

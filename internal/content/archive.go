@@ -54,6 +54,7 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	seen := dag.Recent{Limit: rememberedBlocks}
+	together := true // until a file has no memory for reading ahead
 	var memory share.Peak
 	defer memory.Release(ctx)
 	for stack := []cid.Cid{r.Cid.Cid}; len(stack) > 0; {
@@ -63,7 +64,7 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 				batch = append(batch, next)
 			}
 		}
-		for _, block := range r.read(ctx, batch...) {
+		for block := range r.readBatch(ctx, batch, together) {
 			links, err := writeSection(w, block)
 			if err != nil {
 				return err
@@ -71,7 +72,11 @@ func (r *request) writeCAR(ctx context.Context, w io.Writer) error {
 			if denial := archive.Read(block.id, block.block.RawData()); denial != nil {
 				return api.Errorf(api.CodeGone, "%w", denial)
 			}
-			below = append(below, links...)
+			allowed, err := r.mayReadAhead(block.block)
+			if err != nil {
+				return err
+			}
+			below, together = append(below, links...), together && allowed
 		}
 		slices.Reverse(below)
 		if stack = append(stack, below...); len(stack) > maxPendingLinks {

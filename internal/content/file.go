@@ -45,6 +45,12 @@ func (s *store) openFile(ctx context.Context, o object) (*file, error) {
 	if o.Size > math.MaxInt64 {
 		return nil, malformed(o.Cid.Cid, fmt.Errorf("it states a size of %d bytes", o.Size))
 	}
+	if len(o.node.Links()) > 0 {
+		var err error
+		if o.node, err = s.paced(result{id: o.Cid.Cid, block: o.node}).node(); err != nil {
+			return nil, err
+		}
+	}
 	dag, err := unixfsio.NewDagReader(ctx, o.node, s)
 	if err != nil {
 		return nil, malformed(o.Cid.Cid, err)

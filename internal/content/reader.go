@@ -132,6 +132,8 @@ func (r *Reader) open(ctx context.Context, path api.Path) (*request, error) {
 	})
 	req := &request{store: &store{deps: &r.deps, remote: remote, count: count}, paths: []string{string(path)}, release: release}
 	req.noteLocal = func(b blocks.Block) { readahead.NoteLocal(lifetime, b) }
+	req.pace = func(b blocks.Block) (blocks.Block, error) { return readahead.Pace(metered, b) }
+	req.mayReadAhead = func(b blocks.Block) (bool, error) { return readahead.Allowed(metered, b) }
 	if err := req.resolve(ctx); err != nil {
 		release()
 		return nil, err

@@ -2,6 +2,8 @@ package content
 
 import (
 	"context"
+	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 )
 
 const (
@@ -29,6 +32,9 @@ type store struct {
 	remote *peerread.Reader         // for the blocks that the node lacks
 	count  func(blocks.Block) error // charges a block to the memory of the request
 	only   cid.Cid                  // if defined, the one block that the caller may read
+
+	pace         func(blocks.Block) (blocks.Block, error) // see readahead.Pace
+	mayReadAhead func(blocks.Block) (bool, error)         // see readahead.Allowed
 
 	noteLocal func(blocks.Block) // may be nil
 	nodeAway  atomic.Bool        // the local node was unavailable, so it is not asked again
@@ -149,7 +155,7 @@ func (s *store) GetMany(ctx context.Context, ids []cid.Cid) <-chan *ipld.NodeOpt
 	out := make(chan *ipld.NodeOption, len(ids))
 	defer close(out)
 	var first error
-	for _, r := range s.read(ctx, ids...) {
+	for _, r := range s.readFileParts(ctx, ids) {
 		if node, err := r.node(); err == nil {
 			out <- &ipld.NodeOption{Node: node}
 		} else if first == nil {
@@ -160,4 +166,39 @@ func (s *store) GetMany(ctx context.Context, ids []cid.Cid) <-chan *ipld.NodeOpt
 		out <- &ipld.NodeOption{Err: first}
 	}
 	return out
+}
+
+// readFileParts is read for boxo's file reader.
+func (s *store) readFileParts(ctx context.Context, ids []cid.Cid) (results []result) {
+	if spacers := readahead.Spacers(ids); spacers != nil {
+		for _, b := range spacers {
+			results = append(results, result{id: b.Cid(), block: b})
+		}
+		return results
+	}
+	for _, r := range s.read(ctx, ids...) {
+		results = append(results, s.paced(r))
+	}
+	return results
+}
+
+func (s *store) paced(r result) result {
+	if r.err == nil {
+		r.block, r.err = s.pace(r.block)
+	}
+	return r
+}
+
+// readBatch yields the results of read. Unless together is set, it reads each block only when it is needed.
+func (s *store) readBatch(ctx context.Context, ids []cid.Cid, together bool) iter.Seq[result] {
+	if together {
+		return slices.Values(s.read(ctx, ids...))
+	}
+	return func(yield func(result) bool) {
+		for _, id := range ids {
+			if !yield(s.read(ctx, id)[0]) {
+				return
+			}
+		}
+	}
 }

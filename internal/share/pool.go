@@ -112,6 +112,19 @@ func (l *Lease) Grow(n int64) error {
 	return api.Errorf(api.CodeUnavailable, "concurrent requests use up this peer's %s; try again later or on another peer", p.what)
 }
 
+// growIfSpare adds n to the lease if the namespace then holds at most a third of what it could get.
+func (l *Lease) growIfSpare(n int64) bool {
+	p := l.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	own := p.held[l.namespace]
+	spare := !l.closed && own+n <= (p.size-p.used+own)/(threshold+1)*threshold/3
+	if spare {
+		l.add(n)
+	}
+	return spare
+}
+
 // Await is like Grow, but waits up to maxWait for other requests to end.
 func (l *Lease) Await(ctx context.Context, n int64, maxWait time.Duration) error {
 	for waited := time.Duration(0); ; waited += retryInterval {

@@ -156,6 +156,16 @@ func (p *Peak) Raise(ctx context.Context, bytes int64) error {
 	return err
 }
 
+// RaiseIfSpare is like Raise for a buffer that the request can do without. It neither waits nor refuses the
+// request, and leaves most of the namespace's share to its other requests.
+func (p *Peak) RaiseIfSpare(ctx context.Context, bytes int64) bool {
+	if request := Of(ctx); request != nil && bytes > p.held && !request.memory.growIfSpare(bytes-p.held) {
+		return false
+	}
+	p.held = max(p.held, bytes)
+	return true
+}
+
 // Release returns the memory before the request in ctx ends.
 func (p *Peak) Release(ctx context.Context) {
 	Of(ctx).Free(p.held)

@@ -14,6 +14,8 @@ import (
 type Growth struct {
 	// Visited means that it remembers the CID of every block.
 	Visited bool
+	// NoReadAhead means that it gets one block at a time.
+	NoReadAhead bool
 	// Entries is its memory for a directory with all its shards, as a multiple of the names and CIDs.
 	Entries int64
 	// EntryPrefix is the length of a text that it copies for each entry.
@@ -108,7 +110,7 @@ func (m *readMeter) countEntries(b blocks.Block, at position) {
 		dir = &directory{depth: at.depth}
 	}
 	for _, shard := range shards {
-		m.pending[m.keyOf(shard)] = position{at.depth + 1, m.parents, dir}
+		m.pending[m.keyOf(shard)] = position{depth: at.depth + 1, parent: m.parents, shardOf: dir}
 	}
 	dir.memory += memory
 	if l := &m.levels[dir.depth]; dir.memory > l.entries {

@@ -46,12 +46,15 @@ type readMeter struct {
 	levels  []level             // by depth
 	total   int64               // of all levels, and of what has accumulated
 	peak    share.Peak
+
+	reserved int64 // the most that ReserveChunks has taken for chunks
 }
 
 // position is the place of a block in a DAG. That of a root is zero.
 type position struct {
 	depth, parent int32
 	shardOf       *directory // nil unless the block is a shard below the root of a directory
+	paced         bool       // the reader gets it without its siblings
 }
 
 // level is the memory for the blocks at one depth.
@@ -149,6 +152,8 @@ func (m *readMeter) place(c cid.Cid, memory int64) position {
 		memory *= renderedCopies
 	case m.retention == KeepsSiblings:
 		memory = l.siblings
+	case at.paced, m.growth.NoReadAhead && isUnixFS(c):
+		memory = min(l.siblings, pacedBlocks*memory)
 	case isUnixFS(c):
 		memory = min(l.siblings, readAheadBlocks*memory)
 	}

@@ -86,6 +86,7 @@ func (s filteredStore) Put(ctx context.Context, b blocks.Block) error {
 // _redirects rules.
 type filteredBackend struct {
 	*boxo.BlocksBackend
+	paced *boxo.BlocksBackend // for the content of files; see readahead.Pace
 	filter
 	noDNSLink *noDNSLinkCache
 }
@@ -164,7 +165,7 @@ func (b filteredBackend) Get(ctx context.Context, p path.ImmutablePath,
 	if err := b.checkRead(ctx, p.String()); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
-	return b.BlocksBackend.Get(ctx, p, ranges...)
+	return b.paced.Get(ctx, p, ranges...)
 }
 
 func (b filteredBackend) Head(ctx context.Context, p path.ImmutablePath) (boxo.ContentPathMetadata, *boxo.HeadResponse, error) {
@@ -199,7 +200,7 @@ func (b filteredBackend) GetAll(ctx context.Context, p path.ImmutablePath) (boxo
 	if err := b.checkTree(ctx, p); err != nil {
 		return boxo.ContentPathMetadata{}, nil, err
 	}
-	return b.BlocksBackend.GetAll(ctx, p)
+	return b.paced.GetAll(ctx, p)
 }
 
 func (b filteredBackend) GetCAR(ctx context.Context, p path.ImmutablePath, params boxo.CarParams) (boxo.ContentPathMetadata, io.ReadCloser, error) {

@@ -40,7 +40,7 @@ func TestPlainHosts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := filteredBackend{reader, filter{}, &noDNSLinkCache{until: map[string]time.Time{}}}
+		b := filteredBackend{reader, reader, filter{}, &noDNSLinkCache{until: map[string]time.Time{}}}
 		gone, leave := context.WithTimeout(t.Context(), time.Second)
 		defer leave()
 		if _, err := b.GetDNSLinkRecord(gone, "peer0"); !errors.Is(err, context.DeadlineExceeded) {

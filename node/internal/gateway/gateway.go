@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
+	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/denylist"
 	"github.com/holdfast-ipfs/holdfast/internal/http/httpx/recorder"
 )
@@ -47,12 +48,17 @@ func New(c Config) (http.Handler, error) {
 		source = peerread.MembersOnly(c.Blocks.Blockstore(), noteMissing)
 	}
 	content := blockservice.New(filteredStore{source.Blockstore(), filter}, source.Exchange())
-	reader, err := boxo.NewBlocksBackend(content, boxo.WithNameSystem(siteNames{c.Names, filter}), boxo.WithValueStore(c.Records),
-		boxo.WithResolver(newResolver(content, filter)))
+	options := []boxo.BackendOption{boxo.WithNameSystem(siteNames{c.Names, filter}), boxo.WithValueStore(c.Records),
+		boxo.WithResolver(newResolver(content, filter))}
+	reader, err := boxo.NewBlocksBackend(content, options...)
 	if err != nil {
 		return nil, err
 	}
-	backend := filteredBackend{reader, filter, &noDNSLinkCache{until: map[string]time.Time{}}}
+	paced, err := boxo.NewBlocksBackend(readahead.PacedService{BlockService: content, Source: content}, options...)
+	if err != nil {
+		return nil, err
+	}
+	backend := filteredBackend{reader, paced, filter, &noDNSLinkCache{until: map[string]time.Time{}}}
 	config := boxo.Config{
 		DeserializedResponses: true,
 		DeprecatedXIpfsPath:   true, // clients and IPFS Companion read the X-Ipfs-Path header

@@ -23,7 +23,7 @@ func (b filteredBackend) GetBlock(ctx context.Context, p path.ImmutablePath) (bo
 
 // meterCAR charges for the index of a CAR. Only one of an entity reads directories as such.
 func meterCAR(ctx context.Context, params boxo.CarParams) {
-	growth := dag.Growth{Visited: true}
+	growth := dag.Growth{Visited: true, NoReadAhead: params.Scope == boxo.DagScopeAll}
 	if params.Scope == boxo.DagScopeEntity {
 		growth.Entries = dag.KeptEntries
 	}
