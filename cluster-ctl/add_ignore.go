@@ -8,6 +8,7 @@ import (
 
 	ignore "github.com/crackcomm/go-gitignore"
 	"github.com/urfave/cli/v2"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
@@ -44,7 +45,10 @@ const endOfPath = "\x00"
 func parseIgnoreList(lines []string) (rules ignoreList, _ error) {
 	operators := regexp.MustCompile(`\\?([+(){}|$^])`) // the library would take "c++" for a regular expression, and drop it
 	for _, line := range lines {
-		text := strings.TrimSpace(line)
+		if strings.Contains(line, endOfPath) {
+			return nil, usagef("the ignore rule %q seems to be UTF-16, as PowerShell's >> appends it; retype it, and save the file as UTF-8", line)
+		}
+		text := norm.NFC.String(strings.TrimSpace(line))
 		if text == "" || text[0] == '#' {
 			continue
 		}
@@ -70,7 +74,7 @@ func parseIgnoreList(lines []string) (rules ignoreList, _ error) {
 }
 
 func (l ignoreList) ignores(below string, isDir bool) bool {
-	below += endOfPath
+	below = norm.NFC.String(below) + endOfPath // macOS decomposes accents
 	for _, rule := range slices.Backward(l) {
 		if (isDir || !rule.onlyDirs) && rule.pattern.MatchesPath(below) {
 			return !rule.negated

@@ -9,6 +9,7 @@ func TestIgnoreRules(t *testing.T) {
 	for _, c := range []struct{ rules, ignored, kept string }{
 		{"*.log !keep.log #a", "a.log d/a.log", "d/keep.log alog #a"},
 		{".* !.well-known", ".env .git/ .well-known/.env", ".well-known/ .well-known/a"},
+		{"caf\u00e9 the\u0301", "cafe\u0301 caf\u00e9 th\u00e9", "cafe the"},
 		{".git/", ".git/ d/.git/", ".git"},
 		{"/a d/b ./c", "a d/b c", "d/a e/d/b"},
 		{"d/* !d/keep", "d/a", "d/ d/keep"},
@@ -29,5 +30,11 @@ func TestIgnoreRules(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestIgnoreRuleAppendedAsUTF16(t *testing.T) {
+	if _, err := parseIgnoreList([]string{"*.log", ".\x00e\x00n\x00v\x00"}); err == nil {
+		t.Error("a rule that can match nothing was accepted")
 	}
 }

@@ -87,7 +87,7 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 	text, head := strings.TrimPrefix(string(data), "\ufeff"), header{} // byte order mark
 	skipped := 0
 	if before, after, found := cutHeader(text); found {
-		if err := yaml.Unmarshal([]byte(before), &head); err != nil {
+		if err := yaml.Unmarshal([]byte(strings.ToValidUTF8(before, "_")), &head); err != nil { // the fields that matter are ASCII
 			return nil, fmt.Errorf("%s: the header before --- is not valid YAML: %w", file, err)
 		}
 		if head.Version > 1 {
@@ -99,6 +99,7 @@ func (r *rules) add(file string, data []byte) (problems []error, err error) {
 	common := statusOf(head.Hints.Status, http.StatusGone)
 	for line := range strings.Lines(text) {
 		r.lines++
+		line = strings.TrimPrefix(line, "\ufeff") // of a concatenated file
 		fields := strings.Fields(line)
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
 			continue

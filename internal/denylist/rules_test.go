@@ -59,3 +59,12 @@ func TestFilesInSubdirectories(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
+
+func TestListsSavedOnWindows(t *testing.T) {
+	for _, text := range []string{"author: Jos\xe9\n---\n/ipns/a.example\n", "\ufeff# first file\n\ufeff/ipns/a.example\n"} {
+		r := newRules()
+		if problems, err := r.add("list.deny", []byte(text)); err != nil || len(problems) > 0 || len(r.plain) != 1 {
+			t.Errorf("%q: %d rules, %v, %v", text, len(r.plain), problems, err)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -18,12 +19,15 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/parse/textfile"
 )
 
+// indentation is what a PEM block has if it was copied from YAML.
+var indentation = regexp.MustCompile(`(?m)^[ \t]+`)
+
 // Parse reads an Ed25519, RSA, secp256k1 or ECDSA key, as a libp2p protobuf or as PKCS #8 in PEM. Either may
 // be plain base64 instead. Errors have code invalid, and quote nothing of data.
 func Parse(data []byte) (crypto.PrivKey, error) {
 	key, err := crypto.UnmarshalPrivateKey(data)
 	text, _ := io.ReadAll(io.LimitReader(textfile.NewReader(bytes.NewReader(data)), api.MaxNameKeyBytes)) // other formats have no PEM block
-	if block, rest := pem.Decode(text); err != nil && block != nil {
+	if block, rest := pem.Decode(indentation.ReplaceAll(text, nil)); err != nil && block != nil {
 		if block.Type != "PRIVATE KEY" || bytes.Contains(rest, []byte("-----BEGIN")) {
 			return nil, api.Errorf(api.CodeInvalid, "the PEM file must have one unencrypted PRIVATE KEY; convert it with 'openssl pkey'")
 		}

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"encoding/pem"
 	"slices"
+	"strings"
 	"testing"
 	"testing/cryptotest"
 
@@ -100,4 +101,12 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("an accepted key cannot be read back: %v", err)
 		}
 	})
+}
+
+func TestIndentedPEM(t *testing.T) {
+	der, _ := x509.MarshalPKCS8PrivateKey(ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	text := "\n" + string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
+	if _, err := Parse([]byte(strings.ReplaceAll(text, "\n", "\n    "))); err != nil {
+		t.Error(err)
+	}
 }

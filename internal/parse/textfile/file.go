@@ -36,7 +36,7 @@ func ReadFile(path string) (string, error) {
 			return "", fmt.Errorf("line %d: the text is not UTF-8, perhaps Windows-1252; save the file as UTF-8", line)
 		}
 	}
-	return text, nil
+	return strings.ReplaceAll(text, "\n\ufeff", "\n"), nil // concatenated files each have a byte order mark
 }
 
 func withoutPath(err error) error {

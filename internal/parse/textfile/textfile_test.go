@@ -80,3 +80,13 @@ func TestFromWindows1252(t *testing.T) {
 		}
 	}
 }
+
+func TestConcatenatedFiles(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "rules")
+	if err := os.WriteFile(path, []byte("\ufeffa\r\n\ufeffb\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := textfile.ReadFile(path); text != "a\nb\n" {
+		t.Errorf("%q, %v", text, err)
+	}
+}
