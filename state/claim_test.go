@@ -298,9 +298,14 @@ func TestAuditStopsWithContext(t *testing.T) {
 func TestCompleteAuditFailsOnceRecordsHaveExpired(t *testing.T) {
 	p, query := withNamespaces(t, vfs.NewMem()), api.AuditQuery{Complete: true}
 	accept(t, p, state.AuditCommand{Action: "one", At: epoch})
-	must(collect(p.Audit(t.Context(), query)))
+	read := func() (err error) {
+		for _, err = range p.Audit(t.Context(), query) {
+		}
+		return err
+	}
+	must(0, read())
 	accept(t, p, state.TrimAuditCommand{Before: epoch.Add(time.Hour)})
-	if _, err := collect(p.Audit(t.Context(), query)); api.CodeOf(err) != api.CodeGone {
+	if err := read(); api.CodeOf(err) != api.CodeGone {
 		t.Errorf("got %v", err)
 	}
 }

@@ -27,7 +27,10 @@ func ReadHistory(ctx context.Context, log func(context.Context, api.AuditQuery) 
 		}
 		kind, isRemoval := strings.CutSuffix(record.Action, "_remove")
 		key := state.RecordKey{Kind: kind, Namespace: record.Namespace, Name: record.Detail}
-		if isRemoval && slices.Contains(ChangeKinds(), kind) && !removed[key] {
+		if record.Action == "unpin" && record.Detail == publicationKind { // its record was a claim
+			key, isRemoval = publicationKey(record.Namespace), true
+		}
+		if isRemoval && slices.Contains(ChangeKinds(), key.Kind) && !removed[key] {
 			removed[key], h.Removed = true, append(h.Removed, key)
 		}
 	}

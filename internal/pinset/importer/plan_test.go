@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -193,5 +194,22 @@ func TestParseChoices(t *testing.T) {
 	}
 	if _, err := ParseChoices([]string{"token"}, false); err == nil {
 		t.Error("an unknown kind is accepted")
+	}
+}
+
+func TestHistoryOfAnExpiredLogHasItsLastRemovals(t *testing.T) {
+	h, err := ReadHistory(t.Context(), func(_ context.Context, q api.AuditQuery) iter.Seq2[api.AuditRecord, error] {
+		return func(yield func(api.AuditRecord, error) bool) {
+			if q.Complete {
+				yield(api.AuditRecord{}, api.Errorf(api.CodeGone, "expired"))
+				return
+			}
+			for _, r := range [][2]string{{"unpin", ""}, {"unpin", "publication"}, {"webhook_remove", "7"}, {"upload_url_remove", "8"}} {
+				yield(api.AuditRecord{Namespace: "acme", Action: r[0], Detail: r[1]}, nil)
+			}
+		}
+	})
+	if err != nil || h.Complete || !slices.Equal(h.Removed, []state.RecordKey{publicationKey("acme"), WebhookKey("acme", "7")}) {
+		t.Errorf("got %+v, %v", h, err)
 	}
 }
