@@ -1757,6 +1757,9 @@ paths:
                     path: /restore/check
                   - method: POST
                     parameters: []
+                    path: /restore/blocks
+                  - method: POST
+                    parameters: []
                     path: /restore/records
                   - method: POST
                     parameters: []
@@ -8197,6 +8200,40 @@ paths:
                 $ref: '#/components/schemas/Error'
           description: error
       summary: 'Shows repair progress: the pins waiting to move, how many have moved, the rate, and what is blocking moves.'
+  /restore/blocks:
+    post:
+      description: 'Scope: `admin`.'
+      operationId: postRestoreBlocks
+      requestBody:
+        content:
+          application/octet-stream:
+            schema:
+              type: object
+        description: Up to 4,096 CIDs, one per line.
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              example: []
+              schema:
+                items:
+                  type: string
+                type: array
+          description: success
+        "413":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: too_large
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Error'
+          description: error
+      summary: A step of [`cluster-ctl backup restore`](../operations/restore.md). Returns those CIDs whose blocks some peer has, pinned or not.
   /restore/check:
     post:
       description: 'Scope: `admin`.'
@@ -13781,6 +13818,9 @@ components:
           description: items that the cluster already had
           minimum: 0
           type: integer
+        warning:
+          description: says why a pin has another form than it asks for
+          type: string
       required:
         - changed
         - unchanged
