@@ -107,8 +107,13 @@ func (p *Publisher) store(ctx context.Context, publication api.Publication, revi
 	return store.Put(ctx, records.Entry[api.Publication]{Namespace: publication.Namespace, Name: recordName, Value: publication, Revision: revision})
 }
 
+const indexKey = "published"
+
+// IsIndex reports whether id is the claim of a publication on one of its indexes.
+func IsIndex(id api.ClaimID) bool { return id.Key == indexKey }
+
 func (p *Publisher) indexes(namespace string) claimSet {
-	return claimSet{p.Deps, namespace, "published", metaIndex}
+	return claimSet{p.Deps, namespace, indexKey, metaIndex}
 }
 
 // Publish starts to publish the pinset of the caller's namespace. If it is published already, Publish

@@ -47,22 +47,30 @@ func (s *Service) RemoveNamespace(ctx context.Context, name string, force bool) 
 		return err
 	}
 	err := s.cluster.RemoveNamespace(ctx, name, force)
-	if s.unused == nil || !errors.Is(err, api.ErrConflict) {
-		return err
+	// A publisher that has just ended may still pin an index.
+	for attempt := 0; s.unused != nil && errors.Is(err, api.ErrConflict) && attempt < 3; attempt++ {
+		if err := s.removeUnused(ctx, name); err != nil {
+			return err
+		}
+		err = s.cluster.RemoveNamespace(ctx, name, false)
 	}
-	if err := s.removeUnusedRecords(ctx, name); err != nil {
-		return err
-	}
-	return s.cluster.RemoveNamespace(ctx, name, false)
+	return err
 }
 
-// removeUnusedRecords removes the records of a namespace if all are unused and it has no pins.
-func (s *Service) removeUnusedRecords(ctx context.Context, name string) error {
+// removeUnused removes the records and claims of a namespace if all are unused.
+func (s *Service) removeUnused(ctx context.Context, name string) error {
 	if err := s.cluster.Barrier(ctx); err != nil {
 		return err
 	}
-	if namespace, _ := s.pinset.Namespace(name); namespace.Usage.Pins+namespace.Trash.Pins > 0 {
+	if namespace, _ := s.pinset.Namespace(name); namespace.Trash.Pins > 0 {
 		return nil
+	}
+	var indexes []api.ClaimID
+	for claim, err := range s.pinset.NewestClaims(ctx, api.PinFilter{Namespace: name}) {
+		if err != nil || s.isIndex == nil || !s.isIndex(claim.ID) {
+			return err
+		}
+		indexes = append(indexes, claim.ID)
 	}
 	var changes []state.RecordChange
 	for record, err := range s.pinset.Records("", name) {
@@ -71,9 +79,16 @@ func (s *Service) removeUnusedRecords(ctx context.Context, name string) error {
 		}
 		changes = append(changes, state.RecordChange{Key: record.RecordKey, Expect: record.Revision, Remove: true, Action: record.Kind + "_remove"})
 	}
+	by := caller.Of(ctx)
+	by.Namespace = name
+	for _, id := range indexes {
+		if _, err := s.cluster.Unpin(api.WithCaller(ctx, by), api.UnpinRequest{Cid: id.Cid, Claim: &id.Key, Force: true}); err != nil && !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
 	for _, change := range changes {
 		if err := s.cluster.ChangeRecord(ctx, change, api.ClaimID{}, 0); errors.Is(err, api.ErrConflict) { // a worker has changed it
-			return s.removeUnusedRecords(ctx, name)
+			return s.removeUnused(ctx, name)
 		} else if err != nil {
 			return err
 		}

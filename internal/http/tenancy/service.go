@@ -20,6 +20,8 @@ type Deps struct {
 	Wall      func() time.Time
 	// Unused reports whether a record is no reason to keep an otherwise empty namespace. It may be nil.
 	Unused func(state.Record) bool
+	// IsIndex reports whether a claim is that of a published pinset, and so unused without its record. It may be nil.
+	IsIndex func(api.ClaimID) bool
 }
 
 // Service implements the service interfaces of the REST API, the proxy and the Pinning Service API
@@ -33,11 +35,12 @@ type Service struct {
 	overQuota func()
 	wall      func() time.Time
 	unused    func(state.Record) bool
+	isIndex   func(api.ClaimID) bool
 }
 
 // New returns a Service that confines each call to the cluster in deps to the caller's namespace.
 func New(deps Deps) *Service {
-	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused}
+	return &Service{cluster: deps.Cluster, pinset: deps.Pinset, overQuota: deps.OverQuota, wall: deps.Wall, unused: deps.Unused, isIndex: deps.IsIndex}
 }
 
 func isAdmin(ctx context.Context) bool { return caller.Of(ctx).May(api.ScopeAdmin) }
