@@ -149,6 +149,11 @@ func (p *program) backupRestore(c *cli.Context) error {
 	if errors.Is(err, restore.ErrWaitTimeout) {
 		return &waitTimeoutError{err.Error()}
 	}
+	if err != nil && p.JSON { // there is no report, and the plan was not printed
+		for _, change := range summary.Changes {
+			_ = show.JSON(p.Err, change) // there is nowhere to report a write error
+		}
+	}
 	if err := printResult(&p.Screen, restoreReport{snapshot.ID, options.DryRun, summary}, err, writeRestoreReport); err != nil || summary.Failures == 0 {
 		return err
 	}

@@ -26,6 +26,9 @@ func TestRestoreOnlyAdds(t *testing.T) {
 		alice follow rm --keep-pins $feed; bob name publish feed $v3
 		alice pinset unpublish; alice name rm --yes www; alice webhook rm $hook`)
 
+	d.Admin.Shell(`for n in x y z; do cluster-ctl namespace create $n; cluster-ctl --namespace $n pinset publish
+		cluster-ctl --namespace $n pinset unpublish; cluster-ctl namespace rm $n; done`)
+
 	drill := d.NewPeer("drill")
 	drill.Run("cluster-service", "init")
 	drill.Start()
@@ -39,7 +42,7 @@ func TestRestoreOnlyAdds(t *testing.T) {
 
 	d.Peers[1].Kill()
 	d.Admin.Shell(sh + `soon says 'revert follow,name,publication,webhook' alice $restore --dry-run
-		if alice $restore; then false; fi
+		(! alice --enc json $restore 2>&1) | grep '"outcome": *"choose"'
 		alice $restore --keep-changes; lacks k51 alice follow ls
 		alice $restore --keep-changes --revert follow
 		movedOn() { alice --enc json follow check $feed | jq -e "[.versions[].cid] == [\"$v3\"]"; }; soon movedOn

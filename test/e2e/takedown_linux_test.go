@@ -65,7 +65,7 @@ func TestTakedown(t *testing.T) {
 		cluster-ctl ipfs gc`)
 	d.Bob.Shell(prelude + `cluster-ctl audit | grep takedown
 		grep -m1 '"reason": *"takedown"' <(exec timeout 60 cluster-ctl --enc json events --oldest 2>&1); kill $! || true`)
-	d.Peers[0].Shell(`cluster-service state import pins.json`)
+	d.Peers[0].Shell(`cluster-service state import --dry-run pins.json 2>&1 | grep "keep.*is denied"; cluster-service state import --revert pin pins.json`)
 	d.Admin.Shell(prelude + `cluster-ctl deny unpin $bad | grep 'claims removed: 2'
 		cluster-ctl deny rm $v1
 		cluster-ctl cat $dir/bad | grep malware`)

@@ -110,7 +110,7 @@ func (i *Importer) showChanges() error {
 		return nil
 	}
 	var kinds, subjects []string
-	fmt.Fprintf(i.Log, "Changed since the %s was written:\n", i.source())
+	fmt.Fprintf(i.Log, "Changed since the %s was written (see --keep-changes and --revert):\n", i.source())
 	for _, c := range i.changes {
 		fmt.Fprintf(i.Log, "  %-6s  %s: %s\n", c.Outcome, c.subject(), c.Detail)
 		if c.Outcome == Undecided {

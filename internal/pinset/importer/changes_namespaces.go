@@ -2,9 +2,7 @@ package importer
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-ipfs/holdfast/api"
@@ -37,11 +35,16 @@ func (i *Importer) chooseSettings(now, saved backup.Namespace) (reverts bool) {
 			change.Outcome = Undecided
 		}
 	}
-	if saved.Quota != now.Quota {
-		from, _ := json.Marshal(now.Quota) // it has only numbers
-		to, _ := json.Marshal(saved.Quota)
-		add(lowersQuota(now.Quota, saved.Quota), fmt.Sprintf("the quota is %s, and was %s", from, to))
+	limit := func(name string, from, to uint64) {
+		if from != to {
+			add(to != 0 && (from == 0 || to < from), fmt.Sprintf("%s is %s, and was %s", name, limitText(from), limitText(to)))
+		}
 	}
+	limit("max-bytes", now.Quota.MaxBytes, saved.Quota.MaxBytes)
+	limit("max-pins", now.Quota.MaxPins, saved.Quota.MaxPins)
+	limit("max-pending", now.Quota.MaxPending, saved.Quota.MaxPending)
+	limit("max-rate", uint64(now.Quota.MaxRate), uint64(saved.Quota.MaxRate))
+	limit("max-replication", uint64(now.Quota.MaxReplication), uint64(saved.Quota.MaxReplication))
 	if saved.UnpinGuard != now.UnpinGuard && saved.Name != api.DefaultNamespace {
 		add(now.UnpinGuard, fmt.Sprintf("unpin-guard is %t, and was %t", now.UnpinGuard, saved.UnpinGuard))
 	}
@@ -61,8 +64,9 @@ func (i *Importer) chooseSettings(now, saved backup.Namespace) (reverts bool) {
 	return len(details) > 0 && !i.decide(change)
 }
 
-func lowersQuota(now, saved api.Quota) bool {
-	return slices.ContainsFunc([][2]uint64{{now.MaxBytes, saved.MaxBytes}, {now.MaxPins, saved.MaxPins}, {now.MaxPending, saved.MaxPending},
-		{uint64(now.MaxRate), uint64(saved.MaxRate)}, {uint64(now.MaxReplication), uint64(saved.MaxReplication)}},
-		func(limit [2]uint64) bool { return limit[1] != 0 && (limit[0] == 0 || limit[1] < limit[0]) })
+func limitText(limit uint64) string {
+	if limit == 0 {
+		return "unlimited"
+	}
+	return fmt.Sprint(limit)
 }

@@ -80,23 +80,44 @@ func (i *Importer) choosePins() error {
 		return nil
 	}
 	defer func() { i.presentTerms = nil }()
-	changed, first := map[string][]entryKey{}, map[string]api.Cid{}
+	return i.decidePins(i.keptPins, func(e backup.Entry, _ string) (Outcome, string) {
+		now, exists := i.presentTerms[keyOf(e)]
+		switch saved := termsOf(claimOf(e)); {
+		case !exists:
+		case i.wouldLose(now, saved):
+			return Kept, "would lose time, depth, replicas, a name or metadata to its saved options"
+		case now.created > saved.created && (now.expires != saved.expires || now.mode != saved.mode || now.min != saved.min || now.max != saved.max):
+			return Reverted, "has an earlier expiry, less depth or fewer replicas"
+		}
+		return "", ""
+	})
+}
+
+// decidePins makes one change of the pins that have the same namespace and result of classify, unless that is empty.
+// It adds those that the cluster keeps as they are to kept, with their namespace in the input.
+func (i *Importer) decidePins(kept map[entryKey]string, classify func(e backup.Entry, target string) (_ Outcome, detail string)) error {
+	var changes []Change
+	keys, first := map[Change][]entryKey{}, map[Change]api.Cid{}
 	err := i.readPins(func(e backup.Entry) {
-		saved, target := claimOf(e), cmp.Or(i.Into, namespaceOf(e))
-		key := claimKey(namespaceOf(e), saved.ID)
-		if now, exists := i.presentTerms[key]; exists && !i.omits(e) && i.wouldLose(now, termsOf(saved)) {
-			changed[target], first[target] = append(changed[target], key), cmp.Or(first[target], e.Pin.Cid)
+		if !i.scope.selects(namespaceOf(e)) || i.omits(e) {
+			return
+		}
+		c := Change{Kind: pinKind, Namespace: cmp.Or(i.Into, namespaceOf(e))}
+		if c.Outcome, c.Detail = classify(e, c.Namespace); c.Outcome == "" {
+			return
+		}
+		if keys[c] = append(keys[c], keyOf(e)); len(keys[c]) == 1 {
+			changes, first[c] = append(changes, c), e.Pin.Cid
 		}
 	})
-	for _, namespace := range slices.Sorted(maps.Keys(changed)) {
-		change := Change{Kind: pinKind, Namespace: namespace, Name: first[namespace].String(), Outcome: Kept,
-			Detail: "would lose time, depth, replicas, a name or metadata to the saved options (--revert pin)"}
-		if more := len(changed[namespace]) - 1; more > 0 {
-			change.Detail += fmt.Sprintf(", as would %d more", more)
+	for _, c := range changes {
+		pins := keys[c]
+		if c.Name = first[c].String(); len(pins) > 1 {
+			c.Detail += fmt.Sprintf(" (and %d more)", len(pins)-1)
 		}
-		if i.decide(change) {
-			for _, key := range changed[namespace] {
-				i.keptPins[key] = true
+		if i.decide(c) {
+			for _, key := range pins {
+				kept[key], _ = i.scope.sourceOf(c.Namespace)
 			}
 		}
 	}
@@ -123,8 +144,10 @@ func claimOf(e backup.Entry) api.Claim {
 	return state.PlainClaim(e.Pin)
 }
 
-func (i *Importer) keepsPin(e backup.Entry) bool {
-	return len(i.keptPins) > 0 && !inTrash(e) && i.keptPins[claimKey(namespaceOf(e), claimOf(e).ID)]
+func keyOf(e backup.Entry) entryKey { return claimKey(namespaceOf(e), claimOf(e).ID) }
+
+func isAmong(e backup.Entry, pins map[entryKey]string) bool {
+	return len(pins) > 0 && !inTrash(e) && pins[keyOf(e)] != ""
 }
 
 // partOf returns the record without which an entry is of no use: its own, or the publication whose index it is.
@@ -139,10 +162,10 @@ func partOf(e backup.Entry) (key state.RecordKey, found bool) {
 	return saved.RecordKey, found
 }
 
-// omits reports whether the plan leaves out an entry with its record.
+// omits reports whether the plan leaves out a decoded entry.
 func (i *Importer) omits(e backup.Entry) bool {
 	key, found := partOf(e)
-	return found && i.omitted[key]
+	return found && i.omitted[key] || isAmong(e, i.omittedPins)
 }
 
 // releaseTarget gives an expiry to the target of a name that was removed and stays so, because nothing else would.

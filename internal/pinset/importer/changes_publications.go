@@ -2,7 +2,6 @@ package importer
 
 import (
 	"context"
-	"slices"
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/pinset/backup"
@@ -25,42 +24,65 @@ func (i *Importer) findOtherPins(ctx context.Context) error {
 			examined[name] = true
 		}
 	}
-	if len(examined) == 0 {
-		return nil
-	}
-	others := map[entryKey]string{}
-	_, err := i.pinset.Dump(ctx, "", func(uint64) error { return nil }, func(record backup.Record) error {
-		if record.IsPin() && !record.Pin.IsShard() && len(record.Claims) == 0 {
-			record.Claims = []api.Claim{state.PlainClaim(record.Pin)}
-		}
-		for _, claim := range record.Claims {
-			if examined[claim.Namespace] && claim.ID.Key != indexKey {
-				others[claimKey(claim.Namespace, claim.ID)] = claim.Namespace
-			}
-		}
-		return nil
-	})
+	others, err := i.claimsIn(ctx, examined)
 	if err != nil || len(others) == 0 {
 		return err
 	}
-	err = i.readPins(func(e backup.Entry) { delete(others, claimKey(namespaceOf(e), claimOf(e).ID)) })
+	err = i.readPins(func(e backup.Entry) { delete(others, keyOf(e)) })
 	for _, namespace := range others {
 		i.hasOtherPins[namespace] = true
 	}
 	return err
 }
 
-// notePublished lists the namespaces that were private when their pins were saved, and are published now. Only
-// Replace ends a publication, so either choice accepts that.
-func (i *Importer) notePublished() {
-	change := Change{Kind: publicationKind, Outcome: Undecided,
-		Detail: "is new, and will make public the pins that come back, unless you first run 'cluster-ctl pinset unpublish'"}
-	if i.KeepChanges || slices.Contains(i.Revert, publicationKind) {
-		change.Outcome = Kept
+// claimsIn returns the namespace of each claim that some namespaces have, except their indexes.
+func (i *Importer) claimsIn(ctx context.Context, namespaces map[string]bool) (map[entryKey]string, error) {
+	if len(namespaces) == 0 {
+		return nil, nil
 	}
-	for _, change.Namespace = range i.scope.targets() {
-		if key := publicationKey(change.Namespace); i.export && !i.Rules.Part && !i.Replace && i.Exists(key) && !i.keepsRecord(key) {
-			i.changes = append(i.changes, change)
+	claims := map[entryKey]string{}
+	_, err := i.pinset.Dump(ctx, "", func(uint64) error { return nil }, func(record backup.Record) error {
+		if record.IsPin() && !record.Pin.IsShard() && len(record.Claims) == 0 {
+			record.Claims = []api.Claim{state.PlainClaim(record.Pin)}
+		}
+		for _, claim := range record.Claims {
+			if namespaces[claim.Namespace] && claim.ID.Key != indexKey {
+				claims[claimKey(claim.Namespace, claim.ID)] = claim.Namespace
+			}
+		}
+		return nil
+	})
+	return claims, err
+}
+
+// chooseWithdrawnPins decides about the pins of an export that would come back to a published pinset, or after a
+// takedown. A restore refuses the latter itself.
+func (i *Importer) chooseWithdrawnPins(ctx context.Context) error {
+	published, denied := map[string]bool{}, map[string]bool{}
+	for key, value := range i.present.values {
+		if _, covered := i.scope.sourceOf(key.Namespace); covered && key.Kind == publicationKind {
+			published[key.Namespace] = true
+		}
+		if c := fieldsOf(value).Cid; key.Kind == denyKind && c.Defined() && !i.Snapshot {
+			denied[string(c.Hash())] = true
 		}
 	}
+	if !i.export || len(published)+len(denied) == 0 {
+		return nil
+	}
+	claims, err := i.claimsIn(ctx, published)
+	if err != nil {
+		return err
+	}
+	return i.decidePins(i.omittedPins, func(e backup.Entry, target string) (Outcome, string) {
+		switch _, isPart := partOf(e); {
+		case denied[string(e.Pin.Cid.Hash())]:
+			return Kept, "is denied"
+		case isPart || !published[target] || claims[claimKey(target, claimOf(e).ID)] != "":
+			return "", ""
+		case i.keepsRecord(publicationKey(target)) || i.Rules.Part:
+			return Reverted, "was removed from the published pinset"
+		}
+		return Undecided, "was removed while the pinset was private, and would now be published"
+	})
 }

@@ -27,6 +27,7 @@ type recordFields struct {
 	Path    string
 	Removed bool
 	Standby bool
+	Manager string
 }
 
 func fieldsOf(value string) (fields recordFields) {
@@ -118,7 +119,7 @@ func (i *Importer) keepsExisting(change Change, now, saved recordFields) bool {
 	change.Outcome = Kept
 	mayUnpin := saved.Keep < now.Keep || saved.Options != now.Options || (now.Pinset || saved.Pinset) && saved.ID != now.ID
 	switch {
-	case change.Kind == nameKind && now.Path != saved.Path && !now.Standby:
+	case change.Kind == nameKind && now.Path != saved.Path && !now.Standby && now.Manager == "":
 		change.Detail = fmt.Sprintf("points to %.200q; 'cluster-ctl name publish' takes it back to %.200q", now.Path, saved.Path)
 	case change.Kind != followKind:
 		return false
@@ -129,7 +130,7 @@ func (i *Importer) keepsExisting(change Change, now, saved recordFields) bool {
 	case i.Snapshot:
 		change.Detail = "has other settings; 'cluster-ctl follow add' changes them"
 	case mayUnpin:
-		change.Detail = "has other settings, and the saved ones could unpin content (--revert follow)"
+		change.Detail = "has other settings, and the saved ones could unpin content"
 		return i.decide(change)
 	default:
 		change.Detail, change.Outcome = "has other settings", Reverted

@@ -334,20 +334,22 @@ func (i *Importer) store(ctx context.Context) error {
 	var replaced, detached []backup.Record
 	summary, err := i.read(nil, func(e backup.Entry) error {
 		switch {
-		case !i.scope.selects(namespaceOf(e)), i.omits(e):
+		case !i.scope.selects(namespaceOf(e)):
 			return nil
 		case e.Listed && i.listed[pinKey(namespaceOf(e), e.Pin.Cid)]: // the file has no options for this pin, so storing it would erase the existing ones
 			present++
 			return nil
-		case e.Known && !i.scope.moves() && len(i.keptPins) == 0:
+		case e.Known && !i.scope.moves() && len(i.keptPins)+len(i.omittedPins) == 0:
 			return out.addText(e.Text)
 		case e.Known:
 			if err := e.Pin.UnmarshalJSON(e.Text); err != nil {
 				return err
 			}
 		}
-		if i.keepsPin(e) {
+		if isAmong(e, i.keptPins) {
 			present++
+			return nil
+		} else if i.omits(e) {
 			return nil
 		}
 		i.releaseTarget(e.Claim)

@@ -17,7 +17,8 @@ type plan struct {
 
 	omitted      map[state.RecordKey]bool // saved records and secrets that are left out
 	presentTerms map[entryKey]terms       // of the claims that the input has too
-	keptPins     map[entryKey]bool        // those of them that keep their options
+	keptPins     map[entryKey]string      // those of them that keep their options
+	omittedPins  map[entryKey]string      // those that stay withdrawn; see decidePins
 	revived      map[state.RecordKey]bool // follows that were removed and come back, and the entriesKey of each
 	hasOtherPins map[string]bool          // see findOtherPins
 	preserved    []backup.Record          // see preserveVersions
@@ -27,11 +28,14 @@ type plan struct {
 // a change or a token needs a choice (INV-RESTORE).
 func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 	i.pinset = pinset
-	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]bool{},
-		revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{}}
+	i.plan = plan{omitted: map[state.RecordKey]bool{}, presentTerms: map[entryKey]terms{}, keptPins: map[entryKey]string{},
+		omittedPins: map[entryKey]string{}, revived: map[state.RecordKey]bool{}, hasOtherPins: map[string]bool{}}
 	current, err := i.planTenants(ctx)
 	if err == nil && (i.Replace || len(i.listed)+len(i.revived) > 0 || i.overwritesPins()) {
 		err = i.compare(ctx)
+	}
+	if err == nil {
+		err = i.chooseWithdrawnPins(ctx)
 	}
 	if err == nil {
 		err = i.choosePins()
@@ -46,6 +50,9 @@ func (i *Importer) Plan(ctx context.Context, pinset Pinset) error {
 		if i.omitted[key] && i.scope.selects(key.Namespace) {
 			i.scope.pinsIn[key.Namespace] -= claims
 		}
+	}
+	for _, namespace := range i.omittedPins {
+		i.scope.pinsIn[namespace]--
 	}
 	for _, addition := range i.additions {
 		fmt.Fprintln(i.Log, "to add:", addition)

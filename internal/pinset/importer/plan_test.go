@@ -136,7 +136,9 @@ func TestChangesSinceTheExport(t *testing.T) {
 		"an expired audit log": {published, all{a}, History{}, "", "stops||pin publication"},
 		"newer private pins":   {published, all{a, claimIn("", nil)}, never, "", "stops||pin publication"},
 		"only saved pins":      {append(published, claimIn("", nil)), all{a, claimIn("", nil)}, never, "", "pin pin publication|pin pin publication|pin pin publication"},
-		"published since":      {all{a, claimIn("", nil)}, published, never, "", "stops|pin|pin"},
+		"published since":      {all{a, claimIn("", nil)}, published, never, "", "stops||pin"},
+		"a public pin is gone": {append(published, claimIn("", nil)), published, never, "", "pin pin publication|pin publication|pin pin publication"},
+		"a takedown":           {all{a, claimIn("", nil)}, denied, never, "", "||pin"},
 		"a rule in doubt":      {denied, all{a}, History{}, "", "deny|deny|deny"},
 		"a removed namespace":  {published, nil, removed("namespace", "acme", ""), "", "stops||namespace pin publication"},
 		"a named namespace":    {all{a}, nil, removed("namespace", "acme", ""), "acme", "namespace|namespace|namespace"},
@@ -184,6 +186,10 @@ func TestChangedPinLosesNothingToAnExport(t *testing.T) {
 		}
 		if now.Timestamp = savedAt.Add(time.Minute); outcome() != "" || outcome("pin") != "pin" {
 			t.Errorf("%s: got %q, and %q with --revert", name, outcome(), outcome("pin"))
+		}
+		now.Timestamp = savedAt.Add(-time.Minute) // the change went the other way
+		if (liveCluster{has: []backup.Record{{Pin: saved}}}).outcomeOf(t, []backup.Record{{Pin: now}}, Options{Choices: Choices{KeepChanges: true}}) != "" {
+			t.Errorf("%s: --keep-changes is ignored", name)
 		}
 	}
 }

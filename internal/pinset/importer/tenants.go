@@ -25,7 +25,7 @@ func (i *Importer) planTenants(ctx context.Context) (current TenantsResult, err 
 		return current, fmt.Errorf("read the cluster's namespaces: %w", err)
 	}
 	i.present = indexPresent(current)
-	if i.notePublished(); onlyPins {
+	if onlyPins {
 		return current, nil
 	}
 	if i.present.olderPeer && i.Snapshot {
