@@ -89,12 +89,13 @@ func ParseChoices(revert []string, keepChanges bool) (Choices, error) {
 
 // decide adds a change to the plan, and reports whether the cluster keeps it. Its Outcome applies without a choice.
 func (i *Importer) decide(c Change) (kept bool) {
+	publishes := c.Kind == publicationKind || c.Kind == pinKind && c.Outcome == Undecided // before Replace removes anything
 	switch {
 	case slices.Contains(i.Revert, c.Kind):
 		c.Outcome = Reverted
 	case i.KeepChanges:
 		c.Outcome = Kept
-	case i.Replace && c.Kind != publicationKind: // which would make pins public before they are removed
+	case i.Replace && !publishes:
 		c.Outcome = Reverted
 	}
 	i.changes = append(i.changes, c)

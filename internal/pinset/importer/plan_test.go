@@ -219,3 +219,13 @@ func TestHistoryOfAnExpiredLogHasItsLastRemovals(t *testing.T) {
 		t.Errorf("got %+v, %v", h, err)
 	}
 }
+
+func TestReplaceNeedsAChoiceOnlyToPublish(t *testing.T) {
+	private, published := []backup.Record{acme(5), claimIn("", nil)}, []backup.Record{acme(5), recordOf("publication", "acme", "pinset", "{}")}
+	outcome := func(saved, has []backup.Record) string {
+		return liveCluster{has: has}.outcomeOf(t, saved, Options{Replace: true})
+	}
+	if got := [...]string{outcome(private, published), outcome(published, private), outcome(private, nil)}; got != [...]string{"stops", "stops", "namespace pin"} {
+		t.Errorf("got %q", got)
+	}
+}
