@@ -51,7 +51,7 @@ func TestBackupThroughTheBalancer(t *testing.T) {
 		printf corrupt | dd of=$pack bs=1 seek=1000000 conv=notrunc
 		(! cluster-ctl --host /ip4/127.0.0.1/tcp/1 backup verify) >report
 		grep "${pack#backup/} is corrupt in 1 of" report; grep '` + large + ` | alice | video | lacks block' report
-		status=0; cluster-ctl backup restore --cid ` + large + ` || status=$?; test $status = 4
+		cluster-ctl backup restore --cid ` + large + ` | grep 'restored 1 of 1' # the cluster has the block
 		(! cluster-ctl backup verify --repair) | grep repaired
 		(cluster-ctl backup run || test $? = 5) | grep 'in 1 new block'
 		cluster-ctl backup verify | grep 'no damage'`)

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,18 +85,16 @@ func TestScheduledBackupOutlivesItsLeader(t *testing.T) {
 	t.Parallel()
 	const size = 52 << 20 // several packs; the first to be uploaded may have only the root
 	server, c := fixture.StartS3(t, fixture.S3Options{}), newCluster(t, 3, nil)
-	first, location := c.leader(), server.Location("holdfast")
-	asked := c.peers[0]
-	if asked == first {
-		asked = c.peers[1]
-	}
+	asked, location := c.peers[0], server.Location("holdfast")
 	asked.addEverywhere(size)
 	set := []string{"backup", "schedule", "set", "--target", location, "--every", "1h"}
 	asked.ctlWithS3(server, append(set, "--limit-rate", "3MiB")...)
-	asked.awaitBackup("the leader has uploaded a pack", func(s api.BackupStatus) bool {
+	began := asked.awaitBackup("the leader has uploaded a pack", func(s api.BackupStatus) bool {
 		indexes, _ := filepath.Glob(filepath.Join(server.Dir, "holdfast", "index", "*", "*.idx"))
-		return len(indexes) > 0 && s.Running != nil && s.Running.Peer == first.id && s.Running.Bytes > 0 && s.Last == nil
+		return len(indexes) > 0 && s.Running != nil && s.Running.Bytes > 0 && s.Last == nil
 	})
+	leader := slices.IndexFunc(c.peers, func(p *testPeer) bool { return p.id == began.Running.Peer })
+	first, asked := c.peers[leader], c.peers[(leader+1)%len(c.peers)]
 	first.kill()
 	asked.awaitBackup("the next leader resumes", func(s api.BackupStatus) bool {
 		return s.Running != nil && s.Running.Peer != first.id && s.Running.Bytes > 0

@@ -19,12 +19,11 @@ func TestRestoreOnlyAdds(t *testing.T) {
 		echo feed=$(bob --enc json name create feed | jq -r .name)`) + "\n"
 	d.Admin.Shell(sh + `bob name publish feed $v1 --ttl 1s; alice follow add $feed --wait
 		alice name create www; alice name publish www $dir; alice pinset publish
-		hook=$(alice --enc json webhook add https://hooks.example/ --type pin.failed | jq -r .id)
-		cluster-ctl deny add --reason complaint $bad; age-keygen -o key; cluster-ctl backup run --recipient $(age-keygen -y key) || test $? = 4
-
-		bob name publish feed $v2; current() { alice follow check $feed --wait | grep $1; }; soon current $v2
+		alice --enc json webhook add https://hooks.example/ --type pin.failed | jq -r .id >hook
+		cluster-ctl deny add --reason complaint $bad; age-keygen -o key; cluster-ctl backup run --recipient $(age-keygen -y key) || test $? = 4`)
+	d.Admin.Shell(sh + `bob name publish feed $v2; current() { alice follow check $feed --wait | grep $1; }; soon current $v2
 		alice follow rm --keep-pins $feed; bob name publish feed $v3
-		alice pinset unpublish; alice name rm --yes www; alice webhook rm $hook`)
+		alice pinset unpublish; alice name rm --yes www; alice webhook rm $(cat hook)`)
 
 	d.Admin.Shell(`for n in x y z; do cluster-ctl namespace create $n; cluster-ctl --namespace $n pinset publish
 		cluster-ctl --namespace $n pinset unpublish; cluster-ctl namespace rm $n; done`)
@@ -40,15 +39,16 @@ func TestRestoreOnlyAdds(t *testing.T) {
 		lacks k51 alice name ls; lacks k51 alice pinset ls; lacks hooks alice webhook ls`)
 	d.Outside.Shell(sh + resolves + `soon resolves $v3`)
 
-	d.Peers[1].Kill()
 	d.Admin.Shell(sh + `soon says 'revert follow,name,publication,webhook' alice $restore --dry-run
 		(! alice --enc json $restore 2>&1) | grep '"outcome": *"choose"'
 		alice $restore --keep-changes; lacks k51 alice follow ls
 		alice $restore --keep-changes --revert follow
 		movedOn() { alice --enc json follow check $feed | jq -e "[.versions[].cid] == [\"$v3\"]"; }; soon movedOn
 		alice cat $v2 | grep 'version 2'
-		lacks www alice name ls; lacks k51 alice pinset ls; lacks hooks alice webhook ls
-		alice $restore --revert all; soon says www alice name ls; soon says k51 alice pinset ls; soon says hooks alice webhook ls`)
+		lacks www alice name ls; lacks k51 alice pinset ls; lacks hooks alice webhook ls`)
+
+	d.Peers[1].Kill() // only now, because the follow would wait for this peer's copy of the new version
+	d.Admin.Shell(sh + `soon alice $restore --revert all; soon says www alice name ls; soon says k51 alice pinset ls; soon says hooks alice webhook ls`)
 
 	d.Peers[0].Kill()
 	d.Peers[2].Kill()
