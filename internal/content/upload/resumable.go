@@ -182,13 +182,10 @@ func (s *Service) Reserved(ctx context.Context) uint64 {
 // addUpload adds a complete upload and records its root. It continues if the client disconnects,
 // because the add of a large file can outlast the timeout of a proxy.
 func (s *Service) addUpload(ctx context.Context, e *entry) error {
-	s.adding.RLock()
-	defer s.adding.RUnlock()
-	select {
-	case <-s.stopping:
+	if !s.beginAdd() {
 		return errStopping
-	default:
 	}
+	defer s.adding.Done()
 	ctx, cancel := context.WithCancelCause(context.WithValue(context.WithoutCancel(ctx), reservedKey{}, true))
 	defer cancel(nil)
 	go func() {

@@ -79,8 +79,9 @@ type Service struct {
 
 	creating sync.Mutex // makes the checks and the creation of a resumable upload atomic
 
-	stopping chan struct{} // closed when Run is cancelled
-	adding   sync.RWMutex  // read-locked by each add of a resumable upload
+	stopping chan struct{}  // closed when Run is cancelled
+	stopMu   sync.Mutex     // orders the closing of stopping and the start of an add
+	adding   sync.WaitGroup // the adds of resumable uploads
 }
 
 // Open returns a Service, loading the resumable uploads that an earlier run left in deps.Dir.
@@ -124,11 +125,25 @@ func (s *Service) Run(ctx context.Context) error {
 			}
 			worker.Report(ctx, err)
 		case <-ctx.Done():
+			s.stopMu.Lock()
 			close(s.stopping)
-			s.adding.Lock()
-			defer s.adding.Unlock()
+			s.stopMu.Unlock()
+			s.adding.Wait()
 			return nil
 		}
+	}
+}
+
+// beginAdd makes Run wait for an add, and reports false if it is stopping.
+func (s *Service) beginAdd() bool {
+	s.stopMu.Lock()
+	defer s.stopMu.Unlock()
+	select {
+	case <-s.stopping:
+		return false
+	default:
+		s.adding.Add(1)
+		return true
 	}
 }
 
