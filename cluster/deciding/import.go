@@ -183,6 +183,9 @@ func (c *Decider) placeImported(ctx context.Context, cmd state.ClaimCommand, lin
 		}
 	}
 	if err == nil && !cmd.Pin.IsEverywhere() {
+		if promise.FormOf(cmd.Pin.Sharding) == api.FormShards { // replicas may stand in for a code that lacks peers
+			cmd.Pin.ReplicationFactorMax = max(cmd.Pin.ReplicationFactorMax, promise.Least(form).Copies)
+		}
 		cmd.Pin.Allocations, err = c.placeImport(ctx, *cmd.Pin, line.Import.Allocations, set.Pin, by)
 	}
 	return cmd, err

@@ -110,7 +110,7 @@ func (r Receiver) sharded(ctx context.Context, request wire.Request, lines []imp
 	return result, err
 }
 
-// shardOptions returns the options of new shards like those of a pin, if all members are usable.
+// shardOptions returns the options of new shards like those of a pin.
 func (r Receiver) shardOptions(like api.Pin) (api.PinOptions, error) {
 	options := like.PinOptions
 	if options.ReplicationFactorMax < 1 {
@@ -128,9 +128,7 @@ func (r Receiver) shardOptions(like api.Pin) (api.PinOptions, error) {
 		form = like.Sharding
 	}
 	options.ReplicationFactorMin, options.ShardSize = 1, form.ShardSize // the cluster may be smaller than the original
-	if len(members) >= form.Erasure.Width() {                           // otherwise the importer has warned that the shards get replicas
-		options.Erasure = form.Erasure
-	}
+	options.Erasure = form.Erasure
 	return options, nil
 }
 

@@ -65,7 +65,7 @@ func (i *Importer) planStripes(current TenantsResult) error {
 		effect := "such pins stay degraded or incomplete until the peers that held them join; " +
 			"if those are gone, add peers, unpin them, and import again"
 		if i.Snapshot {
-			effect = "such pins get replicated shards instead; add peers (draining ones do not count), and then use 'cluster-ctl pin convert'"
+			effect = "such pins get a narrower code or replicated shards; add peers (draining ones do not count)"
 		}
 		fmt.Fprintf(i.Log, "warning: erasure code %s needs %d peers, but the cluster has %d; %s\n", i.widest, i.widest.Width(), peers, effect)
 	}
