@@ -335,11 +335,10 @@ func (r *run) collectGarbage() {
 		result := r.gcEverywhere()
 		for _, p := range r.live {
 			if gc, ran := result.PeerMap[p.ID.String()]; !ran || gc.Error != "" {
-				failure := r.failure(Unavailable, claimID{}, "GC fails on peer%d: %s", p.Number, gc.Error)
-				if r.saved.trees && len(r.dead) > 0 { // GC waits an hour for a peer that may have their blocks, and then for a retry
-					failure.grace = 2 * time.Hour
+				if r.hasLostTree() {
+					return nil
 				}
-				return failure
+				return r.failure(Unavailable, claimID{}, "GC fails on peer%d: %s", p.Number, gc.Error)
 			}
 		}
 		return nil

@@ -175,3 +175,15 @@ func (r *run) checkStillRestorable(before map[string]bool, newest savedState) {
 		}
 	}
 }
+
+// hasLostTree reports whether an earlier MFS tree is back as a pin, and has no complete copy. No claim of the model
+// stands for such a pin, so allStored cannot know that it waits for lost content.
+func (r *run) hasLostTree() bool {
+	return slices.ContainsFunc(r.list(api.DefaultNamespace).pins, func(pin api.Pin) bool {
+		if pin.IsFiles() || !strings.HasPrefix(pin.Name, "files of") {
+			return false
+		}
+		info := ask(r, func(ctx context.Context) (api.GlobalPinInfo, error) { return r.reader("").Status(ctx, pin.Cid, false) })
+		return !slices.ContainsFunc(r.live, func(p Peer) bool { return info.PeerMap[p.ID.String()].Status == api.StatusPinned })
+	})
+}

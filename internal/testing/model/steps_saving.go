@@ -24,7 +24,6 @@ type saved struct {
 	snapshots map[string]savedState
 	target    target.Target
 	key       *age.X25519Identity
-	trees     bool // earlier MFS trees may be back as pins, which no claim of the model stands for
 }
 
 // savedState is an export or a snapshot, with the claims at its time.
@@ -106,7 +105,6 @@ func (r *run) importExport(s Step) {
 func (r *run) revive(state savedState, overwrite bool) {
 	r.expire(time.Now())
 	r.preserveKept(state)
-	r.saved.trees = r.has(files)
 	next := map[claimID]claim{}
 	for id, c := range state.claims {
 		live, exists := r.claims[id]
