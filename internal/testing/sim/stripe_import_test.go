@@ -28,6 +28,10 @@ func (t importTarget) Tenants(ctx context.Context) (importer.TenantsResult, erro
 	return t.peer.Tenants(ctx)
 }
 
+func (t importTarget) Dump(ctx context.Context, _ string, begin func(uint64) error, each func(backup.Record) error) ([]string, error) {
+	return nil, backup.Dump(ctx, t.peer.Pinset, time.Now(), begin, each)
+}
+
 func (t importTarget) Import(ctx context.Context, lines *importer.Lines) (importer.ImportResult, error) {
 	return t.peer.Import(ctx, lines, nil)
 }
