@@ -40,7 +40,8 @@ func isWithin(path, dir string) bool {
 	return err == nil && filepath.IsLocal(relative)
 }
 
-// hybridKey is the context key that makes GetSize return the hybridStore itself; see headKey.
+// hybridKey is the context key that makes GetSize return the hybridStore itself. Kubo wraps the
+// datastore, so the context is the only way to reach it.
 type hybridKey struct{}
 
 // Disks applies the changes of a repository's disks to its blocks.

@@ -18,7 +18,6 @@ import (
 	"github.com/ipfs/kubo/repo"
 
 	"github.com/holdfast-ipfs/holdfast/api"
-	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
@@ -236,10 +235,6 @@ func (s *hybridStore) Get(ctx context.Context, key ds.Key) (value []byte, err er
 	return readFromDatabases(s, key, err, func(db *pebbleStore) ([]byte, error) { return db.Get(ctx, key) })
 }
 
-// headKey is the context key that makes GetSize also return the first bytes of a block. Kubo wraps
-// the datastore, so the context is the only way to pass this down.
-type headKey struct{}
-
 // prefetcherKey is the context key for the pack.Prefetcher that Get uses.
 type prefetcherKey struct{}
 
@@ -250,25 +245,11 @@ func WithPrefetch(ctx context.Context, blocks []api.Cid) (_ context.Context, end
 	return context.WithValue(ctx, prefetcherKey{}, prefetcher), prefetcher.Close
 }
 
-// headAndSize reads the first dag.HeadBytes of a packed block. It returns ds.ErrNotFound for other
-// blocks, which are as cheap to read in full.
-func (s *hybridStore) headAndSize(key ds.Key) (head []byte, size int, err error) {
-	packs := s.packs.Load()
-	if packs == nil {
-		return nil, -1, ds.ErrNotFound
-	}
-	return packs.Head(key, dag.HeadBytes)
-}
-
 func (s *hybridStore) GetSize(ctx context.Context, key ds.Key) (size int, err error) {
 	if key == RepoIDKey {
 		if found, wanted := ctx.Value(hybridKey{}).(**hybridStore); wanted {
 			*found = s
 		}
-	}
-	if head, wanted := ctx.Value(headKey{}).(*[]byte); wanted {
-		*head, size, err = s.headAndSize(key)
-		return size, err
 	}
 	if packs := s.packs.Load(); packs != nil && isBlock(key) {
 		if size, err = packs.Size(key); err == nil {

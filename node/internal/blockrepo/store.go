@@ -148,15 +148,35 @@ func (s *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []b
 	return value, nil
 }
 
-// IsLeaf reports whether the first bytes of a stored dag-pb block show that it has no links. The
-// bytes are not verified. False means unknown.
-func (s *Store) IsLeaf(ctx context.Context, block ds.Key) bool {
-	if !s.sharedLog {
-		return false // only hybridStore can read just the first bytes of a block
+// IsLeaf is LeafSize without the size.
+func (s *Store) IsLeaf(_ context.Context, block ds.Key) bool {
+	_, leaf := s.LeafSize(block)
+	return leaf
+}
+
+// LeafSize returns the size of a dag-pb block that is in a pack and has no links, without verifying it.
+// False means unknown; a block in the database is as cheap to read.
+func (s *Store) LeafSize(block ds.Key) (size int, leaf bool) {
+	if packs := s.packs(); packs != nil && s.corrupt.Check(block) == nil {
+		return packs.LeafSize(block)
 	}
-	var head []byte
-	size, err := s.Datastore.GetSize(context.WithValue(ctx, headKey{}, &head), block)
-	return err == nil && dag.IsDataOnly(head, size) && s.corrupt.Check(block) == nil
+	return 0, false
+}
+
+// IndexScans is pack.Store.IndexScans.
+func (s *Store) IndexScans() int64 {
+	if packs := s.packs(); packs != nil {
+		return packs.IndexScans()
+	}
+	return 0
+}
+
+// packs returns the store's packs, or nil if it has none.
+func (s *Store) packs() *pack.Store {
+	if s.disks == nil {
+		return nil
+	}
+	return s.disks.store.packs.Load()
 }
 
 // GetSize implements ds.Datastore. It does not verify blocks.

@@ -116,7 +116,7 @@ func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) erro
 		of[u.file] = u
 	}
 	anyLost, losses := false, s.disks.Losses()
-	err := scanIndex(ctx, s.index, func(key ds.Key, at location) bool {
+	err := s.scanIndex(ctx, func(key ds.Key, at location) bool {
 		anyLost = anyLost || !s.exists(at.file)
 		if u := of[at.file]; u != nil {
 			u.used += int64(at.size)
@@ -133,9 +133,10 @@ func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) erro
 }
 
 // scanIndex calls yield for each index entry until it returns false.
-func scanIndex(ctx context.Context, index *pebble.DB, yield func(ds.Key, location) (more bool)) error {
+func (s *Store) scanIndex(ctx context.Context, yield func(ds.Key, location) (more bool)) error {
+	s.indexScans.Add(1)
 	bounds := &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")}
-	iter, err := index.NewIterWithContext(ctx, bounds)
+	iter, err := s.index.NewIterWithContext(ctx, bounds)
 	if err != nil {
 		return fmt.Errorf("read pack index: %w", err)
 	}
@@ -257,5 +258,5 @@ func (s *Store) isAt(key ds.Key, was location) (bool, error) {
 	if errors.Is(err, ds.ErrNotFound) {
 		return false, nil
 	}
-	return now == was, err
+	return now.samePlace(was), err
 }

@@ -231,7 +231,7 @@ func (s *Store) appendToActive(name cid.Cid, c Change, mayMove func() (bool, err
 	if err := s.write(append(binary.AppendUvarint(nil, uint64(name.ByteLen()+len(c.Data))), name.Bytes()...)); err != nil {
 		return err
 	}
-	at := location{f.number, f.end, len(c.Data)}
+	at := location{f.number, f.end, len(c.Data), kindOf(c.Data)}
 	if err := s.write(c.Data); err != nil {
 		return err
 	}

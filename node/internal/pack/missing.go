@@ -28,7 +28,7 @@ const absent = -1
 // Missing is the set of files that may have lacked indexed blocks at one moment: those
 // that are absent, truncated, or have no recorded length.
 type Missing struct {
-	index   *pebble.DB
+	store   *Store
 	mu      sync.Mutex
 	files   map[uint64]int64 // their actual lengths, until Forget
 	dropped []ds.Key         // see Store.dropped
@@ -60,7 +60,7 @@ func (s *Store) compareFiles() (*Missing, error) {
 		open[f.number] = true
 	}
 	s.mu.RUnlock()
-	m, err := findMissing(s.index, onDisk)
+	m, err := s.findMissing(onDisk)
 	if err == nil {
 		maps.DeleteFunc(m.files, func(number uint64, _ int64) bool { return open[number] })
 	}
@@ -69,9 +69,9 @@ func (s *Store) compareFiles() (*Missing, error) {
 
 // findMissing compares the pack files on disk with the lengths recorded under filePrefix. It adds a
 // key for each file that has none, because an earlier release wrote it or it was absent before.
-func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
-	m := &Missing{index: index, files: maps.Clone(onDisk)}
-	iter, err := index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
+func (s *Store) findMissing(onDisk map[uint64]int64) (*Missing, error) {
+	m := &Missing{store: s, files: maps.Clone(onDisk)}
+	iter, err := s.index.NewIter(&pebble.IterOptions{LowerBound: []byte(filePrefix), UpperBound: []byte(IndexPrefix + ";")})
 	if err != nil {
 		return nil, fmt.Errorf("list packs in the index: %w", err)
 	}
@@ -100,7 +100,7 @@ func findMissing(index *pebble.DB, onDisk map[uint64]int64) (*Missing, error) {
 	if len(unknown)+len(longer) == 0 {
 		return m, nil
 	}
-	batch := index.NewBatch()
+	batch := s.index.NewBatch()
 	defer batch.Close()
 	for number := range unknown {
 		err = errors.Join(err, batch.Set(fileKey(number), nil, nil))
@@ -124,7 +124,7 @@ func (m *Missing) Blocks(ctx context.Context, limit int) (blocks []ds.Key, err e
 	if len(lengths) == 0 || len(blocks) == limit {
 		return blocks, nil
 	}
-	err = scanIndex(ctx, m.index, func(key ds.Key, at location) bool {
+	err = m.store.scanIndex(ctx, func(key ds.Key, at location) bool {
 		if length, suspect := lengths[at.file]; suspect && at.end() > length {
 			blocks = append(blocks, key)
 		}
@@ -141,7 +141,7 @@ func (m *Missing) Forget() error {
 	if m.dropped = nil; len(m.files) == 0 {
 		return nil
 	}
-	batch := m.index.NewBatch()
+	batch := m.store.index.NewBatch()
 	defer batch.Close()
 	var err error
 	for number, length := range m.files {

@@ -124,7 +124,7 @@ func (s *Store) scanFile(number uint64, yield func(ds.Key, location) error) (end
 			return end == size, reader.err
 		}
 		before := len(binary.AppendUvarint(nil, uint64(block.ByteLen())+block.Size)) + block.ByteLen()
-		at := location{number, int64(block.SourceOffset) + int64(before), int(block.Size)}
+		at := location{number, int64(block.SourceOffset) + int64(before), int(block.Size), kindUnknown}
 		if err := yield(blockstore.BlockPrefix.Child(dshelp.MultihashToDsKey(block.Hash())), at); err != nil {
 			return false, err
 		}

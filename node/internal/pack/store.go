@@ -3,18 +3,19 @@ package pack
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
@@ -60,6 +61,7 @@ type Store struct {
 	closed bool
 
 	compactLock chan struct{} // held during CollectGarbage
+	indexScans  atomic.Int64
 }
 
 // sealedFile is a pack that is finished and synced.
@@ -72,33 +74,6 @@ type sealedFile struct {
 type Change struct {
 	Key  ds.Key
 	Data []byte
-}
-
-// location is the position of a block's data in a pack.
-type location struct {
-	file   uint64 // number of the pack; see Store.path
-	offset int64
-	size   int
-}
-
-func (p location) end() int64 { return p.offset + int64(p.size) }
-
-func (p location) encode() []byte {
-	value := binary.BigEndian.AppendUint64(nil, p.file)
-	value = binary.AppendUvarint(value, uint64(p.offset))
-	return binary.AppendUvarint(value, uint64(p.size))
-}
-
-func decodeLocation(value []byte) (location, error) {
-	const fixed = 8
-	if len(value) > fixed {
-		offset, n := binary.Uvarint(value[fixed:])
-		size, m := binary.Uvarint(value[fixed+max(n, 0):])
-		if n > 0 && m > 0 && fixed+n+m == len(value) {
-			return location{binary.BigEndian.Uint64(value), int64(offset), int(size)}, nil
-		}
-	}
-	return location{}, fmt.Errorf("corrupt pack index: invalid %d-byte location: %w", len(value), syscall.EIO)
 }
 
 // SizeOf returns the block size in an index value, or ds.ErrNotFound if its file is missing.
@@ -185,6 +160,23 @@ func (s *Store) Size(key ds.Key) (int, error) {
 	}
 	return at.size, err
 }
+
+// LeafSize returns the size of a block if it is present and, as dag-pb, has no links. It reads only the
+// index, or the first bytes of the block if the entry has no kind.
+func (s *Store) LeafSize(key ds.Key) (size int, leaf bool) {
+	at, err := s.find(key)
+	if err != nil || s.truncated(at) {
+		return 0, false
+	}
+	if at.kind != kindUnknown {
+		return at.size, at.kind == kindLeaf
+	}
+	head, size, err := s.Head(key, dag.HeadBytes)
+	return size, err == nil && dag.IsDataOnly(head, size)
+}
+
+// IndexScans returns how often the entire index was read since Open.
+func (s *Store) IndexScans() int64 { return s.indexScans.Load() }
 
 // truncated reports whether the file was too short for the block when the store was opened.
 func (s *Store) truncated(at location) bool {
