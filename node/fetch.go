@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/peerfetch"
 	"github.com/holdfast-ipfs/holdfast/node/internal/ratelimit"
 )
@@ -67,6 +68,9 @@ func permitOnce(more func(context.Context) error) func(context.Context) error {
 // It traverses the pin again if a disk was lost meanwhile.
 func (n *Node) fetchPin(ctx context.Context, pin api.Pin, was *api.Amount, holders []peer.AddrInfo,
 	progress func(blocks, bytes uint64), more func(context.Context) error) error {
+	writer := new(writescope.Scope)
+	defer writer.End()
+	ctx = writer.In(ctx)
 	for {
 		losses := n.diskLosses()
 		if err := n.fetchOnce(ctx, pin, was, holders, progress, more); err != nil || n.diskLosses() == losses {

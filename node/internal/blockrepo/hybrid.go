@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
@@ -308,6 +309,7 @@ func (s *hybridStore) Batch(context.Context) (ds.Batch, error) { return &hybridB
 
 // Sync makes all earlier writes durable.
 func (s *hybridStore) Sync(ctx context.Context, key ds.Key) error {
+	writescope.From(ctx).End()
 	if err := s.syncPacks(ctx); err != nil {
 		return err
 	}

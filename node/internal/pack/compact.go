@@ -87,9 +87,7 @@ func (s *Store) lockCompaction(ctx context.Context) (unlock func(), err error) {
 
 // sealAll finishes and syncs the open files.
 func (s *Store) sealAll(ctx context.Context) error {
-	s.appendMu.Lock()
-	s.finishFile()
-	s.appendMu.Unlock()
+	s.finishFiles(func(*file) bool { return true })
 	return s.Sync(ctx)
 }
 
@@ -232,7 +230,7 @@ func (s *Store) moveBlocks(ctx context.Context, file uint64, blocks []ds.Key) er
 		if err != nil {
 			return &UnreadableError{Block: key, Pack: s.path(file), Err: err}
 		}
-		if err := s.append(Change{key, data}, func() (bool, error) { return s.isAt(key, was) }); err != nil {
+		if err := s.append(ctx, []write{{Change: Change{key, data}, from: was}}); err != nil {
 			return err
 		}
 	}

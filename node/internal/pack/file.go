@@ -1,7 +1,6 @@
 package pack
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,7 +10,6 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/ipfs/go-cid"
 
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
@@ -30,10 +28,10 @@ var header = func() []byte {
 // little left to do.
 const writebackBytes = 8 << 20
 
-// cachedFiles is how many of the newest packs may stay in the page cache. A large add would
+// cachedFiles is how many of the finished packs may stay in the page cache. A large add would
 // otherwise evict everything else, and on a virtual machine touching new memory can cost more than
 // the rest of the add (see docs/internals/decisions/block-transfer.md).
-const cachedFiles = 2
+const cachedFiles = 1
 
 // file is a pack that is being written or is not yet synced.
 type file struct {
@@ -50,7 +48,8 @@ type file struct {
 	broken         bool  // a write failed, so nothing may be appended
 	// syncFailed means that the file's data may never reach the disk, even if a later sync succeeds.
 	syncFailed atomic.Bool
-	indexed    bool // the index refers, or once referred, to it
+	dirty      atomic.Bool // written since its last sync began
+	indexed    bool        // the index refers, or once referred, to it
 }
 
 func (f *file) close() error { return errors.Join(f.writer.Close(), f.syncer.Close()) }
@@ -76,7 +75,7 @@ func numberOf(name string) (uint64, bool) {
 }
 
 // createFile starts a new active file. The caller holds appendMu.
-func (s *Store) createFile(v *diskset.Volume) error {
+func (s *Store) createFile(a *appender, v *diskset.Volume) error {
 	number := rand.Uint64() | 1 // 0 means no file
 	to, err := v.FS.OpenReadWrite(pathOn(v, number), vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -90,8 +89,8 @@ func (s *Store) createFile(v *diskset.Volume) error {
 	s.mu.Lock()
 	s.unsynced = append(s.unsynced, f)
 	s.mu.Unlock()
-	s.active = f
-	return s.write(header)
+	a.active = f
+	return s.write(a, header)
 }
 
 // evictOldFiles drops older packs from the page cache once they are on disk; after a failed sync,
@@ -141,10 +140,11 @@ func (s *Store) evictFile(number uint64) {
 
 // write appends to the active file. A failed write ends the file. If it has no blocks it is removed
 // at once, because a full disk may produce many such files.
-func (s *Store) write(data []byte) error {
-	f := s.active
+func (s *Store) write(a *appender, data []byte) error {
+	f := a.active
 	n, err := f.writer.WriteAt(data, f.end) // not Write, which may modify data
 	f.end += int64(n)
+	f.dirty.Store(true)
 	f.on.Bytes.Add(int64(n))
 	if err == nil && f.end-f.writeback >= writebackBytes {
 		f.writeback = f.end
@@ -156,7 +156,7 @@ func (s *Store) write(data []byte) error {
 		return nil
 	}
 	f.broken = true
-	s.finishFile()
+	s.finishFile(a)
 	if f.blocks == 0 {
 		select {
 		case s.syncLock <- struct{}{}:
@@ -178,80 +178,26 @@ func (s *Store) discard(f *file) error {
 }
 
 // finishFile makes the next block start a new file. The caller holds appendMu.
-func (s *Store) finishFile() {
-	if s.active == nil {
+func (s *Store) finishFile(a *appender) {
+	if a.active == nil {
 		return
 	}
 	s.mu.Lock()
-	s.active.finished = true
+	a.active.finished = true
 	s.mu.Unlock()
-	s.active = nil
+	if a.active.blocks > 0 {
+		s.cached = append(s.cached, a.active.number)
+	}
+	a.active = nil
 }
 
-// append writes a block to the active file and makes that its location, unless mayMove is set and
-// returns false. Both happen under appendMu, so compaction cannot finish the file in between and
-// find it unused. If the disk fails or is full, the block goes to another.
-func (s *Store) append(c Change, mayMove func() (bool, error)) error {
-	name, ok := CidOf(c.Key)
-	if !ok {
-		return fmt.Errorf("%s is not a block key", c.Key)
-	}
+// finishFiles finishes the active files that match.
+func (s *Store) finishFiles(match func(*file) bool) {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
-	if s.closed {
-		return errClosed
-	}
-	for attempt := 0; ; attempt++ {
-		v, err := s.ensureActive()
-		if err == nil {
-			err = s.appendToActive(name, c, mayMove)
-		}
-		if err == nil || v == nil || v.Accepts() || attempt > s.disks.Len() {
-			return err
+	for i := range s.appenders {
+		if a := &s.appenders[i]; a.active != nil && match(a.active) {
+			s.finishFile(a)
 		}
 	}
-}
-
-// ensureActive starts a file unless the active one can take a block. It returns that file's volume,
-// also with an error, or nil if no disk accepts packs. The caller holds appendMu.
-func (s *Store) ensureActive() (*diskset.Volume, error) {
-	if f := s.active; f != nil && f.end < s.fileBytes && f.on.Accepts() {
-		return f.on, nil
-	}
-	s.finishFile()
-	v, err := s.disks.Pick()
-	if err != nil {
-		return nil, err
-	}
-	return v, s.createFile(v)
-}
-
-func (s *Store) appendToActive(name cid.Cid, c Change, mayMove func() (bool, error)) error {
-	f := s.active
-	if err := s.write(append(binary.AppendUvarint(nil, uint64(name.ByteLen()+len(c.Data))), name.Bytes()...)); err != nil {
-		return err
-	}
-	at := location{f.number, f.end, len(c.Data), kindOf(c.Data)}
-	if err := s.write(c.Data); err != nil {
-		return err
-	}
-	if f.blocks++; f.blocks == 1 { // not before the first block, because write removes a failed file that has none
-		s.cached = append(s.cached, f.number)
-		s.evictOldFiles()
-	}
-	s.locationMu.Lock()
-	defer s.locationMu.Unlock()
-	if err := f.on.Err(); err != nil { // dropFenced may have run already
-		return err
-	}
-	if mayMove != nil {
-		if may, err := mayMove(); !may || err != nil {
-			return err
-		}
-	}
-	s.mu.Lock()
-	s.pending[c.Key] = at
-	s.mu.Unlock()
-	s.SyncTimer.start() // last, or a concurrent Sync could reset the timer without syncing this block
-	return nil
 }

@@ -40,9 +40,10 @@ type Store struct {
 	fileBytes int64    // size at which a pack is finished; see FileBytes
 	Missing   *Missing // files that were missing or truncated at Open
 
-	appendMu sync.Mutex // held while writing to the active file
-	active   *file      // nil if the next block starts a file
-	cached   []uint64   // the newest packs, which may stay in the page cache; see cachedFiles
+	appendMu  sync.Mutex // held while writing to an active file
+	appenders [maxAppenders]appender
+	buffer    []byte   // reused by writeSections
+	cached    []uint64 // the newest finished packs, which may stay in the page cache; see cachedFiles
 
 	locationMu sync.Mutex // held while block locations change, in the index or in pending
 
@@ -241,25 +242,23 @@ func (s *Store) readError(at location, err error) error {
 // Apply applies changes in order. They are durable after the next Sync. After an error, some may
 // have been applied.
 func (s *Store) Apply(ctx context.Context, changes []Change) error {
-	var deleted []ds.Key
-	for _, c := range changes {
-		if c.Data == nil {
-			deleted = append(deleted, c.Key)
-			continue
+	for len(changes) > 0 {
+		var deleted []ds.Key
+		for ; len(changes) > 0 && changes[0].Data == nil; changes = changes[1:] {
+			deleted = append(deleted, changes[0].Key)
 		}
 		if err := s.delete(deleted); err != nil {
 			return err
 		}
-		deleted = nil
-		if s.has(c) {
-			continue
+		blocks, seen := make([]write, 0, len(changes)), make(map[ds.Key]bool, len(changes))
+		for ; len(changes) > 0 && changes[0].Data != nil; changes = changes[1:] {
+			if c := changes[0]; !seen[c.Key] && !s.has(c) {
+				blocks, seen[c.Key] = append(blocks, write{Change: c}), true
+			}
 		}
-		if err := s.append(c, nil); err != nil {
+		if err := s.append(ctx, blocks); err != nil {
 			return err
 		}
-	}
-	if err := s.delete(deleted); err != nil {
-		return err
 	}
 	s.mu.RLock()
 	many := len(s.pending) >= maxPendingBlocks
@@ -328,6 +327,6 @@ func (s *Store) Close() error {
 	for _, f := range s.unsynced {
 		err = errors.Join(err, f.close())
 	}
-	s.active, s.unsynced = nil, nil
+	s.appenders, s.unsynced = [maxAppenders]appender{}, nil
 	return err
 }

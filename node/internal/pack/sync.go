@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
@@ -71,15 +72,28 @@ func (s *Store) synced() bool {
 
 var errSyncFailed = fmt.Errorf("disk error while writing a pack: %w", syscall.EIO)
 
-func (s *Store) syncFiles(files []*file) error {
-	for _, f := range files {
+func (f *file) sync() error {
+	if f.dirty.Swap(false) {
 		if err := f.syncer.SyncData(); err != nil {
 			f.syncFailed.Store(true)
 			return fmt.Errorf("sync pack: %w", err)
 		}
-		if f.syncFailed.Load() { // set by a concurrent write
-			return errSyncFailed
-		}
+	}
+	if f.syncFailed.Load() { // set by a concurrent write
+		return errSyncFailed
+	}
+	return nil
+}
+
+// syncFiles syncs the files concurrently, so that disks work in parallel and files on one disk share a flush.
+func (s *Store) syncFiles(files []*file) error {
+	var syncs errgroup.Group
+	syncs.SetLimit(maxAppenders)
+	for _, f := range files {
+		syncs.Go(f.sync)
+	}
+	if err := syncs.Wait(); err != nil {
+		return err
 	}
 	for _, f := range files {
 		if f.dirSynced {
@@ -152,11 +166,7 @@ func (s *Store) rewriteFailed(ctx context.Context) error {
 	lost := slices.DeleteFunc(slices.Clone(s.unsynced), func(f *file) bool { return !f.syncFailed.Load() })
 	s.mu.RUnlock()
 	for _, f := range lost {
-		s.appendMu.Lock()
-		if s.active == f {
-			s.finishFile()
-		}
-		s.appendMu.Unlock()
+		s.finishFiles(func(active *file) bool { return active == f })
 		s.mu.RLock()
 		var blocks []ds.Key
 		for key, at := range s.pending {
