@@ -103,7 +103,7 @@ func (d *Disks) FindOnlyCopies(ctx context.Context) error {
 	if d == nil || d.store.packs.Load() == nil || d.corrupt.count.Load() == 0 {
 		return nil
 	}
-	if err := d.store.packs.Load().FindOnlyCopies(ctx, int64(d.store.limits.LargeBlockBytes)); err != nil {
+	if err := d.store.packs.Load().FindOnlyCopies(ctx); err != nil {
 		return fmt.Errorf("search for copies of lost blocks: %w", err)
 	}
 	return d.corrupt.clearReturned(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
 
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
@@ -19,22 +20,7 @@ const (
 	garbageShare = 5
 	// Packs of at most 1/smallShare of the target size, which a restart or GC ended early, are merged.
 	smallShare = 4
-	// filesPerScan is how many packs are rewritten per scan of the index.
-	filesPerScan = 64
 )
-
-// usage describes the live data in a pack.
-type usage struct {
-	file       uint64
-	on         *diskset.Volume
-	used, size int64 // bytes
-	blocks     []ds.Key
-	unscanned  bool // it may hold more blocks; see rescan
-
-	// As of scanUsage: whether the index had any block in an absent file, and diskset.Set.Losses.
-	anyLost bool
-	losses  uint64
-}
 
 // CollectGarbage compacts packs that are small or have much garbage, by copying their live blocks
 // and removing them. It starts with those that have the least live data, to make space on a full
@@ -48,32 +34,55 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
-	files := s.compactableFiles()
-	if err := s.scanUsage(ctx, files, false); err != nil {
+	packs, seen, err := s.survey(ctx, func(number uint64, on *diskset.Volume) bool { return !s.unparsed[number] && on.Writable() })
+	if err != nil {
 		return err
 	}
-	// used exceeds size if the file was truncated. Compact it too, because copying its blocks reports the loss.
-	wasteful := func(u *usage) bool { return u.used <= u.size-u.size/garbageShare || u.used > u.size }
-	files = slices.DeleteFunc(files, func(u *usage) bool { return !wasteful(u) && u.size > s.fileBytes/smallShare })
-	if len(files) == 1 && !wasteful(files[0]) {
+	writer := new(writescope.Scope)
+	defer writer.End()
+	return s.compact(writer.In(ctx), s.worthCompacting(packs), seen)
+}
+
+func (s *Store) worthCompacting(packs []tally) []tally {
+	// used exceeds the rest if the file was truncated. Compact it too, because copying its blocks reports the loss.
+	wasteful := func(t tally) bool { return t.used <= t.size-t.size/garbageShare || t.used > t.size-int64(len(header)) }
+	packs = slices.DeleteFunc(packs, func(t tally) bool { return !wasteful(t) && t.size > s.fileBytes/smallShare })
+	if len(packs) == 1 && !wasteful(packs[0]) {
 		return nil // a single small file has nothing to be merged with
 	}
-	slices.SortFunc(files, func(a, b *usage) int { return cmp.Compare(a.used, b.used) })
-	var failed error
-	for chunk := range slices.Chunk(files, filesPerScan) {
-		if chunk[len(chunk)-1].used > 0 {
-			if err := s.scanUsage(ctx, chunk, true); err != nil {
-				return err
-			}
+	slices.SortFunc(packs, func(a, b tally) int { return cmp.Compare(a.used, b.used) })
+	return packs
+}
+
+// maxCompactionErrors is how many failures one compaction reports.
+const maxCompactionErrors = 20
+
+// compact copies the live blocks out of packs and removes them. It continues after a pack has failed.
+func (s *Store) compact(ctx context.Context, packs []tally, seen lossState) error {
+	var failed []error
+	finish := func(u *usage, err error) error {
+		if err == nil {
+			err = s.release(ctx, u, true)
 		}
-		for _, u := range chunk {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			failed = errors.Join(failed, s.compactFile(ctx, u))
+		if err != nil && !errors.Is(err, errOnlyCopy) && len(failed) < maxCompactionErrors {
+			failed = append(failed, err)
+		}
+		return context.Cause(ctx)
+	}
+	var irregular []*usage
+	for _, t := range packs {
+		u := &usage{tally: t, lossState: seen, on: s.volumeOf(t.file)}
+		if u.on == nil || !u.on.Writable() {
+			continue
+		}
+		if err := s.copyLive(ctx, u); errors.Is(err, errIrregular) {
+			irregular = append(irregular, u)
+		} else if err := finish(u, err); err != nil {
+			return err
 		}
 	}
-	return failed
+	err := s.withBlocks(ctx, irregular, func(u *usage) error { return finish(u, s.moveBlocks(ctx, u.file, u.blocks)) })
+	return errors.Join(append(failed, err)...)
 }
 
 func (s *Store) lockCompaction(ctx context.Context) (unlock func(), err error) {
@@ -91,77 +100,41 @@ func (s *Store) sealAll(ctx context.Context) error {
 	return s.Sync(ctx)
 }
 
-// compactableFiles lists the packs that are finished and synced, except those that may hold
-// unindexed blocks or cannot be removed.
-func (s *Store) compactableFiles() []*usage {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	var files []*usage
-	for number, f := range s.sealed {
-		if !s.unparsed[number] && f.on.Writable() {
-			files = append(files, &usage{file: number, on: f.on, size: f.size})
-		}
-	}
-	return files
-}
+var (
+	// errIrregular means that the intact live blocks in a pack are not those of its tally. The pack is damaged,
+	// or blocks were deleted meanwhile.
+	errIrregular = errors.New("the pack does not match the index")
+	errAllFound  = errors.New("all live blocks were found")
+)
 
-// scanUsage sums the live bytes of each file from the index, and collects their block keys if
-// blocks is set.
-func (s *Store) scanUsage(ctx context.Context, files []*usage, blocks bool) error {
-	of := map[uint64]*usage{}
-	for _, u := range files {
-		u.used, u.blocks = 0, nil
-		of[u.file] = u
+// copyLive reads a pack sequentially, copies its live blocks in that order, and sets u.blocks. After
+// errIrregular it has copied those that it found.
+func (s *Store) copyLive(ctx context.Context, u *usage) error {
+	if u.count == 0 {
+		return nil
 	}
-	anyLost, losses := false, s.disks.Losses()
-	err := s.scanIndex(ctx, func(key ds.Key, at location) bool {
-		anyLost = anyLost || !s.exists(at.file)
-		if u := of[at.file]; u != nil {
-			u.used += int64(at.size)
-			if blocks {
-				u.blocks = append(u.blocks, key)
-			}
+	found, blocks := tally{file: u.file, size: u.size}, make([]ds.Key, 0, u.count)
+	err := s.readSections(u.file, u.size, func(b section) error {
+		if live, err := s.isAt(b.key, b.at); err != nil || !live || Verify(b.key, b.data) != nil {
+			return cmp.Or(err, context.Cause(ctx))
 		}
-		return true
+		if err := s.append(ctx, []write{{Change: Change{b.key, b.data}, from: b.at}}); err != nil {
+			return err
+		}
+		blocks = append(blocks, b.key)
+		if found.add(b.key, b.at); found == u.tally {
+			return errAllFound
+		}
+		return context.Cause(ctx)
 	})
-	for _, u := range files {
-		u.anyLost, u.losses = anyLost, losses
+	switch {
+	case errors.Is(err, errAllFound):
+		u.blocks = blocks
+		return nil
+	case err == nil || errors.Is(err, errSections):
+		return cmp.Or(s.Sync(ctx), errIrregular)
 	}
 	return err
-}
-
-// scanIndex calls yield for each index entry until it returns false.
-func (s *Store) scanIndex(ctx context.Context, yield func(ds.Key, location) (more bool)) error {
-	s.indexScans.Add(1)
-	bounds := &pebble.IterOptions{LowerBound: []byte(IndexPrefix + "/"), UpperBound: []byte(IndexPrefix + "0")}
-	iter, err := s.index.NewIterWithContext(ctx, bounds)
-	if err != nil {
-		return fmt.Errorf("read pack index: %w", err)
-	}
-	for ok := iter.First(); ok; ok = iter.Next() {
-		at, err := decodeLocation(iter.Value())
-		if err != nil {
-			return errors.Join(err, iter.Close())
-		}
-		if !yield(ds.RawKey(string(iter.Key()[len(IndexPrefix):])), at) {
-			break
-		}
-	}
-	if err := iter.Close(); err != nil {
-		return fmt.Errorf("read pack index: %w", err)
-	}
-	return nil
-}
-
-// compactFile copies the live blocks out of a file and removes it.
-func (s *Store) compactFile(ctx context.Context, u *usage) error {
-	if err := s.moveBlocks(ctx, u.file, u.blocks); err != nil {
-		return err
-	}
-	if err := s.release(ctx, u, true); !errors.Is(err, errOnlyCopy) {
-		return err
-	}
-	return nil
 }
 
 // release syncs the copies of a file's blocks and stops using the file. It keeps the file if a block
@@ -250,7 +223,7 @@ func (e *UnreadableError) Error() string {
 
 func (e *UnreadableError) Unwrap() error { return e.Err }
 
-// isAt reports whether a block is still at the given location. The caller holds locationMu.
+// isAt reports whether a block is still at the given location. That can change unless the caller holds locationMu.
 func (s *Store) isAt(key ds.Key, was location) (bool, error) {
 	now, err := s.find(key)
 	if errors.Is(err, ds.ErrNotFound) {

@@ -9,6 +9,35 @@ import (
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
+func ownPacks(s *Store) (files []*usage) {
+	for number, f := range s.sealed {
+		if f.on == s.disks.Own() {
+			files = append(files, &usage{tally: tally{file: number, size: f.size}, on: f.on})
+		}
+	}
+	return files
+}
+
+// Damage between the blocks of a pack hides some from a sequential read. The index still finds them.
+func TestCompactDamagedFraming(t *testing.T) {
+	for back := int64(1); back <= 38; back++ { // every byte of a section's length and CID
+		fs := vfs.NewMem()
+		s := open(t, fs)
+		put(t, s, 0, 9)
+		at, err := s.find(blockOf(t, 5).Key)
+		if err = errors.Join(err, s.sealAll(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		rewrite(t, fs, s.path(at.file), func(data []byte) []byte { data[at.offset-back] ^= 2; return data })
+		remove(t, s, 0, 1, 2)
+		if err := s.CollectGarbage(t.Context()); err != nil || s.exists(at.file) {
+			t.Fatalf("byte -%d: the pack stays: %v", back, err)
+		}
+		has(t, s, 9, func(i int) bool { return i > 2 })
+		shut(t, s)
+	}
+}
+
 // A pack stays in use if the disk that got its blocks is lost after they were indexed there.
 func TestReleaseAfterCopiesAreLost(t *testing.T) {
 	fs, ctx := vfs.NewMem(), t.Context()
@@ -20,8 +49,8 @@ func TestReleaseAfterCopiesAreLost(t *testing.T) {
 	}
 	s = open(t, fs)
 	defer shut(t, s)
-	files := s.filesOn(s.disks.Own())
-	if err := errors.Join(s.scanUsage(ctx, files, true), s.moveBlocks(ctx, files[0].file, files[0].blocks), s.Sync(ctx), s.disks.Retire("/b", true)); err != nil {
+	files := ownPacks(s)
+	if err := errors.Join(s.listBlocks(ctx, files), s.moveBlocks(ctx, files[0].file, files[0].blocks), s.Sync(ctx), s.disks.Retire("/b", true)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.release(ctx, files[0], true); err == nil {
@@ -43,8 +72,8 @@ func TestReleaseAfterOnlyCopiesAreFound(t *testing.T) {
 	s = open(t, fs)
 	defer shut(t, s)
 	put(t, s, 0, 5)
-	files := s.filesOn(s.disks.Own())
-	if err := errors.Join(s.Sync(ctx), s.scanUsage(ctx, files, true), s.disks.Retire("/b", true), s.FindOnlyCopies(ctx, 1)); err != nil {
+	files := ownPacks(s)
+	if err := errors.Join(s.Sync(ctx), s.listBlocks(ctx, files), s.disks.Retire("/b", true), s.FindOnlyCopies(ctx)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.release(ctx, files[0], true); !errors.Is(err, errOnlyCopy) {

@@ -5,17 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
 	ds "github.com/ipfs/go-datastore"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
-
-// evacuatePerScan is how many packs Evacuate moves per scan of the index. Their keys take about 30 MB.
-const evacuatePerScan = 1024
 
 // Corruption keeps track of the blocks that have to be fetched again.
 type Corruption interface {
@@ -30,44 +29,60 @@ func (s *Store) Evacuate(ctx context.Context, v *diskset.Volume, corrupt Corrupt
 	if err := s.sealAll(ctx); err != nil {
 		return err
 	}
-	unreadable, kept := 0, error(nil)
-	for chunk := range slices.Chunk(s.filesOn(v), evacuatePerScan) {
-		kept = cmp.Or(s.rescan(chunk), kept)
-		if err := s.scanUsage(ctx, chunk, true); err != nil {
+	writer := new(writescope.Scope)
+	defer writer.End()
+	ctx = writer.In(ctx)
+	e := &evacuation{store: s, from: v, corrupt: corrupt, unscanned: map[uint64]bool{}}
+	e.rescan()
+	packs, seen, err := s.survey(ctx, func(_ uint64, on *diskset.Volume) bool { return on == v })
+	if err != nil {
+		return err
+	}
+	var irregular []*usage
+	for _, t := range packs {
+		u := &usage{tally: t, lossState: seen, on: v}
+		if err := e.empty(ctx, u, s.copyLive); errors.Is(err, errIrregular) {
+			irregular = append(irregular, u)
+		} else if err != nil {
 			return err
 		}
-		for _, u := range chunk {
-			if !slices.Contains(s.disks.Retiring(), v) {
-				return errors.New("the retirement has ended")
-			}
-			n, err := s.evacuateFile(ctx, u, corrupt)
-			if unreadable += n; errors.Is(err, errOnlyCopy) {
-				kept = err
-			} else if err != nil {
-				return err
-			}
-		}
 	}
-	if unreadable > 0 {
+	if err := s.withBlocks(ctx, irregular, func(u *usage) error { return e.empty(ctx, u, e.copyListed) }); err != nil {
+		return err
+	}
+	if e.unreadable > 0 {
 		return fmt.Errorf("%s on it cannot be read, and must first be fetched from other peers or removed with 'cluster-ctl ipfs gc'",
-			english.Plural(unreadable, "block", ""))
+			english.Plural(e.unreadable, "block", ""))
 	}
-	return kept
+	return cmp.Or(v.Err(), e.kept)
 }
 
-// rescan indexes the unparsed packs again, because a read may have failed the first time. It marks those
-// for which that fails, and returns one of the errors.
-func (s *Store) rescan(files []*usage) (failed error) {
-	for _, u := range files {
-		if !s.isUnparsed(u.file) {
+// evacuation is the state of one call of Evacuate.
+type evacuation struct {
+	store   *Store
+	from    *diskset.Volume
+	corrupt Corruption
+
+	unscanned  map[uint64]bool // packs that may hold more blocks than the index has
+	unreadable int             // blocks
+	kept       error           // why a pack without unreadable blocks stays
+}
+
+// rescan indexes the unparsed packs again, because a read may have failed the first time.
+func (e *evacuation) rescan() {
+	s := e.store
+	s.mu.RLock()
+	unparsed := slices.Collect(maps.Keys(s.unparsed))
+	s.mu.RUnlock()
+	for _, number := range unparsed {
+		if s.volumeOf(number) != e.from {
 			continue
 		}
-		if err := s.indexFile(u.on, u.file); err != nil {
-			u.unscanned = true
-			failed = fmt.Errorf("%s: %w; if other peers have its blocks, retire the disk with --force", pathOn(u.on, u.file), err)
+		if err := s.indexFile(e.from, number); err != nil {
+			e.unscanned[number] = true
+			e.kept = fmt.Errorf("%s: %w; if other peers have its blocks, retire the disk with --force", pathOn(e.from, number), err)
 		}
 	}
-	return failed
 }
 
 func (s *Store) isUnparsed(number uint64) bool {
@@ -76,58 +91,53 @@ func (s *Store) isUnparsed(number uint64) bool {
 	return s.unparsed[number]
 }
 
-func (s *Store) filesOn(v *diskset.Volume) (files []*usage) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for number, f := range s.sealed {
-		if f.on == v {
-			files = append(files, &usage{file: number, on: v, size: f.size})
-		}
+// empty moves the blocks of one pack with copyBlocks, and releases the pack unless some remain.
+func (e *evacuation) empty(ctx context.Context, u *usage, copyBlocks func(context.Context, *usage) error) error {
+	s := e.store
+	if !slices.Contains(s.disks.Retiring(), e.from) {
+		return errors.New("the retirement has ended")
 	}
-	return files
-}
-
-// evacuateFile moves the blocks of one pack, and returns how many it could not read.
-func (s *Store) evacuateFile(ctx context.Context, u *usage, corrupt Corruption) (unreadable int, err error) {
 	unlock, err := s.lockCompaction(ctx)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer unlock()
 	if s.volumeOf(u.file) != u.on { // GC has removed it, or the disk was fenced
-		return 0, u.on.Err()
+		return u.on.Err()
 	}
 	if uint64(u.used) > s.disks.Available() {
-		return 0, api.Errorf(api.CodeNoSpace, "the other disks are full; free some space or add a disk")
+		return api.Errorf(api.CodeNoSpace, "the other disks are full; free some space or add a disk")
 	}
-	for _, key := range s.inFileOrder(u) {
-		if corrupt.Check(key) != nil {
-			unreadable++
-			continue
-		}
-		err := corrupt.RecordUnreadable(ctx, s.moveBlocks(ctx, u.file, []ds.Key{key}))
-		if _, ok := errors.AsType[*UnreadableError](err); ok {
-			unreadable++
-		} else if err != nil {
-			return 0, err
-		}
+	before := e.unreadable
+	if err := copyBlocks(ctx, u); err != nil {
+		return err
 	}
-	if unreadable > 0 || u.unscanned {
-		return unreadable, s.Sync(ctx)
+	if e.unreadable > before || e.unscanned[u.file] {
+		return s.Sync(ctx)
 	}
-	return 0, s.release(ctx, u, !s.isUnparsed(u.file) && u.on.Writable())
+	if err = s.release(ctx, u, !s.isUnparsed(u.file) && u.on.Writable()); errors.Is(err, errOnlyCopy) {
+		e.kept, err = err, nil
+	}
+	return err
 }
 
-// inFileOrder returns the blocks that are still in a pack by their offsets, so that the pack is read
-// sequentially and related blocks stay together. release notices a block whose lookup fails here.
-func (s *Store) inFileOrder(u *usage) []ds.Key {
-	offsets := map[ds.Key]int64{}
-	var blocks []ds.Key
+// copyListed copies those of u.blocks that are still in the pack, and counts those that it cannot read.
+// release notices a block whose lookup fails here.
+func (e *evacuation) copyListed(ctx context.Context, u *usage) error {
 	for _, key := range u.blocks {
-		if at, err := s.find(key); err == nil && at.file == u.file {
-			offsets[key], blocks = at.offset, append(blocks, key)
+		if at, err := e.store.find(key); err != nil || at.file != u.file {
+			continue
+		}
+		if e.corrupt.Check(key) != nil {
+			e.unreadable++
+			continue
+		}
+		err := e.corrupt.RecordUnreadable(ctx, e.store.moveBlocks(ctx, u.file, []ds.Key{key}))
+		if _, ok := errors.AsType[*UnreadableError](err); ok {
+			e.unreadable++
+		} else if err != nil {
+			return err
 		}
 	}
-	slices.SortFunc(blocks, func(a, b ds.Key) int { return cmp.Compare(offsets[a], offsets[b]) })
-	return blocks
+	return nil
 }

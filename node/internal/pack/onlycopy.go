@@ -7,29 +7,26 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/node/internal/diskset"
 )
 
 var errOnlyCopy = errors.New("it has blocks whose other copies were lost with their disk")
 
 // FindOnlyCopies makes lost blocks readable again if a pack still has an older copy. It reads only the
-// packs with enough unused bytes for a block of minSize.
-func (s *Store) FindOnlyCopies(ctx context.Context, minSize int64) error {
+// packs with garbage.
+func (s *Store) FindOnlyCopies(ctx context.Context) error {
 	unlock, err := s.lockCompaction(ctx)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	var files []*usage
-	s.mu.RLock()
-	for number, f := range s.sealed {
-		files = append(files, &usage{file: number, size: f.size})
-	}
-	s.mu.RUnlock()
-	if err := s.scanUsage(ctx, files, false); err != nil {
+	packs, seen, err := s.survey(ctx, func(uint64, *diskset.Volume) bool { return true })
+	if err != nil {
 		return err
 	}
-	for _, u := range files {
-		if u.anyLost && u.size-u.used >= minSize && ctx.Err() == nil {
+	for _, u := range packs {
+		if seen.anyLost && u.size-u.used > int64(len(header)) && ctx.Err() == nil {
 			_ = s.reindexOnlyCopies(u.file) // release tries an unreadable pack again before it removes it
 		}
 	}
