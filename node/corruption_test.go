@@ -54,8 +54,7 @@ func flip(t *testing.T, dir, kind string, with []byte) {
 	})
 }
 
-// chunk is the leaf size: large enough for a blob file, but small because Pebble searches for the
-// flipped bit after a checksum error.
+// chunk is the leaf size. The leaves are in a pack, and their parent is in a blob file.
 const chunk = 8 << 10
 
 // stored creates a closed repository with one pinned file and one unreferenced block.
@@ -83,7 +82,7 @@ var corruptions = []struct {
 	inner bool
 	spoil func(t *testing.T, dir string, data []byte)
 }{
-	{"a flipped bit in a leaf", false, func(t *testing.T, dir string, data []byte) { flip(t, dir, "blob", leafOf(data)) }},
+	{"a flipped bit in a leaf", false, func(t *testing.T, dir string, data []byte) { flip(t, dir, "car", leafOf(data)) }},
 	{"a flipped bit in an inner block", true, func(t *testing.T, dir string, data []byte) {
 		flip(t, dir, "blob", linkTo(t, leafOf(data)))
 	}},
@@ -314,7 +313,7 @@ func TestUnreadableTable(t *testing.T) {
 	n, stop := startStoppable(t, c)
 	garbage := make([]blocks.Block, 1000)
 	for i := range garbage {
-		garbage[i] = rawBlock(t, random(t, 1000))
+		garbage[i] = rawBlock(t, random(t, 500))
 	}
 	if err := n.PutBlocks(ctx, garbage); err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -106,8 +105,11 @@ func TestCorruptLog(t *testing.T) {
 	var all []blocks.Block
 	for i := range 64 {
 		all = append(all, rawBlock(t, random(t, 200+i*500)))
+		if err := n.PutBlocks(ctx, all[i:]); err != nil { // singly, so that they go to the log
+			t.Fatal(err)
+		}
 	}
-	if err := errors.Join(n.PutBlocks(ctx, all), n.Sync(ctx)); err != nil {
+	if err := n.Sync(ctx); err != nil {
 		t.Fatal(err)
 	}
 	readAll := func(n *Node) (unread int) {

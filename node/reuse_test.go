@@ -61,7 +61,7 @@ func TestCorruptBlockIsNotReused(t *testing.T) {
 	} {
 		c := testConfig(t)
 		data, pin, leaf := stored(t, c)
-		flip(t, c.Dir, "blob", leafOf(data))
+		flip(t, c.Dir, "car", leafOf(data))
 		n := start(t, c)
 		if reused(n, pin.Cid, leaf) || mustSurvey(t, n, reuse.Survey{Root: pin.Cid, Base: pin.Cid}).Complete() {
 			t.Errorf("%s: a corrupt block is reused", name)

@@ -13,6 +13,7 @@ func TestGarbageIsKnownAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const blocks, size, deleted = 5000, 2 * minBlobValueSize, 500 // with more deletions Pebble would compact automatically
 		ctx, fs := t.Context(), vfs.NewMem()
+		must(t, AllowPacks(fs, fs.PathDir(dbPath), false))
 		s := openTestHybrid(t, fs)
 		restart := func(wasteful bool) {
 			t.Helper()

@@ -26,18 +26,20 @@ import (
 )
 
 const (
-	// largeBlockSize is the size from which a block goes to an append-only pack file, where it is
-	// written only once.
+	// largeBlockSize is the size from which a block, or a write of several, goes straight to an
+	// append-only pack file, where it is written only once.
 	largeBlockSize = 64 << 10
+	// A block of at most 1/tinyShare of that, 512 bytes, stays in the database.
+	tinyShare = 128
 	// These suffixes are appended to the database path. legacySuffix names the database that held large
 	// blocks before packs existed; it is still read, but gets no new blocks.
 	packsSuffix, legacySuffix = "-packs", "-unlogged"
 )
 
 // hybridStore is the datastore of a Pebble repository: a database with a write-ahead log, plus
-// packs for large blocks, created on first use.
+// packs for most blocks, created on first use.
 //
-// A large block can be lost in a crash until the packs are synced. Metadata may refer to blocks, so
+// A packed block can be lost in a crash until the packs are synced. Metadata may refer to blocks, so
 // it is written only after all earlier blocks are durable. This gives the ordering of a single log:
 // metadata that survives a crash has its blocks.
 type hybridStore struct {
@@ -48,6 +50,7 @@ type hybridStore struct {
 
 	disks  *diskset.Set
 	limits nodeseam.Limits // none is zero
+	toMove moveQueue
 
 	openMu sync.Mutex
 	closed bool
@@ -76,7 +79,7 @@ func openLimited(fs vfs.FS, path string, cacheSize int64, limits nodeseam.Limits
 	if err != nil {
 		return nil, err
 	}
-	s := &hybridStore{fs: fs, path: path, db: db, disks: disks, limits: limits}
+	s := &hybridStore{fs: fs, path: path, db: db, disks: disks, limits: limits, toMove: moveQueue{lock: make(chan struct{}, 1)}}
 	legacy, err := s.exists(legacySuffix)
 	if legacy && err == nil {
 		s.legacy, err = openStore(fs, path+legacySuffix, 0)
@@ -218,7 +221,11 @@ func (s *hybridStore) repoID() ([]byte, error) {
 	return id, err
 }
 
-func (s *hybridStore) Get(ctx context.Context, key ds.Key) (value []byte, err error) {
+func (s *hybridStore) Get(ctx context.Context, key ds.Key) ([]byte, error) {
+	return readMovable(s, func() ([]byte, error) { return s.get(ctx, key) })
+}
+
+func (s *hybridStore) get(ctx context.Context, key ds.Key) (value []byte, err error) {
 	packs := s.packs.Load()
 	if packs != nil && key == RepoIDKey {
 		return s.repoID()
@@ -252,6 +259,10 @@ func (s *hybridStore) GetSize(ctx context.Context, key ds.Key) (size int, err er
 			*found = s
 		}
 	}
+	return readMovable(s, func() (int, error) { return s.size(ctx, key) })
+}
+
+func (s *hybridStore) size(ctx context.Context, key ds.Key) (size int, err error) {
 	if packs := s.packs.Load(); packs != nil && isBlock(key) {
 		if size, err = packs.Size(key); err == nil {
 			return size, nil
@@ -380,7 +391,7 @@ func (s *hybridStore) Close() error {
 	return errors.Join(err, s.db.Close())
 }
 
-// noPacksFile is a marker file that keeps large blocks in the database, unless the repository
+// noPacksFile is a marker file that keeps all blocks in the database, unless the repository
 // already has packs.
 const noPacksFile = "holdfast-no-packs"
 
@@ -400,7 +411,7 @@ func AllowPacks(fs vfs.FS, dir string, allow bool) error {
 	return atomicfile.Replace(fs, path, nil)
 }
 
-// usesPacks reports whether large blocks go to pack files: they do if packs exist or noPacksFile does not.
+// usesPacks reports whether blocks go to pack files: they do if packs exist or noPacksFile does not.
 func (s *hybridStore) usesPacks() bool {
 	if s.packs.Load() != nil {
 		return true

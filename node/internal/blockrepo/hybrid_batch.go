@@ -8,7 +8,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	ds "github.com/ipfs/go-datastore"
+	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -19,95 +21,154 @@ type change struct{ key, value []byte }
 type hybridBatch struct {
 	store       *hybridStore
 	logged      []change
-	packed      []pack.Change
-	legacy      []change // deletions only
-	hasMetadata bool     // has a change to metadata, which may refer to blocks
+	blocks      []pack.Change // not yet assigned to a store
+	hasMetadata bool          // has a change to metadata, which may refer to blocks
+	packable    int           // bytes of the blocks that belong in a pack
 
-	deletes bool // deletes a block, so later puts must not be skipped
+	deletes bool // deletes a block, so puts must not be skipped
 }
 
 // Put adds a write. value must not be modified before Commit.
-func (b *hybridBatch) Put(ctx context.Context, key ds.Key, value []byte) error {
+func (b *hybridBatch) Put(_ context.Context, key ds.Key, value []byte) error {
 	if value == nil {
 		value = []byte{}
 	}
-	if !isBlock(key) {
-		b.hasMetadata = true
-	} else if len(value) >= b.store.limits.LargeBlockBytes && b.store.usesPacks() {
-		if !b.deletes && b.store.inDatabase(ctx, key, value) {
-			return nil
-		}
-		if _, err := b.store.ensurePacks(); err == nil { // if the packs cannot be created, the block goes to the database
-			b.packed = append(b.packed, pack.Change{Key: key, Data: value})
-			return nil
-		}
-	}
-	b.logged = append(b.logged, change{key.Bytes(), value})
+	b.add(key, value)
 	return nil
 }
 
 // Delete adds a deletion. A block is deleted from every store, which is cheaper than looking it up first.
 func (b *hybridBatch) Delete(_ context.Context, key ds.Key) error {
-	c := change{key: key.Bytes()}
-	b.logged = append(b.logged, c)
-	if !isBlock(key) {
-		b.hasMetadata = true
-		return nil
-	}
-	b.deletes = true
-	if b.store.packs.Load() != nil {
-		b.packed = append(b.packed, pack.Change{Key: key})
-	}
-	if b.store.legacy != nil {
-		b.legacy = append(b.legacy, c)
-	}
+	b.add(key, nil)
 	return nil
+}
+
+func (b *hybridBatch) add(key ds.Key, value []byte) {
+	if !isBlock(key) {
+		b.logged, b.hasMetadata = append(b.logged, change{key.Bytes(), value}), true
+		return
+	}
+	b.blocks, b.deletes = append(b.blocks, pack.Change{Key: key, Data: value}), b.deletes || value == nil
+	if b.store.belongsInPack(value) {
+		b.packable += len(value)
+	}
 }
 
 // Commit writes the blocks before the metadata that may refer to them.
 func (b *hybridBatch) Commit(ctx context.Context) error {
+	deferred, err := b.write(ctx)
+	if err != nil || len(deferred) == 0 {
+		return err
+	}
+	for _, c := range deferred {
+		b.store.toMove.add(c.Key, len(c.Data))
+	}
+	_ = b.store.moveIfDue(context.WithoutCancel(ctx)) // the batch is stored either way
+	return nil
+}
+
+// write returns the blocks that it wrote to the database although they belong in a pack.
+func (b *hybridBatch) write(ctx context.Context) (deferred []pack.Change, _ error) {
 	s := b.store
-	if len(b.packed) > 0 {
-		if err := s.packs.Load().Apply(ctx, b.packed); err != nil {
-			return err
+	if b.deletes {
+		defer s.toMove.acquire()()
+	}
+	to := b.split(ctx)
+	if packs := s.packs.Load(); packs != nil && len(to.packed) > 0 {
+		if err := packs.Apply(ctx, to.packed); err != nil {
+			return nil, err
 		}
 	}
-	if len(b.legacy) > 0 {
-		if err := commit(s.legacy.DB, b.legacy); err != nil {
-			return err
+	if s.legacy != nil && len(to.deleted) > 0 {
+		if err := commit(s.legacy.DB, to.deleted); err != nil {
+			return nil, err
 		}
 	}
 	if b.hasMetadata {
 		if err := s.syncPacks(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	if len(b.logged) == 0 {
-		return nil
+	if len(to.logged) == 0 {
+		return nil, nil
 	}
-	return commit(s.db.DB, b.logged)
+	return to.deferred, commit(s.db.DB, to.logged)
 }
 
-// inDatabase reports whether a database has an intact copy of a large block, written by an earlier
-// release. It returns false if a pack has the block, because reads prefer that copy.
-func (s *hybridStore) inDatabase(ctx context.Context, key ds.Key, value []byte) bool {
-	if packs := s.packs.Load(); packs != nil {
-		if _, err := packs.Size(key); !errors.Is(err, ds.ErrNotFound) {
-			return false
-		}
+// splitBatch is the changes of a batch by store.
+type splitBatch struct {
+	logged, deleted  []change
+	packed, deferred []pack.Change
+}
+
+// split assigns the blocks to the stores. Those of a small write go through the database, because
+// its log makes them durable with one sync, and a pack would need a second.
+func (b *hybridBatch) split(ctx context.Context) splitBatch {
+	s, to := b.store, splitBatch{logged: b.logged}
+	large := b.packable >= s.limits.LargeBlockBytes || writescope.From(ctx).Written() > 0
+	if large {
+		_, err := s.ensurePacks()
+		large = err == nil // if the packs cannot be created, the blocks go to the database
 	}
+	for _, c := range b.blocks {
+		if c.Data == nil {
+			to.packed, to.deleted = append(to.packed, c), append(to.deleted, change{key: c.Key.Bytes()})
+		} else if s.belongsInPack(c.Data) {
+			stored, intact := false, false
+			if large && !b.deletes {
+				stored, intact = s.inDatabase(ctx, c.Key, c.Data)
+			}
+			// A damaged copy is replaced where it is. Reads prefer the one in a pack.
+			if large && !stored || s.inPackIndex(c.Key) {
+				to.packed = append(to.packed, c)
+				continue
+			}
+			if intact {
+				continue
+			}
+			to.deferred = append(to.deferred, c)
+		}
+		to.logged = append(to.logged, change{c.Key.Bytes(), c.Data})
+	}
+	return to
+}
+
+// belongsInPack reports whether a block is stored in a pack. Tiny blocks cost the database little more than
+// their index entries would. Small nodes with links stay there so that a traversal reads no pack, and still
+// works after the loss of a disk.
+func (s *hybridStore) belongsInPack(data []byte) bool {
+	large := s.limits.LargeBlockBytes
+	return (len(data) >= large || len(data) > large/tinyShare && !startsWithLink(data)) && s.usesPacks()
+}
+
+// startsWithLink reports whether a block looks like dag-pb with links. Keys do not have the codec, and a wrong
+// guess changes only where the block is stored.
+func startsWithLink(data []byte) bool {
+	const linkTag, hashTag = 2<<3 | 2, 1<<3 | 2
+	link, _ := protowire.ConsumeBytes(data[1:])
+	return data[0] == linkTag && len(link) > 0 && link[0] == hashTag
+}
+
+func (s *hybridStore) inPackIndex(key ds.Key) bool {
+	packs := s.packs.Load()
+	return packs != nil && packs.HasEntry(key)
+}
+
+// inDatabase reports whether a database has a copy of a block, and whether that is intact. A damaged copy
+// in the legacy database does not count, because it cannot be replaced there.
+func (s *hybridStore) inDatabase(ctx context.Context, key ds.Key, value []byte) (stored, intact bool) {
 	for _, db := range []*pebbleStore{s.legacy, s.db} {
 		if db == nil {
 			continue
 		}
-		if size, err := db.GetSize(ctx, key); err != nil || size != len(value) {
+		if _, err := db.GetSize(ctx, key); errors.Is(err, ds.ErrNotFound) {
 			continue
 		}
-		if old, err := db.Get(ctx, key); err == nil && bytes.Equal(old, value) {
-			return true
-		}
+		old, err := db.Get(ctx, key)
+		intact = err == nil && bytes.Equal(old, value)
+		return intact || db == s.db, intact
 	}
-	return false
+	return false, false
 }
 
 // commit writes changes as one Pebble batch, sized so that they are copied only once.

@@ -10,7 +10,7 @@ import (
 // from the repository, through a link, a mount or an absolute path.
 type Layout struct {
 	Blocks   string // holds most block data
-	Database string // holds pins and other metadata, and with Pebble the small blocks
+	Database string // holds pins and other metadata, and with Pebble the pack index
 }
 
 // datastoreSpec is the content of a repository's file datastore_spec.

@@ -341,13 +341,18 @@ func (s *pebbleStore) needsCompaction() bool {
 // cheap because values in blob files are not rewritten; Pebble rewrites partly used blob files
 // later. The error code is no_space if the new tables do not fit.
 func (s *pebbleStore) CollectGarbage(ctx context.Context) error {
-	for _, prefix := range []string{"", pack.IndexPrefix} {
-		err := s.fs.cancelIfFull(ctx, func(ctx context.Context) error {
-			return s.DB.Compact(ctx, []byte(prefix+"/"), []byte(prefix+"0"), false)
-		})
-		if err != nil {
-			return fmt.Errorf("compact the database: %w", asTableError(err))
-		}
+	if err := s.compactPrefix(ctx, ""); err != nil {
+		return err
+	}
+	return s.compactPrefix(ctx, pack.IndexPrefix)
+}
+
+func (s *pebbleStore) compactPrefix(ctx context.Context, prefix string) error {
+	err := s.fs.cancelIfFull(ctx, func(ctx context.Context) error {
+		return s.DB.Compact(ctx, []byte(prefix+"/"), []byte(prefix+"0"), false)
+	})
+	if err != nil {
+		return fmt.Errorf("compact the database: %w", asTableError(err))
 	}
 	return nil
 }

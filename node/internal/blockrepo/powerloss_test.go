@@ -162,9 +162,10 @@ func (o *outage) work(s *hybridStore, round int) error {
 	if err != nil {
 		return err
 	}
+	to := []ds.Write{b, s, s}[round%3] // a small block that is written alone moves from the database to a pack
 	for _, name := range blocks {
 		key, value := namedBlock(name)
-		if err := b.Put(ctx, key, value); err != nil {
+		if err := to.Put(ctx, key, value); err != nil {
 			return err
 		}
 	}

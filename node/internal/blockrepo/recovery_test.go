@@ -47,6 +47,7 @@ func newClosedRepo(t *testing.T) *closedRepo {
 	t.Helper()
 	r := &closedRepo{t: t, fs: vfs.NewCrashableMem(), values: map[ds.Key][]byte{}}
 	ctx, source, s := t.Context(), rand.NewChaCha8([32]byte{41}), openTestHybrid(t, r.fs)
+	s.limits.PackBytes = 64 << 20 // so that the small blocks are too few to be moved to a pack
 	put := func(key ds.Key, value []byte) {
 		r.values[key] = value
 		must(t, s.Put(ctx, key, value))

@@ -32,7 +32,7 @@ type writeSize struct {
 }
 
 // add counts a block. A large block is written once, to a pack. A small one counts twice, because
-// it goes to the write-ahead log and then to a table.
+// it may go through the write-ahead log.
 func (d *writeSize) add(size int) {
 	d.blocks += uint64(size)
 	d.disk += uint64(size)

@@ -1,2 +1,2 @@
-// Package pack stores large blocks in append-only CAR files, indexed in a Pebble database.
+// Package pack stores blocks in append-only CAR files, indexed in a Pebble database.
 package pack

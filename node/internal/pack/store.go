@@ -176,6 +176,18 @@ func (s *Store) LeafSize(key ds.Key) (size int, leaf bool) {
 	return size, err == nil && dag.IsDataOnly(head, size)
 }
 
+// HasEntry reports whether the index may have a block, even one that is lost or corrupt.
+func (s *Store) HasEntry(key ds.Key) bool {
+	s.mu.RLock()
+	_, found := s.pending[key]
+	s.mu.RUnlock()
+	if found {
+		return true
+	}
+	found, err := s.hasKey(indexKey(key))
+	return found || err != nil
+}
+
 // IndexScans returns how often the entire index was read since Open.
 func (s *Store) IndexScans() int64 { return s.indexScans.Load() }
 

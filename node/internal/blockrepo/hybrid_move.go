@@ -1,0 +1,146 @@
+package blockrepo
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/writescope"
+	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
+)
+
+const (
+	// Queued blocks are moved once they fill 1/moveShare of a pack. Most are then still in the memtable, and
+	// so never reach a table.
+	moveShare = 32
+	// A migration compacts the database whenever it has moved 1/reclaimShare of it, and at least a pack.
+	reclaimShare = 10
+)
+
+// moveQueue lists blocks that are in the database and belong in a pack, in the order for that pack. It is
+// not stored, because the database is a valid place for any block; Migrate finds those that remain.
+type moveQueue struct {
+	// lock is held during a move and during a deletion, so that a move cannot restore a deleted block.
+	lock     chan struct{}
+	moves    atomic.Uint64 // grows before blocks leave the database; see readMovable
+	migrated atomic.Int64  // bytes since the database was last compacted for that reason
+
+	mu    sync.Mutex
+	keys  []ds.Key
+	bytes int64
+}
+
+func (q *moveQueue) add(key ds.Key, size int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.keys, q.bytes = append(q.keys, key), q.bytes+int64(size)
+}
+
+// take empties the queue if it has at least minBytes.
+func (q *moveQueue) take(minBytes int64) (keys []ds.Key) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.bytes >= minBytes {
+		keys, q.keys, q.bytes = q.keys, nil, 0
+	}
+	return keys
+}
+
+func (q *moveQueue) acquire() (release func()) {
+	q.lock <- struct{}{}
+	return func() { <-q.lock }
+}
+
+// readMovable calls read, which looks in the packs and then in the database. It does so again if the
+// block may have moved in between.
+func readMovable[V any](s *hybridStore, read func() (V, error)) (V, error) {
+	for {
+		before := s.toMove.moves.Load()
+		if value, err := read(); !errors.Is(err, ds.ErrNotFound) || s.toMove.moves.Load() == before {
+			return value, err
+		}
+	}
+}
+
+// moveIfDue moves the queued blocks if there are enough. After an error they stay in the database.
+func (s *hybridStore) moveIfDue(ctx context.Context) error {
+	keys := s.toMove.take(s.limits.PackBytes / moveShare)
+	if len(keys) == 0 {
+		return nil
+	}
+	packs, err := s.ensurePacks()
+	if err != nil {
+		return err
+	}
+	defer s.toMove.acquire()()
+	var blocks []pack.Change
+	for _, key := range keys {
+		if data, err := s.db.Get(ctx, key); err == nil && pack.Verify(key, data) == nil {
+			blocks = append(blocks, pack.Change{Key: key, Data: data})
+		}
+	}
+	writer := new(writescope.Scope)
+	defer writer.End()
+	return s.move(writer.In(ctx), packs, blocks)
+}
+
+// move writes blocks to the packs and deletes them from the database. The deletions follow the index
+// entries in the log, so a crash leaves one copy or both.
+func (s *hybridStore) move(ctx context.Context, packs *pack.Store, blocks []pack.Change) error {
+	losses := s.disks.Losses()
+	if err := errors.Join(packs.Apply(ctx, blocks), packs.Sync(ctx)); err != nil || s.disks.Losses() != losses {
+		return err
+	}
+	var changes []change
+	blocks = slices.DeleteFunc(blocks, func(b pack.Change) bool { _, err := packs.Size(b.Key); return err != nil })
+	for _, b := range blocks {
+		changes = append(changes, change{key: b.Key.Bytes()})
+	}
+	s.toMove.moves.Add(1)
+	if err := commit(s.db.DB, changes); err != nil || s.disks.Losses() == losses {
+		return err
+	}
+	// A disk was lost just now, and the search for its blocks may have found these in the database.
+	for i, b := range blocks {
+		changes[i].value = b.Data
+	}
+	return commit(s.db.DB, changes)
+}
+
+// Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
+// releases do. Blocks are packed in the order of the calls. Without free space it fails and changes nothing.
+func (s *Store) Migrate(ctx context.Context, key ds.Key, data []byte) error {
+	if s.disks == nil || !s.disks.store.belongsInPack(data) {
+		return nil
+	}
+	h := s.disks.store
+	if has, err := h.db.Has(ctx, key); !has {
+		return err
+	}
+	written, err := s.space.admit(ctx, writeSize{blocks: uint64(len(data)), disk: uint64(len(data))}, false)
+	if err != nil {
+		return errors.Join(err, h.reclaimMigrated(ctx, h.limits.PackBytes))
+	}
+	h.toMove.add(key, len(data))
+	err = h.moveIfDue(ctx)
+	written()
+	// Ask for the database's size only once per pack.
+	if total := h.toMove.migrated.Add(int64(len(data))); err != nil || total%h.limits.PackBytes >= int64(len(data)) {
+		return err
+	}
+	return h.reclaimMigrated(ctx, int64(pebbledb.Bytes(h.db.DB)/reclaimShare))
+}
+
+// reclaimMigrated compacts the database if at least minBytes were migrated since it last did.
+func (s *hybridStore) reclaimMigrated(ctx context.Context, minBytes int64) error {
+	if s.toMove.migrated.Load() < minBytes {
+		return nil
+	}
+	s.toMove.migrated.Store(0)
+	return s.db.compactPrefix(ctx, "/blocks")
+}
