@@ -7,6 +7,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	ds "github.com/ipfs/go-datastore"
+
+	"github.com/holdfast-ipfs/holdfast/internal/testing/countfs"
+	"github.com/holdfast-ipfs/holdfast/internal/testing/gendag"
 )
 
 // Indexes and filters stay cached during heavy writes, although memtables are charged to the cache.
@@ -20,7 +23,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for size, many := range map[int]int{4 * largeBlockSize: 1, 1 << 10: 100} {
+		for size, many := range map[int]int{4 * largeBlockSize: 1, 400: 250} {
 			for n := range many {
 				key, value := blockOf(fmt.Sprint(size, "-", i, "-", n), size)
 				if err := b.Put(ctx, key, value); err != nil {
@@ -40,7 +43,7 @@ func TestIndexesStayInMemory(t *testing.T) {
 	}
 	look := func() {
 		for i := range writes {
-			for _, size := range []int{4 * largeBlockSize, 1 << 10} { // keys between the existing ones
+			for _, size := range []int{4 * largeBlockSize, 400} { // keys between the existing ones
 				if has, err := s.Has(ctx, ds.NewKey(fmt.Sprint("/blocks/", size, "-", i, "-none"))); has || err != nil {
 					t.Fatal(has, err)
 				}
@@ -55,5 +58,23 @@ func TestIndexesStayInMemory(t *testing.T) {
 	}
 	if fewest > writes/10 {
 		t.Errorf("%d looks read %d blocks of the tables", 2*writes, fewest)
+	}
+}
+
+// A filter is read in full, so one that the cache cannot keep costs a lookup more than it saves.
+func TestLookupInLargeDatabase(t *testing.T) {
+	const cache, keys = 32 << 10, 100_000
+	fs := countfs.New(vfs.NewMem())
+	db, err := openStore(fs, dbPath, cache)
+	must(t, err)
+	defer db.Close()
+	file := gendag.File{LeafBytes: 16}
+	for i := range keys {
+		must(t, db.Put(t.Context(), Key(file.Leaf(i).Cid()), nil))
+	}
+	must(t, db.CollectGarbage(t.Context()))
+	fs.Reset()
+	if has, err := db.Has(t.Context(), Key(file.Leaf(keys).Cid())); has || err != nil || fs.Counts().BytesRead > cache {
+		t.Errorf("the lookup of an absent key read %d bytes: %t, %v", fs.Counts().BytesRead, has, err)
 	}
 }

@@ -51,7 +51,7 @@ func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 		MaxOpenFiles:          500,
 	}
 	for i := range o.TargetFileSizes {
-		o.TargetFileSizes[i] = tableSize
+		o.TargetFileSizes[i] = tableSize << min(max(i-1, 0), 2) // larger in deep levels, so that MaxOpenFiles covers 50 GB
 	}
 	o.FS = blobFS{vfs.Default}
 	o.EnsureDefaults() // creates o.Levels
@@ -68,6 +68,7 @@ func pebbleOptions(blobMissing *atomic.Bool) *pebble.Options {
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10) // Bloom filters, because every fetch first looks up absent keys
 	}
+	o.Levels[5].FilterPolicy = pebble.NoFilterPolicy // only a large database uses this level; see filtersFit
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		garbage := 0.2
 		if last := failed.Load(); blobMissing.Load() || last != nil && time.Since(*last) < blobRewriteRetry {
@@ -154,7 +155,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 		blobMissing.Store(store.DB.Metrics().BlobFiles.LiveCount > uint64(len(blobs)))
 	}
 	s := newPebbleStore(store, blobMissing)
-	s.fs, s.suspects = fullFS, suspects
+	s.fs, s.suspects, s.cacheSize = fullFS, suspects, cacheSize
 	return s, nil
 }
 

@@ -2,6 +2,7 @@ package blockrepo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,10 @@ type pebbleStore struct {
 	blobMissing *atomic.Bool // a blob file is missing, so none may be rewritten
 	fs          diskFullFS
 	suspects    *suspects
+
+	cacheSize int64         // bytes; 0 means defaultCacheSize
+	lookups   atomic.Uint64 // with large, for filtersFit
+	large     atomic.Bool
 
 	done   chan struct{} // closed, through once, when the database has closed
 	once   sync.Once
@@ -73,7 +78,7 @@ func (s *pebbleStore) get(key ds.Key) (out []byte, err error) {
 // getWithIter is get for a database with a missing blob file. It releases its resources even if the
 // read panics.
 func (s *pebbleStore) getWithIter(key ds.Key) ([]byte, error) {
-	iter, err := s.DB.NewIter(singleKey(key))
+	iter, err := s.DB.NewIter(s.singleKey(key))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", key, err)
 	}
@@ -114,9 +119,24 @@ func valueOf(iter *pebble.Iterator) (value []byte, err error) {
 	return iter.ValueAndErr()
 }
 
-func singleKey(key ds.Key) *pebble.IterOptions {
+func (s *pebbleStore) singleKey(key ds.Key) *pebble.IterOptions {
 	raw := key.Bytes()
-	return &pebble.IterOptions{LowerBound: raw, UpperBound: append(raw[:len(raw):len(raw)], 0), UseL6Filters: true}
+	return &pebble.IterOptions{LowerBound: raw, UpperBound: append(raw[:len(raw):len(raw)], 0), UseL6Filters: s.filtersFit()}
+}
+
+// filtersFit reports whether the cache can keep the Bloom filters of the last level. A filter that is not
+// cached is read in full for each lookup, which costs a hundred times the read that it may save.
+func (s *pebbleStore) filtersFit() bool {
+	const (
+		lookupsPerCheck = 1 << 16
+		tablesPerCache  = 16 // filters are at most a fortieth of the tables
+	)
+	if s.lookups.Add(1)%lookupsPerCheck == 1 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.large.Store(!s.closed && s.DB.Metrics().Total().TablesSize > tablesPerCache*cmp.Or(s.cacheSize, defaultCacheSize))
+	}
+	return !s.large.Load()
 }
 
 // GetSize returns a value's length without reading it from a blob file. Its iterator reads every
@@ -135,7 +155,7 @@ func (s *pebbleStore) GetSize(ctx context.Context, key ds.Key) (size int, err er
 }
 
 func (s *pebbleStore) sizeOf(key ds.Key) (size int, err error) {
-	iter, err := s.DB.NewIter(singleKey(key))
+	iter, err := s.DB.NewIter(s.singleKey(key))
 	if err != nil {
 		return -1, fmt.Errorf("look up %s: %w", key, err)
 	}
