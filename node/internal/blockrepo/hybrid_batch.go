@@ -138,15 +138,27 @@ func (b *hybridBatch) split(ctx context.Context) splitBatch {
 // works after the loss of a disk.
 func (s *hybridStore) belongsInPack(data []byte) bool {
 	large := s.limits.LargeBlockBytes
-	return (len(data) >= large || len(data) > large/tinyShare && !startsWithLink(data)) && s.usesPacks()
+	return (len(data) >= large || len(data) > large/tinyShare && !seemsToHaveLinks(data)) && s.usesPacks()
 }
 
-// startsWithLink reports whether a block looks like dag-pb with links. Keys do not have the codec, and a wrong
-// guess changes only where the block is stored.
-func startsWithLink(data []byte) bool {
-	const linkTag, hashTag = 2<<3 | 2, 1<<3 | 2
-	link, _ := protowire.ConsumeBytes(data[1:])
-	return data[0] == linkTag && len(link) > 0 && link[0] == hashTag
+// seemsToHaveLinks reports whether a block looks like dag-pb, dag-json or dag-cbor with links. Keys do not
+// have the codec, and a wrong guess changes only where the block is stored.
+func seemsToHaveLinks(data []byte) bool {
+	const (
+		linkTag, hashTag   = 2<<3 | 2, 1<<3 | 2
+		cborArray, cborMap = 4, 5
+	)
+	switch first := data[0]; {
+	case first == linkTag:
+		link, _ := protowire.ConsumeBytes(data[1:])
+		return len(link) > 0 && link[0] == hashTag
+	case first == '{' || first == '[':
+		return bytes.Contains(data, []byte(`{"/":"`))
+	case first>>5 == cborArray || first>>5 == cborMap:
+		_, link, _ := bytes.Cut(data, []byte("\xd8\x2a\x58")) // tag 42 and a byte string: a length, zero and the CID
+		return len(link) > 1 && link[1] == 0
+	}
+	return false
 }
 
 func (s *hybridStore) inPackIndex(key ds.Key) bool {

@@ -122,7 +122,8 @@ func (s *Store) Migrate(ctx context.Context, key ds.Key, data []byte) error {
 	if has, err := h.db.Has(ctx, key); !has {
 		return err
 	}
-	written, err := s.space.admit(ctx, writeSize{blocks: uint64(len(data)), disk: uint64(len(data))}, false)
+	elsewhere := s.disks.Listed() && s.disks.Available() > uint64(h.limits.PackBytes) // then it may free a full database disk
+	written, err := s.space.admit(ctx, writeSize{blocks: uint64(len(data)), disk: uint64(len(data))}, elsewhere)
 	if err != nil {
 		return errors.Join(err, h.reclaimMigrated(ctx, h.limits.PackBytes))
 	}

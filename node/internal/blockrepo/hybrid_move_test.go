@@ -3,6 +3,7 @@ package blockrepo
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -162,4 +163,30 @@ func TestMigrate(t *testing.T) {
 			t.Error("the blocks are not in packs and in order, or their old copies stayed")
 		}
 	})
+}
+
+func TestSmallNodesStayInTheDatabase(t *testing.T) {
+	s := openTestHybrid(t, vfs.NewMem())
+	defer s.Close()
+	all := slices.Collect(gendag.File{Leaves: 20, LeafBytes: 1000}.All())
+	leaf, text := all[0], strings.Repeat("x", 1000)
+	for name, c := range map[string]struct {
+		data   string
+		packed bool
+	}{
+		"empty":              {"", false},
+		"tiny":               {text[:512], false},
+		"text":               {text, true},
+		"dag-pb leaf":        {string(leaf.RawData()), true},
+		"dag-pb node":        {string(all[20].RawData()), false},
+		"large dag-pb node":  {strings.Repeat(string(all[20].RawData()), 100), true},
+		"JSON without links": {`["` + text + `"]`, true},
+		"dag-json node":      {`["` + text + `",{"/":"` + leaf.Cid().String() + `"}]`, false},
+		"CBOR without links": {"\x81\x79\x03\xe8" + text, true},
+		"dag-cbor node":      {"\x82\x79\x03\xe8" + text + "\xd8\x2a\x58\x23\x00" + leaf.Cid().KeyString(), false},
+	} {
+		if got := s.belongsInPack([]byte(c.data)); got != c.packed {
+			t.Errorf("%s belongs in a pack: %t", name, got)
+		}
+	}
 }
