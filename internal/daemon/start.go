@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/p2p/swarm"
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
@@ -80,7 +81,10 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 // startCore starts the components that must run even while the pinset is being replaced because it
 // differs from the cluster's.
 func (d *Daemon) startCore(g *worker.Group) error {
-	g.Start("node", func(ctx context.Context) error { return d.node.Run(nodeseam.With(ctx, d.seams.Embedded)) })
+	g.Start("node", func(ctx context.Context) error {
+		ctx = diskformat.With(ctx, d.state)
+		return d.node.Run(nodeseam.With(ctx, d.seams.Embedded))
+	})
 	g.Start("log", d.log.Run)
 	if d.host != nil {
 		hints, err := swarm.NewHints(d.opts.Config.PeerAddresses, d.host, d.trust, d.opts.Cluster.Secret, d.logger)

@@ -52,6 +52,8 @@ type hybridStore struct {
 	limits nodeseam.Limits // none is zero
 	toMove moveQueue
 
+	packsSmall func() bool // nil means always
+
 	openMu sync.Mutex
 	closed bool
 	packs  atomic.Pointer[pack.Store] // nil until packs exist

@@ -114,19 +114,22 @@ func (b *hybridBatch) split(ctx context.Context) splitBatch {
 		if c.Data == nil {
 			to.packed, to.deleted = append(to.packed, c), append(to.deleted, change{key: c.Key.Bytes()})
 		} else if s.belongsInPack(c.Data) {
+			allowed := s.mayPack(c.Data)
 			stored, intact := false, false
 			if large && !b.deletes {
 				stored, intact = s.inDatabase(ctx, c.Key, c.Data)
 			}
 			// A damaged copy is replaced where it is. Reads prefer the one in a pack.
-			if large && !stored || s.inPackIndex(c.Key) {
+			if large && allowed && !stored || s.inPackIndex(c.Key) {
 				to.packed = append(to.packed, c)
 				continue
 			}
 			if intact {
 				continue
 			}
-			to.deferred = append(to.deferred, c)
+			if allowed {
+				to.deferred = append(to.deferred, c)
+			}
 		}
 		to.logged = append(to.logged, change{c.Key.Bytes(), c.Data})
 	}
@@ -139,6 +142,11 @@ func (b *hybridBatch) split(ctx context.Context) splitBatch {
 func (s *hybridStore) belongsInPack(data []byte) bool {
 	large := s.limits.LargeBlockBytes
 	return (len(data) >= large || len(data) > large/tinyShare && !seemsToHaveLinks(data)) && s.usesPacks()
+}
+
+// mayPack reports whether a block that belongs in a pack may go there yet; see Store.PackSmallBlocksIf.
+func (s *hybridStore) mayPack(data []byte) bool {
+	return len(data) >= s.limits.LargeBlockBytes || s.packsSmall == nil || s.packsSmall()
 }
 
 // seemsToHaveLinks reports whether a block looks like dag-pb, dag-json or dag-cbor with links. Keys do not

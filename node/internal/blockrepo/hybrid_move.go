@@ -112,10 +112,17 @@ func (s *hybridStore) move(ctx context.Context, packs *pack.Store, blocks []pack
 	return commit(s.db.DB, changes)
 }
 
+// PackSmallBlocksIf keeps new small blocks in the database while allowed returns false. Call it before s is used.
+func (s *Store) PackSmallBlocksIf(allowed func() bool) {
+	if s.disks != nil {
+		s.disks.store.packsSmall = allowed
+	}
+}
+
 // Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
 // releases do. Blocks are packed in the order of the calls. Without free space it fails and changes nothing.
 func (s *Store) Migrate(ctx context.Context, key ds.Key, data []byte) error {
-	if s.disks == nil || !s.disks.store.belongsInPack(data) {
+	if s.disks == nil || !s.disks.store.belongsInPack(data) || !s.disks.store.mayPack(data) {
 		return nil
 	}
 	h := s.disks.store

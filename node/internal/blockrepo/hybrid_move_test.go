@@ -136,12 +136,14 @@ func TestMigrate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem, limits := vfs.NewCrashableMem(), nodeseam.Limits{PackBytes: 2 << 20}
 		r := &countedRepo{T: t, fs: countfs.New(mem, dbPath+packsSuffix)}
-		r.must(AllowPacks(mem, "/", false))
 		r.open(limits)
+		r.store.PackSmallBlocksIf(func() bool { return false })
 		defer func() { r.must(r.store.Close()) }()
 		file := gendag.File{Leaves: 4000, LeafBytes: 16 << 10}
 		r.add(64, file)
-		r.must(AllowPacks(mem, "/", true))
+		if bytes := r.store.packs().Bytes(); bytes > 0 {
+			t.Fatalf("%d bytes are packed although a rollback is possible", bytes)
+		}
 		r.open(limits)
 		size, peak := file.Leaves*file.LeafBytes, 0
 		for _, leaves := range []int{file.Leaves / 3, file.Leaves} {
