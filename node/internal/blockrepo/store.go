@@ -31,6 +31,7 @@ type Store struct {
 	pinFilter pinFilter
 	sharedLog bool // see SharedLog
 	rereads   rereads
+	uses      atomic.Uint64 // see Uses
 	hidden    atomic.Pointer[ds.Key]
 }
 
@@ -77,6 +78,7 @@ func isBlock(key ds.Key) bool { return strings.HasPrefix(key.String(), "/blocks/
 
 func (s *Store) Put(ctx context.Context, key ds.Key, value []byte) error {
 	if isBlock(key) {
+		s.countUse(ctx)
 		var needs writeSize
 		needs.add(len(value))
 		written, err := s.space.admit(ctx, needs, s.corrupt.Check(key) != nil)
@@ -132,6 +134,7 @@ func (s *Store) GetUnverified(ctx context.Context, block ds.Key) ([]byte, error)
 
 // getBlock reads a block and validates it with check.
 func (s *Store) getBlock(ctx context.Context, key ds.Key, check func(ds.Key, []byte) error) ([]byte, error) {
+	s.countUse(ctx)
 	var value []byte
 	err := s.readBlock(ctx, key, func() (err error) {
 		if value, err = s.Datastore.Get(ctx, key); err == nil {
@@ -334,6 +337,7 @@ func (b *guardedBatch) Delete(ctx context.Context, key ds.Key) error {
 
 // Commit writes the replacements of corrupt blocks first, because they may fit when the rest does not.
 func (b *guardedBatch) Commit(ctx context.Context) error {
+	b.store.countUse(ctx)
 	if len(b.pins) > 0 {
 		defer b.store.pinFilter.beginWrite(b.pins...)()
 	}
