@@ -94,6 +94,7 @@ func (p *Peer) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.inner.RecordSources(p.settings)
 	// Keep the peer running after ctx ends, until the last in-process request has returned.
 	life, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()

@@ -47,7 +47,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		return cid.Undef, err
 	}
 	defer done()
-	pacer := checkPacer{pace: pace, from: from}
+	pacer, verify := checkPacer{pace: pace, from: from}, o.verifierFor(ctx)
 	for {
 		c, more := w.Next()
 		if err := pacer.step(ctx, w, !more); err != nil {
@@ -56,7 +56,7 @@ func (n *Node) Check(ctx context.Context, pin api.Pin, from uint64,
 		if !more {
 			return cid.Undef, nil
 		}
-		visit := o.visitVerified
+		visit := verify
 		if blocks, _ := w.Progress(); blocks < from {
 			visit = o.visitLocal
 		}

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/content/readahead"
 	"github.com/holdfast-ipfs/holdfast/internal/nodeseam"
 	"github.com/holdfast-ipfs/holdfast/internal/share"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node/internal/announce"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
@@ -206,6 +207,7 @@ func (n *Node) Run(ctx context.Context) error {
 	loops.Go(func() { worker.Run(closing, filter) })
 	n.peers.setSelfID(o.core.Identity)
 	n.ops.start(o)
+	packscrub.LinkOf(ctx).Packs = scrubbedPacks{&n.ops}
 	loops.Go(func() {
 		if n.restoreMFSRoot(closing, o) {
 			o.mounts.Run(closing, n.config.Mount)

@@ -49,6 +49,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/spool"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskmonitor"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/util/fdlimit"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/monitor"
@@ -94,6 +95,7 @@ type Daemon struct {
 	corruptPinset string // where a corrupt pinset was moved at startup, if any
 	log           *consensus.Log
 	tracker       *pintracker.Tracker
+	scrubLink     packscrub.Link
 	declines      *capacity.Declines
 	hasher        *confirm.Hasher
 	monitor       *monitor.Monitor

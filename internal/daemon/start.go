@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/replica/replace"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/datadir"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/diskformat"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/util/worker"
 	"github.com/holdfast-ipfs/holdfast/node"
 )
@@ -83,7 +84,7 @@ func (d *Daemon) startComponents(ctx context.Context, g *worker.Group) (err erro
 func (d *Daemon) startCore(g *worker.Group) error {
 	g.Start("node", func(ctx context.Context) error {
 		ctx = diskformat.With(ctx, d.state)
-		return d.node.Run(nodeseam.With(ctx, d.seams.Embedded))
+		return d.node.Run(packscrub.WithLink(nodeseam.With(ctx, d.seams.Embedded), &d.scrubLink))
 	})
 	g.Start("log", d.log.Run)
 	if d.host != nil {
@@ -160,5 +161,5 @@ func (d *Daemon) startPinsetUsers(g *worker.Group) {
 	g.Go(worker.Loop("shard-index", d.shardIndex.Run).After(d.node.Ready()))
 	g.Go(worker.Loop("shard-conversions", d.shardBuilder().Run).After(d.node.Ready()))
 	g.Start("GC guards", d.gc.Run)
-	g.Go(worker.Essential("tracker", d.tracker.Run).After(d.node.Ready()))
+	g.Go(worker.Essential("tracker", d.runTracker).After(d.node.Ready()))
 }

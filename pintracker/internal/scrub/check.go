@@ -63,11 +63,28 @@ func (s *Scrubber) check(ctx context.Context, key string, from uint64, pace pace
 // markLostDurably marks a pin lost and syncs the record. Startup reads no blocks, so after a crash
 // an unsynced record would be reported as pinned again.
 func (s *Scrubber) markLostDurably(key string, since int64, why error) (bool, error) {
-	lost, err := s.records.MarkLost(key, since, why)
+	lost, err := s.markLost(key, since, why)
 	if err != nil || !lost {
 		return false, err
 	}
 	return true, s.records.Sync()
+}
+
+// markLost also counts the pin for a round that has found corruption in a pack. A search finds the pins
+// of such blocks, and they may be repaired before the round checks them.
+func (s *Scrubber) markLost(key string, since int64, why error) (bool, error) {
+	s.progress.marking.RLock()
+	defer s.progress.marking.RUnlock()
+	lost, err := s.records.MarkLost(key, since, why)
+	if err != nil || !lost {
+		return false, err
+	}
+	return true, s.progress.update(false, func(r *round) bool {
+		if r.Packs.Corrupt {
+			s.progress.countLost(key)
+		}
+		return false
+	})
 }
 
 func (s *Scrubber) isCorrupt(block cid.Cid) bool {

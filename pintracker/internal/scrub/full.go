@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
@@ -16,6 +18,9 @@ type progress struct {
 	every   time.Duration
 	queue   *checkQueue // its background checks are saved with the round
 
+	deadline atomic.Pointer[time.Time] // of the round; alerts read it without waiting for a save
+	marking  sync.RWMutex              // held for reading from marking a pin lost to counting it, and for writing to end the round
+
 	mu          sync.Mutex
 	loaded      bool
 	round       round
@@ -24,6 +29,7 @@ type progress struct {
 	resumedAt   time.Time          // when the round last started or resumed
 	resumedFrom float64            // fraction read at that time
 	total       Totals
+	counted     map[string]bool // pins in round.Lost since the round last resumed; up to maxBackground
 }
 
 // Totals holds the scrub counters since the process started, and the progress of the current round.
@@ -51,7 +57,9 @@ func (p *progress) update(durable bool, do func(*round) (keep bool)) error {
 		}
 		clamped = p.round.fixClockSkew(p.records.Tick())
 	}
-	if keep := do(&p.round); !keep && !clamped {
+	keep := do(&p.round)
+	p.deadline.Store(new(p.round.deadline(p.every)))
+	if !keep && !clamped {
 		return nil
 	}
 	p.round.Pending = p.queue.pending()
@@ -63,15 +71,48 @@ func (p *progress) update(durable bool, do func(*round) (keep bool)) error {
 	return p.records.SetProgress(text, durable)
 }
 
-// addRead counts blocks read of the current pin, and saves the round every saveInterval.
-func (p *progress) addRead(blocks int, bytes uint64) error {
+// addRead counts blocks verified of the current pin, and saves the round every saveInterval. inPacks of
+// the bytes were read with their packs.
+func (p *progress) addRead(blocks int, bytes, inPacks uint64) error {
 	return p.update(false, func(r *round) bool {
 		r.Within += uint64(blocks)
 		r.Read.Blocks += uint64(blocks)
 		r.Read.Bytes += bytes
 		p.total.Blocks += uint64(blocks)
-		p.total.Bytes += bytes
+		p.total.Bytes += bytes - inPacks
 		return time.Since(p.savedAt) >= saveInterval
+	})
+}
+
+// countLost counts a pin that the round has found incomplete, once. p.mu must be held.
+func (p *progress) countLost(key string) {
+	if p.counted[key] {
+		return
+	}
+	if p.counted == nil {
+		p.counted = map[string]bool{}
+	}
+	if len(p.counted) < maxBackground {
+		p.counted[key] = true
+	}
+	p.round.Lost++
+	p.total.Lost++
+}
+
+// resetEstimate starts a new measurement of the round's speed. p.mu must be held.
+func (p *progress) resetEstimate() {
+	p.resumedAt, p.resumedFrom = time.Now(), p.round.fraction(p.records.Size())
+}
+
+// endRound completes the round, unless a request has interrupted it through ctx.
+func (p *progress) endRound(ctx context.Context) error {
+	p.marking.Lock()
+	defer p.marking.Unlock()
+	return p.update(true, func(r *round) bool {
+		if ctx.Err() == nil {
+			r.end(p.records.Tick(), p.records.Size())
+		}
+		return true
 	})
 }
 
@@ -107,6 +148,7 @@ func (s *Scrubber) step(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	p, wait := &s.progress, time.Duration(0)
+	var current round
 	err := p.update(false, func(r *round) (begins bool) {
 		p.interrupt = end
 		now := s.records.Tick()
@@ -114,10 +156,11 @@ func (s *Scrubber) step(ctx context.Context) error {
 			return false
 		}
 		if begins = !r.Running; begins {
-			*r = round{Begun: now, Running: true, Last: r.Last}
+			r.begin(now, false)
 		}
 		r.Paused = 0
-		p.resumedAt, p.resumedFrom = time.Now(), r.fraction(s.records.Size())
+		p.resetEstimate()
+		current, p.counted = *r, nil
 		return begins
 	})
 	switch {
@@ -127,6 +170,7 @@ func (s *Scrubber) step(ctx context.Context) error {
 		backoff.Sleep(ctx, wait)
 		return nil
 	}
+	s.scrubPacks(ctx, current)
 	return s.scrubRemaining(ctx)
 }
 
@@ -136,7 +180,7 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 		var after string
 		err := s.progress.update(false, func(r *round) bool {
 			after = string(r.After)
-			s.setRate(speed, r.Requested)
+			s.setRate(speed, r)
 			return false
 		})
 		if err != nil {
@@ -147,10 +191,7 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 			return err
 		}
 		if len(page) == 0 {
-			return s.progress.update(true, func(r *round) bool {
-				r.end(s.records.Tick())
-				return true
-			})
+			return s.progress.endRound(ctx)
 		}
 		for _, e := range page {
 			if err := s.scrubPin(ctx, e.Key, speed); err != nil || ctx.Err() != nil {
@@ -163,41 +204,31 @@ func (s *Scrubber) scrubRemaining(ctx context.Context) error {
 
 func (s *Scrubber) scrubPin(ctx context.Context, key string, speed *throttle) error {
 	var from uint64
+	var check packscrub.Check
 	failed := s.progress.update(false, func(r *round) bool {
-		from = r.beginPin(key)
+		from, check.Round = r.beginPin(key), packscrub.Round(r.Begun)
 		return false
 	})
 	if failed != nil {
 		return failed
 	}
-	lost, err := s.checkWithRetry(ctx, key, from, func(ctx context.Context, blocks int, bytes uint64) error {
-		if failed = s.progress.addRead(blocks, bytes); failed != nil {
+	lost, err := s.checkWithRetry(packscrub.WithCheck(ctx, &check), key, from, func(ctx context.Context, blocks int, bytes uint64) error {
+		lookups, inPacks := check.TakeLookups()
+		lookups, inPacks = min(lookups, blocks), min(inPacks, bytes) // a failed attempt may have left some
+		if failed = s.progress.addRead(blocks, bytes, inPacks); failed != nil {
 			return failed
 		}
-		return speed.wait(ctx, blocks, bytes)
+		return speed.waitWithLookups(ctx, blocks-lookups, bytes-inPacks, lookups)
 	})
 	if err = cmp.Or(err, failed); err != nil || ctx.Err() != nil {
 		return err
 	}
 	return s.progress.update(false, func(r *round) bool {
-		if r.endPin(key, lost); lost {
-			s.progress.total.Lost++
+		if r.endPin(key); lost {
+			s.progress.countLost(key)
 		}
 		return time.Since(s.progress.savedAt) >= saveInterval
 	})
-}
-
-// setRate sets the throttle from the configuration. A scheduled scrub spreads its reads over the
-// period; twice the mean rate of blocks and of bytes suffices for any mix of block sizes.
-func (s *Scrubber) setRate(speed *throttle, requested bool) {
-	speed.blocks, speed.bytes, speed.pauseRatio = max(1, s.cfg.Bytes/smallBlock), s.cfg.Bytes, requestedPause
-	if requested {
-		return
-	}
-	held, seconds := s.records.Size(), s.cfg.Every.Seconds()
-	speed.bytes = min(speed.bytes, max(minByteRate, int(2*float64(held.Bytes)/seconds)))
-	speed.blocks = min(speed.blocks, max(minByteRate/smallBlock, int(2*float64(held.Blocks)/seconds)))
-	speed.pauseRatio = scheduledPause
 }
 
 // Control starts or pauses the full scrub as req specifies, and returns its state.
@@ -224,7 +255,7 @@ func (s *Scrubber) Control(req api.ScrubRequest) (api.Scrub, error) {
 // status returns the state of the round for users. p.mu must be held.
 func (p *progress) status(now int64) api.Scrub {
 	r, held := &p.round, p.records.Size()
-	out := api.Scrub{State: api.ScrubWaiting, Read: clamp(r.Read, held), Held: held, PinsLost: r.Lost, Last: r.Last}
+	out := api.Scrub{State: api.ScrubWaiting, Read: clamp(r.verified(held), held), Held: held, PinsLost: r.Lost, Last: r.Last}
 	if r.Begun != 0 {
 		began := time.Unix(0, r.Begun).UTC()
 		out.Began = &began
@@ -251,6 +282,14 @@ func (p *progress) status(now int64) api.Scrub {
 // clamp limits read to held, since pins that were read may have been removed.
 func clamp(read, held api.Amount) api.Amount {
 	return api.Amount{Pins: min(read.Pins, held.Pins), Blocks: min(read.Blocks, held.Blocks), Bytes: min(read.Bytes, held.Bytes)}
+}
+
+// Late returns when a full scrub should have ended, and whether that time has passed. It does not block.
+func (s *Scrubber) Late() (deadline time.Time, late bool) {
+	if at := s.progress.deadline.Load(); at != nil && !at.IsZero() {
+		return *at, time.Unix(0, s.records.Tick()).After(*at)
+	}
+	return time.Time{}, false
 }
 
 // Total returns the scrub counters since the process started and the progress of the current round.

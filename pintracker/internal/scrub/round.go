@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -21,6 +22,10 @@ type round struct {
 	Read      api.Amount `json:"read"`
 	Lost      uint64     `json:"lost,omitempty"`   // pins found incomplete
 	Paused    int64      `json:"paused,omitempty"` // end of the pause; 0 if not paused
+	// Packs is the first part of the round, before the pins.
+	Packs packProgress `json:"packs,omitzero"`
+	// First is when the first round began, as long as none has been completed.
+	First int64 `json:"first,omitempty"`
 	// Last is the result of the last completed round.
 	Last *api.ScrubResult `json:"last,omitempty"`
 	// Pending holds the queued background checks of single pins.
@@ -76,13 +81,44 @@ func (r *round) dueIn(now int64, every time.Duration) time.Duration {
 	return max(0, time.Duration(r.Begun-now)+every)
 }
 
+// deadline returns when the next result is late: a round is due one period after the last completed one
+// began, and has one period to end. It returns the zero time if there is no schedule.
+func (r *round) deadline(every time.Duration) time.Time {
+	switch {
+	case every <= 0 || r.Begun == 0:
+		return time.Time{}
+	case r.Last == nil:
+		return time.Unix(0, min(cmp.Or(r.First, r.Begun), r.Begun)).Add(every)
+	}
+	return time.Unix(0, min(r.Last.Began.UnixNano(), r.Begun)).Add(every).Add(every) // only Begun is free of clock skew
+}
+
+// begin starts a new round.
+func (r *round) begin(now int64, requested bool) {
+	next := round{Begun: now, Running: true, Requested: requested, Last: r.Last}
+	if r.Last == nil {
+		next.First = cmp.Or(r.First, r.Begun)
+	}
+	*r = next
+}
+
+func (r *round) hasPacks() bool { return r.Packs.Total > 0 }
+
+// verified returns Read, with the pinned bytes in the packs that were read if those are more. Packs may
+// hold garbage, so that is an estimate.
+func (r *round) verified(held api.Amount) api.Amount {
+	read := r.Read
+	read.Bytes = max(read.Bytes, uint64(r.Packs.fraction()*float64(min(held.Bytes, r.Packs.Total))))
+	return read
+}
+
 // start handles an explicit start: a paused round resumes, and a scheduled round restarts at full speed.
 func (r *round) start(now int64) {
 	switch {
 	case r.Paused != 0 && r.Running:
 		r.Paused = 0
 	case !r.Running || !r.Requested:
-		*r = round{Begun: now, Running: true, Requested: true, Last: r.Last}
+		r.begin(now, true)
 	}
 }
 
@@ -93,7 +129,9 @@ func (r *round) request(now int64) {
 		r.Again = true
 		return
 	}
-	*r = round{Begun: now, Running: true, Requested: true, Paused: r.Paused, Last: r.Last}
+	paused := r.Paused
+	r.begin(now, true)
+	r.Paused = paused
 }
 
 // beginPin starts or resumes a pin and returns the number of its blocks already read.
@@ -105,19 +143,17 @@ func (r *round) beginPin(key string) (from uint64) {
 }
 
 // endPin records that a pin was read to its end, unless a new round has begun meanwhile.
-func (r *round) endPin(key string, lost bool) {
+func (r *round) endPin(key string) {
 	if string(r.At) != key {
 		return
 	}
 	r.After, r.At, r.Within = r.At, nil, 0
 	r.Read.Pins++
-	if lost {
-		r.Lost++
-	}
 }
 
 // end completes the round, and starts the next one if it was requested.
-func (r *round) end(now int64) {
+func (r *round) end(now int64, held api.Amount) {
+	r.Read = r.verified(held)
 	r.Last = &api.ScrubResult{Began: time.Unix(0, r.Begun).UTC(), Ended: time.Unix(0, now).UTC(), Read: r.Read, PinsLost: r.Lost}
 	next := round{Begun: r.Begun, Read: r.Read, Lost: r.Lost, Last: r.Last}
 	if r.Again {
@@ -132,11 +168,18 @@ func (r *round) fraction(held api.Amount) float64 {
 	if r.Last != nil && !r.Running {
 		return 1
 	}
-	all := cost(held)
-	if all == 0 {
-		return 0
+	pins := 0.0
+	if all := cost(held); all > 0 {
+		pins = min(1, cost(r.Read)/all)
 	}
-	return min(1, cost(r.Read)/all)
+	if !r.hasPacks() {
+		return pins
+	}
+	share := 0.5 // of the packs; the schedule gives both parts the same time
+	if packs := cost(api.Amount{Bytes: r.Packs.Total}); r.Requested {
+		share = packs / (packs + float64(held.Blocks))
+	}
+	return share*r.Packs.fraction() + (1-share)*pins
 }
 
 // cost estimates the work of reading a: small blocks by count, large ones by bytes.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-ipfs/holdfast/api"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/packscrub"
 )
 
 // Pinned identifies the status record of a pinned CID. Since is when it was pinned (Records.Tick).
@@ -58,7 +59,7 @@ type Node interface {
 // Config sets the speed of the full scrub.
 type Config struct {
 	Every time.Duration // period in which every pin is read once; 0 or less for manual only
-	Bytes int           // maximum bytes per second, even when behind schedule
+	Bytes int           // maximum bytes per second, even when behind schedule; see packscrub.Link.DefaultRate
 }
 
 // Fixed tuning parameters.
@@ -86,6 +87,7 @@ type Scrubber struct {
 	cfg           Config
 	records       Records
 	node          Node
+	link          packscrub.Link // set by Run
 	logger        *slog.Logger
 	progress      progress
 	queue         checkQueue
@@ -108,6 +110,7 @@ func New(cfg Config, records Records, node Node, logger *slog.Logger) *Scrubber 
 // Run verifies pins until ctx is cancelled, and then returns nil. Any error comes from Records.
 // Call Save afterwards.
 func (s *Scrubber) Run(ctx context.Context) error {
+	s.link = *packscrub.LinkOf(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.runRequests(ctx) })
 	g.Go(func() error { return s.runBackground(ctx) })
