@@ -114,6 +114,8 @@ const (
 
 	AlertContentBackup = "content_backup" // a scheduled content backup failed, missed pins or is overdue
 
+	AlertScrubLate = "scrub_late" // the peer's scrub has not ended within scrub.interval of being due
+
 	AlertSettingsDiffer = "settings_differ" // peers have different values of the setting in the subject
 
 	AlertConnections  = "connections" // an HTTP API has reached its connection limit

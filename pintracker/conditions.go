@@ -41,6 +41,10 @@ func (t *Tracker) Conditions() []api.Condition {
 		"incomplete on this peer, and no other peer has supplied the missing blocks yet")
 	add(api.Condition{Name: api.AlertPinsUnusable}, n[record.KindUnusable], t.sample(api.StatusPinError, record.KindUnusable),
 		"for content that cannot be pinned, so retries cannot succeed")
+	if deadline, late := t.scrubber.Late(); late {
+		out = append(out, alerts.Raise(api.Condition{Name: api.AlertScrubLate,
+			Detail: "this peer should have verified all its blocks by " + deadline.UTC().Format(time.RFC3339)})...)
+	}
 	return append(out, t.reconciler.repairs.conditions()...)
 }
 

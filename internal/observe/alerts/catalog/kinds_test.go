@@ -10,7 +10,7 @@ import (
 
 // TestPage generates the manual's table, which test/docs compares with the names in package api.
 func TestPage(t *testing.T) {
-	command, setting := regexp.MustCompile(`'(cluster-[^']+)'`), regexp.MustCompile(`\b(ipfs|cluster|raft|backup)\.\w+`)
+	command, setting := regexp.MustCompile(`'(cluster-[^']+)'`), regexp.MustCompile(`\b(ipfs|cluster|raft|backup|scrub)\.\w+`)
 	page := regexp.MustCompile(`docs/operations/(\w+)\.md`)
 	var rows [][]string
 	for _, kind := range All() {
