@@ -47,7 +47,8 @@ func (o *openNode) verifierFor(ctx context.Context) func(context.Context, *dag.W
 	return o.visitVerified
 }
 
-// visit is like visitVerified, but does not read a leaf whose pack the round has verified.
+// visit is like visitVerified, but does not read a leaf whose pack the round has verified. It moves
+// blocks from the database to packs here, because it meets them in the order of their files.
 func (s *pinScrub) visit(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, error) {
 	size, leaf, ok := s.node.store.VerifiedSize(&s.verified, blockrepo.Key(c))
 	if ok && (leaf && c.Type() == cid.DagProtobuf || !w.NeedsContent(c)) {
@@ -55,5 +56,9 @@ func (s *pinScrub) visit(ctx context.Context, w *dag.Walk, c cid.Cid) (bool, err
 		s.check.AddLookup(size)
 		return true, nil
 	}
-	return s.node.visitVerified(ctx, w, c)
+	local, err := s.node.visitVerified(ctx, w, c)
+	if local && err == nil && !ok {
+		_ = s.node.store.Migrate(ctx, blockrepo.Key(c)) // the block stays readable, and the next round tries again
+	}
+	return local, err
 }

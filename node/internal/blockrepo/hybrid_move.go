@@ -121,12 +121,16 @@ func (s *Store) PackSmallBlocksIf(allowed func() bool) {
 
 // Migrate moves a block to a pack if it is in the database and belongs in one, as the small blocks of earlier
 // releases do. Blocks are packed in the order of the calls. Without free space it fails and changes nothing.
-func (s *Store) Migrate(ctx context.Context, key ds.Key, data []byte) error {
-	if s.disks == nil || !s.disks.store.belongsInPack(data) || !s.disks.store.mayPack(data) {
+func (s *Store) Migrate(ctx context.Context, key ds.Key) error {
+	if s.disks == nil {
 		return nil
 	}
 	h := s.disks.store
-	if has, err := h.db.Has(ctx, key); !has {
+	data, err := h.db.Get(ctx, key)
+	if errors.Is(err, ds.ErrNotFound) {
+		return nil
+	}
+	if err != nil || !h.belongsInPack(data) || !h.mayPack(data) {
 		return err
 	}
 	elsewhere := s.disks.Listed() && s.disks.Available() > uint64(h.limits.PackBytes) // then it may free a full database disk

@@ -148,8 +148,7 @@ func TestMigrate(t *testing.T) {
 		size, peak := file.Leaves*file.LeafBytes, 0
 		for _, leaves := range []int{file.Leaves / 3, file.Leaves} {
 			for i := range leaves {
-				b := file.Leaf(i)
-				r.must(r.store.Migrate(t.Context(), Key(b.Cid()), b.RawData()))
+				r.must(r.store.Migrate(t.Context(), Key(file.Leaf(i).Cid())))
 				time.Sleep(100 * time.Millisecond) // Pebble rewrites a blob file at most once a minute
 				peak = max(peak, blobAndPackBytes(mem))
 			}
