@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -32,7 +33,8 @@ func BenchmarkSpinningDisk(b *testing.B) {
 		run  func(*spinningNode)
 	}{
 		{"read-large", spinReadLarge}, {"read-one-of-eight", spinReadOneOfEight},
-		{"add-one", spinAddOne}, {"add-files", spinAddFiles}, {"add-large", spinAddLarge},
+		{"add-one", func(n *spinningNode) { spinAddOne(n, false) }}, {"add-awaited", func(n *spinningNode) { spinAddOne(n, true) }},
+		{"add-files", spinAddFiles}, {"add-large", spinAddLarge},
 		{"export-added", spinExport}, {"export-compacted", spinExportCompacted}, {"export-fetched", spinExportFetched},
 		{"scrub", spinScrub}, {"start", spinStart},
 	} {
@@ -44,6 +46,16 @@ func BenchmarkSpinningDisk(b *testing.B) {
 	b.Run("pin-during-add", func(b *testing.B) {
 		spinPaired(b, func(b *testing.B, program string) {
 			spinPinDuringAdd(b, func(member *spinningNode) *spinningNode { return newSpinningPeer(b, program, member, settings) })
+		})
+	})
+	b.Run("pin-with-log-disk", func(b *testing.B) { // the data directory and the repository have a spinning disk each
+		spinPaired(b, func(b *testing.B, program string) {
+			spinPinDuringAdd(b, func(member *spinningNode) *spinningNode {
+				blocks := newSpinningDisk(b)
+				defer blocks.Delayed.Store(true)
+				return newSpinningPeer(b, program, member, map[string]string{"CLUSTER_SCRUB_INTERVAL": "0",
+					"CLUSTER_IPFS_REPO": filepath.Join(blocks.mountPoint, "ipfs")})
+			})
 		})
 	})
 }
@@ -89,13 +101,17 @@ func spinReadLarge(n *spinningNode) {
 }
 
 func spinReadOneOfEight(n *spinningNode) {
-	n.measureRead("cat", n.addAtOnce(8, 1, spinMediumBytes)[3], spinMediumBytes)
+	var roots []string
+	n.measure(1, func() { roots = n.addAtOnce(8, 1, spinMediumBytes) }) // the delays affect how the writes interleave
+	n.measureRead("cat", roots[3], spinMediumBytes)
 }
 
-// spinAddOne waits for each pin, so that adds cannot share a flush.
-func spinAddOne(n *spinningNode) {
-	const adds = 40
-	n.awaitPins(n.add(adds, 1, spinSmallBytes))
+// spinAddOne makes one add after another. With await it waits for each pin, so that adds cannot share a flush.
+func spinAddOne(n *spinningNode, await bool) {
+	const adds = 100
+	for seed := range byte(10) {
+		n.awaitPins(n.add(adds+seed, 1, spinSmallBytes))
+	}
 	n.awaitQuiet(time.Second)
 	var responses time.Duration
 	n.measure(adds, func() {
@@ -103,7 +119,9 @@ func spinAddOne(n *spinningNode) {
 			began := time.Now()
 			root := n.add(seed, 1, spinSmallBytes)
 			responses += time.Since(began)
-			n.awaitPins(root)
+			if await || seed == adds-1 {
+				n.awaitPins(root)
+			}
 		}
 	})
 	n.b.ReportMetric(responses.Seconds()*1000/adds, "response-ms")
