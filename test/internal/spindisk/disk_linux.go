@@ -37,7 +37,7 @@ func Serve(path, dir string) (*Disk, error) {
 		return nil, err
 	}
 	d, root := &Disk{Path: filepath.Join(dir, "disk"), image: image}, &fs.Inode{}
-	options := &fs.Options{MountOptions: fuse.MountOptions{Name: "spindisk", DirectMountStrict: true, MaxWrite: trackBytes}}
+	options := &fs.Options{MountOptions: fuse.MountOptions{Name: "spindisk", DirectMountStrict: true, DisableSplice: true, MaxWrite: trackBytes}}
 	if _, err := fs.Mount(dir, root, options); err != nil {
 		return nil, errors.Join(err, image.Close())
 	}
