@@ -78,7 +78,7 @@ func openLog(dir string, segments *metadb.BoltMetaDB, diskReserve *reserve.Reser
 	}
 	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}),
 		wal.WithMetaStore(reserveMetaDB{segments, diskReserve}),
-		wal.WithSegmentFiler(segment.NewFiler(dir, reserveVFS{walfs.New(), diskReserve})))
+		wal.WithSegmentFiler(segment.NewFiler(dir, segmentVFS{reserveVFS{walfs.New(), diskReserve}})))
 }
 
 // checkVoteFile fails if a log or snapshot exists but the term-and-vote file does not. The term is

@@ -189,3 +189,22 @@ func TestEmptyRepositoryFiles(t *testing.T) {
 	p.proxiedMatch("cat?offline=true&arg="+root, "", "kept content")
 	p.proxiedMatch("key/gen?arg=site", "", `k51\w+`)
 }
+
+// After several small syncs the logs overwrite zeros, without a commit of the file system's journal.
+func TestPowerCutAfterSmallAdds(t *testing.T) {
+	t.Parallel()
+	p := newPeerOnLoopDisk(t)
+	p.mustService("init", "--private")
+	p.startReady()
+	var roots []string
+	for range 2 {
+		for range 25 {
+			roots = append(roots, p.proxiedMatch("add?cid-version=1", fmt.Sprintf("%05000d", len(roots)), `bafk\w+`))
+		}
+		p.cutPower()
+		for _, root := range roots {
+			p.proxiedMatch("block/stat?offline=true&arg="+root, "", "5000")
+			(&testCluster{t: t}).pinnedOn(p.testPeer, p.testPeer, root)
+		}
+	}
+}

@@ -30,7 +30,7 @@ var (
 	// storage lists the storage helpers, which know nothing of a peer.
 	storage = []string{
 		"internal/storage/atomicfile", "internal/storage/bloom", "internal/storage/fencefs",
-		"internal/storage/packscrub", "internal/storage/pebbledb", "internal/reserve",
+		"internal/storage/packscrub", "internal/storage/pebbledb", "internal/storage/zerofill", "internal/reserve",
 	}
 	// peerParts lists everything that a peer is built from.
 	peerParts = []string{

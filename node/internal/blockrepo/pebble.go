@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/internal/storage/atomicfile"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/zerofill"
 	"github.com/holdfast-ipfs/holdfast/node/internal/pack"
 )
 
@@ -137,7 +138,7 @@ func openStore(fs vfs.FS, path string, cacheSize int64) (*pebbleStore, error) {
 	blobMissing := new(atomic.Bool)
 	options := pebbleOptions(blobMissing)
 	fullFS := newDiskFullFS(blobFS{fs})
-	options.FS = fullFS
+	options.FS = zerofill.PebbleLogs(fullFS)
 	suspects := &suspects{database: database{fs, path}}
 	suspects.listen(options)
 	store, err := openWith(path, cacheSize, options)

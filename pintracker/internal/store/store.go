@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-ipfs/holdfast/internal/storage/bloom"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/fencefs"
 	"github.com/holdfast-ipfs/holdfast/internal/storage/pebbledb"
+	"github.com/holdfast-ipfs/holdfast/internal/storage/zerofill"
 	"github.com/holdfast-ipfs/holdfast/pintracker/internal/record"
 )
 
@@ -116,7 +117,7 @@ func openDatabase(fs vfs.FS, dir string, cacheBytes int64, logger *slog.Logger) 
 	cache := pebbledb.NewCache(cacheBytes/2, cacheBytes, memTableBytes)
 	defer cache.Unref()
 	bursts := pebbledb.NewBursts()
-	db, disk, err := pebbledb.Open(dir, pebbledb.Config{FS: fs, Name: "status", Cache: cache.Cache, Format: pebble.FormatNewest,
+	db, disk, err := pebbledb.Open(dir, pebbledb.Config{FS: zerofill.PebbleLogs(fs), Name: "status", Cache: cache.Cache, Format: pebble.FormatNewest,
 		Logger: logger, Bursts: bursts, Tune: func(o *pebble.Options) { o.MemTableSize = memTableBytes }})
 	if err != nil {
 		return nil, err
