@@ -26,6 +26,9 @@ import (
 func OpenStores(dir string, diskReserve *reserve.Reserve) (logs raft.LogStore, stable raft.StableStore,
 	closeStores func() error, err error) {
 	logDir := filepath.Join(dir, "log")
+	if err := checkLogPresent(dir, logDir); err != nil {
+		return nil, nil, nil, err
+	}
 	if err := atomicfile.MakeDir(vfs.Default, logDir); err != nil {
 		return nil, nil, nil, fmt.Errorf("create Raft log directory: %w", err)
 	}
@@ -79,6 +82,20 @@ func openLog(dir string, segments *metadb.BoltMetaDB, diskReserve *reserve.Reser
 	return wal.Open(dir, wal.WithLogger(raftLogger{out: slog.New(slog.DiscardHandler)}),
 		wal.WithMetaStore(reserveMetaDB{segments, diskReserve}),
 		wal.WithSegmentFiler(segment.NewFiler(dir, segmentVFS{reserveVFS{walfs.New(), diskReserve}})))
+}
+
+// checkLogPresent fails if the term-and-vote file exists but the log does not. The log is created first, so
+// it was lost or is not mounted, and the peer would vote without entries that it has acknowledged (INV-ACK).
+func checkLogPresent(dir, logDir string) error {
+	index := filepath.Join(logDir, metadb.FileName)
+	if _, err := os.Stat(index); !errors.Is(err, os.ErrNotExist) {
+		return nil // opening the log reports other errors
+	}
+	if _, err := os.Stat(filepath.Join(dir, "vote.json")); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return fmt.Errorf("the Raft log's segment index %s is missing although this peer has run before; "+
+		"if it is on another disk, mount that; otherwise %s", index, rejoinAdvice)
 }
 
 // checkVoteFile fails if a log or snapshot exists but the term-and-vote file does not. The term is

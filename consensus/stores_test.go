@@ -163,7 +163,7 @@ func TestInterruptedBootstrap(t *testing.T) {
 
 // A log whose vote file or segment index is missing is rejected and left unmodified.
 func TestLogWithoutVoteOrSegments(t *testing.T) {
-	for _, name := range []string{"vote.json", "log/wal-meta.db"} {
+	for _, name := range []string{"vote.json", "log/wal-meta.db", "log"} {
 		dir := t.TempDir()
 		logs, stable, closeStores, err := OpenStores(dir, nil)
 		if err != nil {
