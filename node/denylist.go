@@ -163,7 +163,7 @@ func (o *openNode) serveChecked(w http.ResponseWriter, r *http.Request, command 
 			return
 		}
 	}
-	o.rpc.ServeHTTP(response, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)))
+	o.runCommand(response, r.WithContext(context.WithValue(ctx, readCheckKey{}, check)), command)
 }
 
 // contentPath returns the /ipfs or /ipns path that an argument of an RPC command names. MFS paths

@@ -140,9 +140,6 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		defer synced.finish()
 		w = synced
 	}
-	if bulkCommands[call.Name] {
-		w = noFlushWriter{w}
-	}
 	if slices.Contains([]string{"config", "config/show", "bootstrap", "bootstrap/list"}, call.Name) {
 		shown := &configResponse{ResponseWriter: w, sections: o.sections}
 		defer shown.finish()
@@ -152,7 +149,15 @@ func (n *Node) serveCommand(w http.ResponseWriter, r *http.Request, call kuborpc
 		o.serveChecked(w, r.WithContext(ctx), call.Name, n.config.Denied)
 		return
 	}
-	o.rpc.ServeHTTP(w, r.WithContext(ctx))
+	o.runCommand(w, r.WithContext(ctx), call.Name)
+}
+
+// runCommand calls Kubo's handler. It adds the last wrapper of w, because the others implement http.Flusher.
+func (o *openNode) runCommand(w http.ResponseWriter, r *http.Request, command string) {
+	if bulkCommands[command] {
+		w = noFlushWriter{w}
+	}
+	o.rpc.ServeHTTP(w, r)
 }
 
 // bulkCommands is the set of commands that respond with file or block data.

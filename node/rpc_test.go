@@ -158,7 +158,16 @@ func (c *counted) Write(p []byte) (int, error) {
 
 // Files are sent in large writes, because the cost of sending depends on their number.
 func TestFilesAreSentInLargeWrites(t *testing.T) {
-	n := start(t, testConfig(t))
+	t.Run("without denylists", func(t *testing.T) { checkLargeWrites(t, testConfig(t)) })
+	t.Run("with denylists, as in every daemon", func(t *testing.T) {
+		c := testConfig(t)
+		c.Denied = denying(t)
+		checkLargeWrites(t, c)
+	})
+}
+
+func checkLargeWrites(t *testing.T, c Config) {
+	n := start(t, c)
 	data := random(t, 4<<20)
 	root := add(t, n, data, "pin=false&raw-leaves=true&chunker=size-262144&to-files=/file")
 	for _, command := range []string{"cat?arg=" + root.String(), "files/read?arg=/file", "get?arg=" + root.String(), "dag/export?arg=" + root.String()} {
