@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 )
 
 const (
@@ -274,7 +275,7 @@ func (r *rootBatcher) join(ctx context.Context, o *openNode) (_ exchange.Fetcher
 	defer r.mu.Unlock()
 	if r.shared == nil {
 		sessionCtx, end := context.WithCancel(ctx)
-		r.shared = &sharedSession{Fetcher: o.bitswap.NewSession(sessionCtx), end: end}
+		r.shared = &sharedSession{Fetcher: peerread.NewBitswapSession(sessionCtx, o.bitswap), end: end}
 	}
 	s := r.shared
 	s.users++

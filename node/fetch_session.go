@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-ipfs/holdfast/api"
 	"github.com/holdfast-ipfs/holdfast/internal/content/dag"
+	"github.com/holdfast-ipfs/holdfast/internal/content/peerread"
 	"github.com/holdfast-ipfs/holdfast/node/internal/blockrepo"
 )
 
@@ -47,7 +48,7 @@ func (f *fetch) round(ctx context.Context, first bool) error {
 	defer cancel()
 	again, end := f.whenToAskMembers(ctx)
 	defer end()
-	return f.session(ctx, f.open.bitswap.NewSession(sessionCtx), nil, again)
+	return f.session(ctx, peerread.NewBitswapSession(sessionCtx, f.open.bitswap), nil, again)
 }
 
 // awaitRoom waits for room in the fetch buffer if the last session had none.

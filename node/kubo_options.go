@@ -33,6 +33,7 @@ func init() {
 		return append(info.FXOptions,
 			fx.Provide(fx.Annotate(bitswapFilter, fx.ResultTags(`group:"bitswap-options,flatten"`))),
 			fx.Provide(fx.Annotate(traceBlocks, fx.ResultTags(`group:"bitswap-options"`))),
+			fx.Provide(fx.Annotate(peerread.ReplyTimeout, fx.ResultTags(`group:"bitswap-options"`))),
 			fx.Decorate(renewNewest, decorateBlocks, readFromMembers, filterWrites, relayBlocks, seamExchange, seamRouting)), nil
 	})
 }

@@ -9,6 +9,7 @@ import (
 	mocknet "github.com/libp2p/go-libp2p/p2p/net/mock"
 
 	"github.com/holdfast-ipfs/holdfast/internal/testing/slow"
+	"github.com/holdfast-ipfs/holdfast/internal/util/backoff"
 )
 
 // A fetch gets a block from a connected node that bitswap has dropped.
@@ -70,5 +71,32 @@ func TestBitswapPeers(t *testing.T) {
 	}
 	if id := <-events.removed; id != restored || len(events.removed) > 0 {
 		t.Errorf("removed %s and %d more, want only %s", id, len(events.removed), restored)
+	}
+}
+
+// A bitswap session loses its only peer between two requests. Another connected node has the rest.
+func TestFetchAfterSessionLosesItsPeer(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.StallTimeout = time.Hour
+	first, second, n := start(t, testConfig(t)), start(t, testConfig(t)), start(t, c)
+	joinCluster(first, second, n)
+	awaitConnected(t, first, second, n)
+	leaf := rawBlock(t, []byte("leaf"))
+	inner := parent(t, leaf)
+	root := parent(t, inner)
+	for holder, block := range map[*Node]blocks.Block{n: root, first: inner, second: leaf} {
+		if err := holder.PutBlocks(t.Context(), []blocks.Block{block}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := n.Fetch(testContext(t), dataPin(root.Cid()), nil, func(blocks, _ uint64) {
+		if blocks == 2 {
+			n.ops.open.core.Bitswap.PeerDisconnected(first.ID())
+			backoff.Sleep(t.Context(), 100*time.Millisecond) // a session that has not noticed yet would broadcast the next request
+		}
+	}, nil)
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -19,7 +19,7 @@ func (n *Node) membersOf(store *blockrepo.Store) *peerread.Members {
 	if n.config.Elsewhere == nil {
 		return nil
 	}
-	return &peerread.Members{Check: checkEntries, NewSession: n.config.Elsewhere, StallTimeout: n.config.StallTimeout,
+	return &peerread.Members{Check: checkEntries, NewSession: n.config.Elsewhere,
 		Damaged: func(c cid.Cid) bool { return store.Corrupt().Check(blockrepo.Key(c)) != nil }}
 }
 

@@ -34,7 +34,7 @@ func (n *Node) Stream(ctx context.Context, pin api.Pin, holders []peer.AddrInfo)
 	}()
 	remote := peerread.Waiting(n.config.Elsewhere, sync.OnceValue(func() exchange.Fetcher {
 		close(needed)
-		return peerread.NewBitswapSession(ctx, o.bitswap, n.config.StallTimeout)
+		return peerread.NewBitswapSession(ctx, o.bitswap)
 	}))
 	read := peerread.LocalFirst(func(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 		if b, ok := dag.Identity(c); ok {

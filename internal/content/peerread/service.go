@@ -3,7 +3,6 @@ package peerread
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
@@ -25,9 +24,6 @@ type Members struct {
 	Damaged func(cid.Cid) bool
 	// Check, if set, can reject a block that is read without being stored, which the store never sees.
 	Check func(context.Context, blocks.Block) error
-	// StallTimeout is how long a request waits for bitswap's next block before it is repeated
-	// outside its session.
-	StallTimeout time.Duration
 }
 
 // Service returns a block service with the store and the exchange of inner that asks the members first.
@@ -98,13 +94,11 @@ func (e membersFirst) GetBlocks(ctx context.Context, ids []cid.Cid) (<-chan bloc
 }
 
 func (e membersFirst) NewSession(ctx context.Context) exchange.Fetcher {
-	sessions, ok := e.Interface.(exchange.SessionExchange)
+	bitswap, ok := e.Interface.(Bitswap)
 	if !ok {
 		return e.fetcher(ctx, e.sessionless)
 	}
-	return e.fetcher(ctx, sync.OnceValue(func() exchange.Fetcher {
-		return resumingSession{sessions.NewSession(ctx), e.Interface, e.members.StallTimeout}
-	}))
+	return e.fetcher(ctx, sync.OnceValue(func() exchange.Fetcher { return NewBitswapSession(ctx, bitswap) }))
 }
 
 func (e membersFirst) sessionless() exchange.Fetcher { return e.Interface }

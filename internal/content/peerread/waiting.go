@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-	"time"
 
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
@@ -43,11 +42,6 @@ func Waiting(newSession func() contract.Reading, network func() exchange.Fetcher
 			}
 		}
 	}
-}
-
-// NewBitswapSession returns a session that lasts until ctx ends and repeats a request after stallTimeout.
-func NewBitswapSession(ctx context.Context, bitswap exchange.SessionExchange, stallTimeout time.Duration) exchange.Fetcher {
-	return resumingSession{bitswap.NewSession(ctx), bitswap, stallTimeout}
 }
 
 // LocalFirst returns a Reading that yields each wanted block once, and passes on to rest those for which local returns nil.
