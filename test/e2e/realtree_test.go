@@ -107,7 +107,7 @@ func stopwatch(t testing.TB) func(what string) {
 	}
 }
 
-func goSource(t *testing.T) string {
+func goSource(t testing.TB) string {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {

@@ -4,7 +4,10 @@ package e2e
 
 import (
 	"encoding/binary"
+	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -59,23 +62,67 @@ func BenchmarkAgainstRelease(b *testing.B) {
 	} {
 		b.Run(work.name, func(b *testing.B) {
 			clusters := []*testCluster{newClusterOf(b, releaseProgram(b, shardsRelease, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
-			ratios := make([]float64, 21)
-			for round := range ratios {
-				var took [2]time.Duration
-				for turn, side := range []int{0, 1, 1, 0} {
-					took[side] += work.run(clusters[side], uint64(2*round+turn/2))
-					clusters[side].awaitIdle()
-				}
-				ratios[round] = float64(took[0]) / float64(took[1])
-			}
-			slices.Sort(ratios)
-			b.ReportMetric(ratios[len(ratios)/4], "p25-ratio")
-			b.ReportMetric(ratios[len(ratios)/2], "p50-ratio")
-			b.ReportMetric(ratios[len(ratios)*3/4], "p75-ratio")
-			b.ReportMetric(float64(clusters[0].cpuTime())/float64(clusters[1].cpuTime()), "cpu-ratio")
-			b.ReportMetric(0, "ns/op")
+			work.compare(b, clusters)
 		})
 	}
+}
+
+// BenchmarkCatAgainstRelease is like BenchmarkAgainstRelease for the proxy's cat of one raw block of 256 KiB, of
+// which every peer has a copy.
+func BenchmarkCatAgainstRelease(b *testing.B) {
+	content, params := make([]byte, 256<<10), api.NewAddParams()
+	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // cannot fail
+	params.RawLeaves, params.ReplicationFactorMin, params.ReplicationFactorMax = true, 3, 3
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
+	defer client.CloseIdleConnections()
+	var root api.Cid
+	cat := func(p *testPeer, _ uint64) error {
+		response, err := client.Post(fmt.Sprintf("http://127.0.0.1:%d/api/v0/cat?arg=%s", p.ports.proxy, root), "", nil)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if n, err := io.Copy(io.Discard, response.Body); err != nil || n != int64(len(content)) {
+			return fmt.Errorf("%s: %d bytes, %v", response.Status, n, err)
+		}
+		return nil
+	}
+	for _, release := range []string{claimsRelease, shardsRelease} {
+		b.Run(release, func(b *testing.B) {
+			for _, work := range []workload{{"clients=1", 1, 60, cat}, {"clients=16", 16, 120, cat}} {
+				b.Run(work.name, func(b *testing.B) {
+					clusters := []*testCluster{newClusterOf(b, releaseProgram(b, release, "cluster-service"), 3, nil), newClusterOf(b, "", 3, nil)}
+					for _, c := range clusters {
+						var err error
+						if root, err = c.leader().addBytes(b.Context(), content, params); err != nil {
+							b.Fatal(err)
+						}
+						c.awaitCopies(3)
+					}
+					work.compare(b, clusters)
+				})
+			}
+		})
+	}
+}
+
+// compare runs the workload on two clusters in turn, and reports the speed of the second as a multiple of the first's.
+func (w workload) compare(b *testing.B, clusters []*testCluster) {
+	ratios := make([]float64, 21)
+	for round := range ratios {
+		var took [2]time.Duration
+		for turn, side := range []int{0, 1, 1, 0} {
+			took[side] += w.run(clusters[side], uint64(2*round+turn/2))
+			clusters[side].awaitIdle()
+		}
+		ratios[round] = float64(took[0]) / float64(took[1])
+	}
+	slices.Sort(ratios)
+	b.ReportMetric(ratios[len(ratios)/4], "p25-ratio")
+	b.ReportMetric(ratios[len(ratios)/2], "p50-ratio")
+	b.ReportMetric(ratios[len(ratios)*3/4], "p75-ratio")
+	b.ReportMetric(float64(clusters[0].cpuTime())/float64(clusters[1].cpuTime()), "cpu-ratio")
+	b.ReportMetric(0, "ns/op")
 }
 
 // awaitIdle waits until the peers use at most a tenth of a core, or for ten seconds.

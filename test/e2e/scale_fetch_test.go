@@ -135,6 +135,33 @@ func BenchmarkPinFromOutside(b *testing.B) {
 	}
 }
 
+// BenchmarkTreeFromOutside pins Go's source tree from an outside Kubo, just after a file of 512 MiB. It reports the
+// time until both copies are complete, and the wants that bitswap has failed to cancel. A stall shows only in some runs.
+func BenchmarkTreeFromOutside(b *testing.B) {
+	origin := startOutsideNode(b)
+	file := origin.addRandom(512 << 20)
+	tree, err := api.DecodeCid(origin.run(nil, "add", "--quieter", "--pin=false", "--recursive", "--cid-version=1", goSource(b)))
+	if err != nil {
+		b.Fatal(err)
+	}
+	againstClaimsRelease(b, func(b *testing.B, program string) {
+		c, wants := origin.newCluster(b, program, false, nil), 0
+		b.ReportMetric(origin.timePin(c, file, 2).Seconds(), "file-s")
+		b.ReportMetric(origin.timePin(c, tree, 2).Seconds(), "tree-s")
+		for _, p := range c.peers {
+			response, err := p.kubo(b.Context(), "bitswap/wantlist")
+			if err == nil {
+				err = kuboLines(response, func(list struct{ Keys []struct{} }) error { wants += len(list.Keys); return nil })
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+		}
+		b.ReportMetric(float64(wants), "wants-left")
+		b.ReportMetric(0, "ns/op")
+	})
+}
+
 // BenchmarkSmallPinFromOutside reports the median time until a small file of a connected origin has two copies.
 func BenchmarkSmallPinFromOutside(b *testing.B) {
 	origin := startOutsideNode(b)
